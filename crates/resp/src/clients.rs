@@ -226,6 +226,9 @@ impl Clients {
             self.server.is_busy = false;
             self.server.store.serve_waiting();
             self.take_next_role();
+            if let Some(result) = self.server.migration_result.take() {
+                self.end_migration(result);
+            }
             self.begin_store_turn(now);
             let session = self.server.sessions.get(&client).and_then(Option::as_ref);
             if session.is_some_and(|session| session.is_disconnected) {

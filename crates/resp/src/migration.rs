@@ -28,7 +28,7 @@ pub struct MigrationRequest {
     pub host: String,
     /// Client port of the other store.
     pub port: u16,
-    /// Longest time to wait for the other store.
+    /// Maximum time for each step: to connect, to send a part of the commands, and to receive the next reply.
     pub timeout: Duration,
     /// Commands for the other store.
     pub commands: Vec<u8>,
@@ -202,16 +202,23 @@ impl Clients {
     }
 
     /// Ends `MIGRATE`: deletes the keys that the other store has confirmed, and answers the client.
-    pub fn end_migration(&mut self, result: &MigrationResult) {
+    pub fn end_migration(&mut self, result: MigrationResult) {
+        if self.is_running_script() {
+            // A script that only reads must see the same keys until its end.
+            self.server.migration_result = Some(result);
+            return;
+        }
         let Some(migration) = self.server.migration.take() else { return };
         let Migration { client, keys, keeps_keys, setup_len } = migration;
         let (setup, confirmed) = result.replies.split_at(setup_len.min(result.replies.len()));
-        // Only the primary deletes keys. It may have changed since the request.
+        // This store may have become a replica since the request. Only a primary deletes keys.
         let is_replica = self.server.replication.link.is_some();
         if !keeps_keys && !is_replica && setup.iter().all(Result::is_ok) {
             for (key, _) in keys.iter().zip(confirmed).filter(|(_, reply)| reply.is_ok()) {
                 self.server.run_internally(&[b"unlink", key]);
             }
+            // Otherwise, the log of this turn would lack the deletions.
+            self.server.store.serve_waiting();
         }
         self.server.set_pause(PauseSource::Migration, None);
         let refused = result.replies.iter().find_map(|reply| reply.as_ref().err());

@@ -4,7 +4,7 @@ use crate::{
     accounts::{self, AccountRequest},
     cluster::Member,
     commands::Overrides,
-    migration::{Migration, MigrationRequest},
+    migration::{Migration, MigrationRequest, MigrationResult},
     pause::{Pause, PauseSource},
     persistence::Persistence,
     replication::Replication,
@@ -81,6 +81,8 @@ pub(crate) struct Server {
     pub migration: Option<Migration>,
     /// Its keys, until the server takes them.
     pub migration_request: Option<MigrationRequest>,
+    /// Result of a migration that has ended while a script was running.
+    pub migration_result: Option<MigrationResult>,
     pub tracking: Tracking,
     pub timing: Timing,
     /// Log lines that scripts have written.
@@ -110,6 +112,7 @@ impl Server {
             pauses: BTreeMap::new(),
             migration: None,
             migration_request: None,
+            migration_result: None,
             has_pause_ended: false,
             tracking: Tracking::default(),
             timing: Timing::default(),

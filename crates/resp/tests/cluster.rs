@@ -299,3 +299,16 @@ fn publications_beyond_limit_are_dropped() {
     clients.follow_bus(Output::Publish { publication: publication.clone(), sharded: false });
     assert!(bus.admit_publication(&publication), "the store has taken one");
 }
+
+/// The keys of a lost slot are deleted in parts. If the store gets the slot back before the end, clients must not read the
+/// rest.
+#[test]
+fn regained_slot_has_none_of_its_former_keys() {
+    let mut cluster = Cluster::start();
+    for number in 0..1500 {
+        assert_eq!(cluster.ask(0, &format!("set {{{MINE}}}{number} 1")), "+OK");
+    }
+    let slot = cluster.move_slot();
+    assert_eq!(cluster.ask(0, &format!("cluster setslot {slot} importing {}", IDS[1])), "+OK");
+    assert_eq!(cluster.ask(0, "dbsize"), ":0");
+}

@@ -55,7 +55,8 @@ pub(crate) struct Member {
     pub last_command: u64,
     /// Clients that have sent such a command in this turn.
     commanders: Vec<ClientId>,
-    /// Primary to follow after the store has read its files or ended its script, or `None` to become a primary.
+    /// Role that waits until the store has read its files or its script has ended: the primary to follow, or
+    /// `Some(None)` to become a primary.
     pub next_role: Option<Option<(String, u16)>>,
     /// Slots that this store has lost. Their keys must be deleted.
     pub lost_slots: SlotSet,
@@ -101,12 +102,22 @@ impl Member {
 
     /// Slots whose keys must be deleted. A replica deletes none, because it copies the keys of its new primary.
     pub fn foreign_slots(&self) -> SlotSet {
-        let map = &self.view.map;
-        if map.primary.is_some() || self.lost_slots.is_empty() {
+        if self.view.map.primary.is_some() || self.lost_slots.is_empty() {
             return SlotSet::default();
         }
-        let kept = |slot: &u16| map.is_mine(*slot) || map.importing.contains(*slot);
-        self.lost_slots.iter().filter(|slot| !kept(slot)).collect()
+        self.lost_slots.clone()
+    }
+
+    /// Begins to delete the keys of lost slots. Slots that the store already serves again have new keys.
+    pub fn lose_slots(&mut self, slots: &SlotSet) {
+        let lost = slots - &self.served(slots);
+        self.lost_slots = &self.lost_slots | &lost;
+    }
+
+    /// Those of some slots that this store owns or takes over.
+    fn served(&self, slots: &SlotSet) -> SlotSet {
+        let map = &self.view.map;
+        slots.iter().filter(|slot| map.is_mine(*slot) || map.importing.contains(*slot)).collect()
     }
 
     /// Checks the write lease before a command that writes.
@@ -118,7 +129,8 @@ impl Member {
         has_lease
     }
 
-    /// Remembers a write whose reply is sent in this turn, if the lease is still valid then.
+    /// Records that a reply of this turn confirms a write. It is sent only if the lease is still valid at the end of
+    /// the turn.
     pub fn add_writer(&mut self, client: ClientId) {
         if self.writers.last() != Some(&client) {
             self.writers.push(client);
@@ -127,6 +139,16 @@ impl Member {
 }
 
 impl Server {
+    /// Deletes the former keys of slots that this store serves again. Otherwise, clients could read them.
+    pub fn clear_regained_slots(&mut self) {
+        let Some(member) = &mut self.cluster else { return };
+        let regained = member.served(&member.lost_slots);
+        member.lost_slots = &member.lost_slots - &regained;
+        for slot in regained.iter() {
+            self.delete_keys(slot, usize::MAX);
+        }
+    }
+
     /// Reports the slots of all keys that were read from files, because this store may not own them any more.
     pub fn adopt_slots(&self) {
         let Some(member) = &self.cluster else { return };
@@ -155,8 +177,8 @@ impl Clients {
         self.server.store.is_in_cluster = true;
     }
 
-    /// Ends a turn, and returns the clients that have written. If the write lease has ended meanwhile, their connections
-    /// are closed without a reply, because another store may have taken over the slots.
+    /// Checks the write lease at the end of a turn, and returns the clients that have written. If the lease has ended,
+    /// their connections are closed without a reply, because another store may have taken over the slots.
     pub fn confirm_writes(&mut self, now: Instant) -> Vec<ClientId> {
         let Some(member) = &mut self.server.cluster else { return Vec::new() };
         let writers = std::mem::take(&mut member.writers);

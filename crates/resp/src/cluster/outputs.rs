@@ -23,13 +23,13 @@ impl Clients {
             Output::Lead => self.take_role(None),
             Output::DeleteKeys(slots) => {
                 if let Some(member) = &mut self.server.cluster {
-                    member.lost_slots = &member.lost_slots | &slots;
+                    member.lose_slots(&slots);
                 }
             }
             Output::PauseWrites(until) => {
                 let pause = Pause { until, only_writes: true };
                 self.server.set_pause(PauseSource::Failover, Some(pause));
-                // The replica must reach the present end of the stream.
+                // A `PING` would extend the stream, whose present end the replica must reach first.
                 self.server.replication.delay_ping(until);
                 self.report_to_cluster();
             }
@@ -55,8 +55,8 @@ impl Clients {
         self.deliver();
     }
 
-    /// Follows a primary, or becomes one. Waits until the store has read its own files, and until a script and its `EXEC`
-    /// have ended: the stream contains all of their changes or none.
+    /// Follows a primary, or becomes one. Waits until the store has read its own files. Also waits for a running script
+    /// and its transaction, because the replication stream must contain all of their changes or none.
     fn take_role(&mut self, primary: Option<(String, u16)>) {
         let reads_files =
             self.server.persistence.loading.is_some() && self.server.replication.link.is_none();
@@ -82,7 +82,7 @@ impl Clients {
         let status = self.replication();
         let now = self.server.store.now().instant;
         let pause = self.server.pauses.get(&PauseSource::Failover);
-        // The offset still grows by the changes of a script, and when a `MIGRATE` deletes its keys.
+        // A running script or `MIGRATE` still adds changes to the stream, so the offset is not final.
         let is_final = !self.is_running_script() && self.server.migration.is_none();
         let pause = pause.filter(|pause| pause.until > now && is_final);
         // During a planned failover, expired keys stay until the new primary deletes them.
@@ -97,8 +97,11 @@ impl Clients {
 
     /// Uses the newest slot map, and redirects waiting clients whose keys have moved.
     fn follow_slot_map(&mut self) {
+        if let Some(member) = &mut self.server.cluster {
+            member.view = member.bus.view();
+        }
+        self.server.clear_regained_slots();
         let Some(member) = &mut self.server.cluster else { return };
-        member.view = member.bus.view();
         let store = &mut self.server.store;
         let waiting: Vec<(ClientId, Redirect)> = store
             .waiting_keys()

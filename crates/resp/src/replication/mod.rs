@@ -1,8 +1,8 @@
 //! Replication with other stores, and with servers of Redis and Valkey: as primary and as replica.
 //!
-//! A primary sends its replicas one stream of bytes: the log of the effects of its commands. An offset is a number of
-//! bytes in this stream. A replica that knows the id of the stream and an offset in the backlog continues there
-//! (`PSYNC`). Another one first receives a file with all keys of one moment, and then the stream from that moment on.
+//! A primary sends its replicas one stream of bytes: the log of the effects of its commands. An offset is a position in
+//! this stream, in bytes. A replica that knows the id of the stream and an offset in the backlog continues there
+//! (`PSYNC`). Any other replica first receives a file with all keys of one moment, and then the later stream.
 //!
 //! A replica passes the received stream on unchanged, so its own replicas have the same offsets. After a promotion, the
 //! old id of the stream stays valid up to the offset of the promotion, and replicas of the old primary can continue.
@@ -30,7 +30,7 @@ use std::{
 /// State of the replication, for the cluster bus.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ReplicationStatus {
-    /// Number of bytes of the replication stream: written by this store if it is a primary, otherwise applied.
+    /// Offset up to which a primary has written the replication stream, or a replica has applied it.
     pub offset: u64,
     /// Whether this store follows a primary.
     pub is_replica: bool,
@@ -95,7 +95,7 @@ pub(crate) struct Replication {
     pub backlog: Backlog,
     /// End of the stream that is not passed to replicas yet.
     unsent: Vec<u8>,
-    /// Part of the log that replicas have received, but not the disk.
+    /// Part of the log that was moved to the stream, but not passed to the disk yet.
     taken: Vec<u8>,
     /// Published messages that are not in the stream yet.
     messages: Vec<u8>,
@@ -113,7 +113,7 @@ pub(crate) struct Replication {
     link_requests: VecDeque<LinkRequest>,
     /// User and password for the primary.
     login: Option<(String, String)>,
-    /// Whether the keys were replaced, but not their files.
+    /// Whether the files still contain the keys from before a full synchronisation.
     replaces_files: bool,
     pub counts: SyncCounts,
     events: VecDeque<ReplicationEvent>,
@@ -186,7 +186,7 @@ impl Replication {
         Some(stream)
     }
 
-    /// Begins a stream of its own, which continues the present one.
+    /// Gives the stream a new id, because this store now writes it. The former id stays valid up to the present offset.
     fn change_id(&mut self) {
         let id = new_id(&mut self.rng);
         self.former = Some((mem::replace(&mut self.id, id), self.backlog.end));
@@ -244,7 +244,8 @@ impl Server {
         self.killed.extend(self.replication.replicas.keys());
         let now = self.store.now().instant;
         let has_partial_keys = self.replication.replaces_files && self.store.is_loading;
-        // False after a part of a transaction or of a file.
+        // Whether the keys match an offset of the stream. False if only a part of a transaction or of a file was
+        // applied.
         let fits_stream = !has_partial_keys
             && self.replication.link.as_ref().is_none_or(|link| link.can_continue);
         match primary {
@@ -300,9 +301,11 @@ impl Clients {
 
     /// Follows the primary of a store that this one replaces.
     pub(crate) fn continue_replication(&mut self, former: &Self) {
-        let former = &former.server.replication;
-        self.server.replication.login = former.login.clone();
-        self.server.follow(former.link.as_ref().map(|link| (link.host.clone(), link.port)));
+        let Server { replication, cluster, .. } = &former.server;
+        self.server.replication.login = replication.login.clone();
+        let present = replication.link.as_ref().map(|link| (link.host.clone(), link.port));
+        let next = cluster.as_ref().and_then(|member| member.next_role.clone());
+        self.server.follow(next.unwrap_or(present));
     }
 
     /// Sets the user and password with which the store logs in to its primary.
@@ -335,7 +338,7 @@ impl Clients {
         self.server.replication.replaces_files
     }
 
-    /// Returns true if all new keys were received, so that new files must begin with them.
+    /// Returns true once, after all new keys were received. The caller must then replace the files with these keys.
     pub fn begin_replacement(&mut self) -> bool {
         let is_complete = self.replaces_files() && !self.server.store.is_loading;
         self.server.replication.replaces_files &= !is_complete;

@@ -1,7 +1,7 @@
 //! The replicas of this store.
 
 use super::{ReplicationEvent, new_id, write_command};
-use crate::{Clients, server::Server, session::Replies};
+use crate::{Clients, pause::PauseSource, server::Server, session::Replies};
 use base::{Duration, Instant};
 use cache::{ClientId, Dialect, Reply, SnapshotWriter};
 use std::mem;
@@ -12,7 +12,8 @@ const PING_INTERVAL: Duration = Duration::from_secs(10);
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum size of the stream that is kept for a replica while it receives the file with all keys.
 const PENDING_BYTES_MAX: usize = 256 << 20;
-/// More than any store writes to its stream. The first offset is this number times the Unix time, and fits into 63 bits.
+/// Upper limit for the growth of a stream. In a cluster, a stream begins at the Unix time in milliseconds times this
+/// number. So each start of a store has higher offsets than the previous one. Offsets fit into 63 bits.
 const STREAM_BYTES_PER_MS: u64 = 1 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,8 +24,8 @@ pub(crate) enum ReplicaState {
     Requested,
     /// It receives the file.
     Receiving,
-    /// It loads the file. Its first message ends this state: a replica finds the end of the file only if nothing
-    /// follows.
+    /// It loads the file, until it sends its first message. Meanwhile, it must not receive the stream, because a
+    /// replica finds the end of the file only if nothing follows.
     Loading,
     /// It has loaded the file. The stream follows in this turn.
     Loaded,
@@ -38,14 +39,14 @@ pub(crate) struct Replica {
     pub address: String,
     pub port: u16,
     pub dialect: Dialect,
-    /// Whether it has sent `SYNC`, like tools that copy all keys. Then the file comes without a line before it.
+    /// Whether it has sent `SYNC`, like tools that copy all keys. Then no `FULLRESYNC` reply precedes the file.
     pub is_tool: bool,
     /// Whether it accepts a file whose length is not known in advance.
     pub accepts_mark: bool,
     /// Offset up to which it has applied the stream.
     pub offset: u64,
     pub last_message: Instant,
-    /// Stream since the moment of the file.
+    /// Stream since the moment of the file. It is sent after the replica has loaded the file.
     pending: Vec<u8>,
 }
 
@@ -134,6 +135,8 @@ impl Clients {
         log.append(&mut server.replication.taken);
         let start = log.len();
         server.store.take_log(log);
+        // During a planned failover, the stream must not grow.
+        let may_ask = !server.pauses.contains_key(&PauseSource::Failover);
         let replication = &mut server.replication;
         if replication.writes_stream() {
             replication.feed(&log[start..]);
@@ -144,7 +147,7 @@ impl Clients {
                 replication.next_ping = now.after(PING_INTERVAL);
                 replication.feed(b"*1\r\n$4\r\nPING\r\n");
             }
-            if mem::take(&mut replication.wants_offsets) {
+            if may_ask && mem::take(&mut replication.wants_offsets) {
                 let mut request = Vec::new();
                 write_command(&mut request, [&b"REPLCONF"[..], b"GETACK", b"*"].into_iter());
                 replication.feed(&request);

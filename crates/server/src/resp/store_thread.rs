@@ -404,7 +404,7 @@ impl Loop {
                 Mail::Bus(output) => self.clients.follow_bus(output),
                 // The next `release_replies` checks it.
                 Mail::BusSaved => {}
-                Mail::Migrated(result) => self.clients.end_migration(&result),
+                Mail::Migrated(result) => self.clients.end_migration(result),
                 Mail::ReportToBus => self.clients.report_to_cluster(),
                 Mail::Stop => return true,
             }

@@ -1,5 +1,5 @@
-//! `CLUSTER` commands that change the cluster. Their changes apply to the next command. Their replies wait until other
-//! stores may know of the changes, which are then durable.
+//! `CLUSTER` commands that change the cluster. The next command already sees a change, but the reply waits until the
+//! change is durable.
 
 use super::{Context, member, parse_id, parse_slot, refuse};
 use cache::{Arguments, CommandError};
@@ -15,7 +15,14 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
     let in_slot = if let Command::SetSlot(slot, _) = command { store.slot_len(slot) } else { 0 };
     let keys = Keys { total: store.len() as u64, in_slot: in_slot as u64 };
     let (now, client) = (store.now(), context.session.caller.client);
-    member(context)?.run(client, now, command, keys).map_err(refuse)
+    let is_reset = matches!(command, Command::Reset { .. });
+    let changed = member(context)?.run(client, now, command, keys).map_err(refuse)?;
+    if is_reset {
+        // A reset replica loses its keys. Later commands may already write new ones.
+        context.server.run_internally(&[b"flushall"]);
+    }
+    context.server.clear_regained_slots();
+    Ok(changed)
 }
 
 /// Runs a command on the cluster bus, and confirms it.

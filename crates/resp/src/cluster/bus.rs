@@ -1,4 +1,4 @@
-//! The cluster bus of a store, shared by two threads.
+//! The cluster bus of a store, shared by the thread of the store and the task that connects it to other stores.
 
 use super::LinkTraffic;
 use base::{Instant, Now};
@@ -16,7 +16,7 @@ use std::{
 /// Maximum size of published messages that wait for the task, and of those that wait for the store.
 const PUBLISHED_BYTES_MAX: usize = 64 << 20;
 
-/// What a store needs to know for each command with keys.
+/// Slot map and write lease, which a store checks for each command with keys.
 ///
 /// Each view has a lease of its own, and only the lease of the newest view is extended. So a store can never combine an
 /// old slot map with a new lease.
@@ -44,7 +44,7 @@ impl ClusterView {
         if bus.slot_map_version() == self.version {
             self.lease_end.store(end, Ordering::Release);
         } else {
-            // The extended lease begins when the store receives the new slot map.
+            // The store still uses the old slot map, so its lease can only become shorter.
             self.lease_end.fetch_min(end, Ordering::AcqRel);
         }
     }
@@ -57,9 +57,9 @@ impl ClusterView {
 
 struct State {
     bus: Bus,
-    /// The view that the store uses.
+    /// The newest view that the store may use.
     view: Arc<ClusterView>,
-    /// Number of commands that have run.
+    /// Number of `CLUSTER` commands that have run on the bus.
     commands: u64,
     report: Option<StoreReport>,
     /// Size of the published messages that the task has not taken yet.
@@ -77,7 +77,7 @@ pub struct PendingOutputs {
 /// The cluster bus of a store, for the thread of the store and the task that connects it to other stores.
 pub struct ClusterBus {
     state: Mutex<State>,
-    /// Number of commands whose outputs are carried out. Until then, nobody may receive their replies.
+    /// Number of `CLUSTER` commands whose outputs are carried out. The replies to later ones must wait.
     carried_out: AtomicU64,
     /// Wakes the task.
     task: Waker,
@@ -214,7 +214,7 @@ impl ClusterBus {
         self.received_bytes.fetch_sub(waiting_bytes(publication), Ordering::Relaxed);
     }
 
-    /// Changes the bus without a command.
+    /// Changes the bus. Unlike [`Self::run`], it returns no number, so no reply waits until the change is durable.
     pub(crate) fn change(&self, change: impl FnOnce(&mut Bus)) {
         change(&mut self.state().bus);
         self.task.wake_by_ref();

@@ -1,8 +1,8 @@
 //! Membership of a store in a Redis Cluster.
 //!
 //! Two threads use the cluster bus of a store. A task of the server connects it to other stores, and the thread of the
-//! store runs `CLUSTER` commands on it. For all other commands, the store's thread reads a [`ClusterView`], without a
-//! lock.
+//! store runs `CLUSTER` commands on it. To check the slot and the write lease of other commands, the store's thread
+//! reads a [`ClusterView`], without a lock.
 
 mod bus;
 mod member;

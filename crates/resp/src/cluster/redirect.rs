@@ -101,8 +101,8 @@ impl Session {
             request.access.several_keys = request.keys.iter().any(|key| *key != request.keys[0]);
             member.route(&request, store)?;
         }
-        // Also for `FLUSHALL`, and for slots that this store takes over. A store without slots needs no lease, because
-        // no other store can replace it.
+        // `FLUSHALL`, and writes to slots that this store takes over, need the lease, too. A store without slots needs
+        // no lease, because no other store can replace it.
         let needs_lease = request.access.writes && member.view.map.has_slots();
         if needs_lease && !member.begin_write(self.caller.client, store.now().instant) {
             return Err(Redirect::ClusterDown);
@@ -112,7 +112,7 @@ impl Session {
 }
 
 impl Member {
-    /// Where a client must go that waits for a key, for example with `BLPOP`. `None` if it can stay.
+    /// Redirect for a client that waits for a key, for example with `BLPOP`. `None` if the client can keep waiting.
     pub fn redirect_waiting(&self, key: &[u8]) -> Option<Redirect> {
         let slot = slots::slot(key);
         let map = &self.view.map;

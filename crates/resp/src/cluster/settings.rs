@@ -5,7 +5,7 @@ use base::{Duration, Now};
 use slots::Settings;
 use std::collections::BTreeMap;
 
-/// A setting that clients can change until the next start.
+/// A setting that clients can change with `CONFIG SET`. A restart discards the change.
 pub(crate) struct ClusterRow {
     name: &'static str,
     get: fn(&Settings) -> String,

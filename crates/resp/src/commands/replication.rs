@@ -232,7 +232,7 @@ pub(super) fn info(context: &Context<'_, '_>) -> Vec<(&'static str, String)> {
     }
     let replicas = replication.replicas.values().filter(|it| it.state != ReplicaState::Greeting);
     fields.push(("connected_slaves", replicas.clone().count().to_string()));
-    // Monitoring tools show the first ones.
+    // Only the first eight replicas are listed. `ROLE` lists all that are online.
     const NAMES: [&str; 8] =
         ["slave0", "slave1", "slave2", "slave3", "slave4", "slave5", "slave6", "slave7"];
     for (name, replica) in NAMES.into_iter().zip(replicas) {

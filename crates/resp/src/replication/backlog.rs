@@ -9,7 +9,7 @@ const BYTES_MAX: usize = 1 << 20;
 pub(crate) struct Backlog {
     /// Whether the stream is recorded. False until the store has had a replica or a primary.
     pub is_active: bool,
-    /// Number of bytes of the stream since its beginning.
+    /// Offset of the end of the stream.
     pub end: u64,
     pub bytes_max: usize,
     bytes: VecDeque<u8>,

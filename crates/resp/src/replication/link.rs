@@ -42,18 +42,18 @@ enum Question {
 enum State {
     /// Connects again at this time.
     Waiting(Instant),
-    /// Does not connect until the store receives a primary anew. The store keeps the keys it has: a new file would
-    /// replace them, and probably contain the unsupported data.
+    /// Does not connect until [`Clients::follow`] sets the primary again. The store keeps the keys it has: a new file
+    /// would replace them, and probably contain the unsupported data.
     Stopped,
     Connecting,
-    /// Waits for replies. The next one is the last element.
+    /// Waits for the replies to these commands. The first reply belongs to the last element.
     Greeting(Vec<Question>),
     /// Receives the file with all keys.
     Receiving(Box<Transfer>),
     Streaming(Box<Stream>),
 }
 
-/// The stream after the last file or offset.
+/// Progress in the stream since this connection began to receive it.
 struct Stream {
     reader: LogReader,
     /// Bytes at the beginning of the input that were read, but belong to an unfinished transaction.
@@ -83,7 +83,7 @@ pub(crate) struct Link {
     pub contact: Option<Instant>,
     /// Time since which the store does not receive the stream.
     pub down_since: Instant,
-    /// Whether the store has had the keys of this primary.
+    /// Whether the store has received all keys of this primary.
     pub has_synced: bool,
     /// Whether the primary may continue the stream that this store knows.
     pub can_continue: bool,
@@ -260,7 +260,7 @@ impl Clients {
         if link.is_online() {
             link.down_since = now;
         }
-        // A file that was not received completely has replaced the former keys.
+        // An incomplete file has replaced the former keys, so the store no longer matches an offset of the stream.
         link.can_continue &= !failure.is_unsupported && !link.is_receiving_keys();
         link.state =
             if failure.is_refusal { State::Stopped } else { State::Waiting(now.after(pause)) };
@@ -390,7 +390,7 @@ impl Server {
             store.clear();
             store.is_loading = true;
             replication.replaces_files = true;
-            // The new files include the base that a client has requested.
+            // A requested base is not needed, because the new files begin with one.
             persistence.requests.retain(|request| *request != SaveRequest::Base);
             // With a part of the keys, this store must not replace its primary.
             (link.has_synced, link.contact) = (false, None);

@@ -24,7 +24,7 @@ pub struct Client {
     pub owners: BTreeMap<usize, usize>,
     /// Open connections by machine.
     pub connections: BTreeMap<usize, usize>,
-    /// Write without a reply, its connection, and the time at which the client gives up.
+    /// Write without a reply, its connection, and the time at which it was sent.
     pub request: Option<(Write, usize, Instant)>,
     /// Confirmed writes.
     pub ledger: Vec<Write>,

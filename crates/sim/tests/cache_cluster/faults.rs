@@ -33,7 +33,7 @@ impl World {
         assert!(epochs <= epochs_max, "{epochs} epochs");
     }
 
-    /// Suspends primaries in the middle of their turns, for longer than their write leases.
+    /// Suspends random stores in the middle of their turns, for longer than a write lease lasts.
     pub fn survive_pauses(&mut self, count: usize) {
         for _ in 0..count {
             let machine = self.rng.below(self.machines.len() as u64) as usize;

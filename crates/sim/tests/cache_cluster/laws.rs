@@ -22,7 +22,7 @@ pub struct Laws {
     pub promotions: BTreeMap<usize, Instant>,
     /// Machine that has confirmed the latest write of each key, and when.
     writers: BTreeMap<usize, (usize, Instant)>,
-    /// Whether an operator has promoted a store without the consent of the others.
+    /// Whether an operator has promoted a store without pausing its primary (`FORCE`, `TAKEOVER`).
     pub has_forced_failover: bool,
     /// Writes that a replaced store has confirmed after a forced failover.
     pub contradictions: usize,
@@ -96,7 +96,7 @@ impl Laws {
         missing.count()
     }
 
-    /// Whether a stream contains everything before another position.
+    /// Whether the changes up to `position` include all changes up to `other`.
     fn includes(&self, position: &Position, other: &Position) -> bool {
         let (mut stream, mut offset) = (&position.stream, position.offset);
         while *stream != other.stream {

@@ -28,7 +28,7 @@ pub struct Disk {
     pub log: Vec<u8>,
     /// End of the log that is only in the page cache.
     log_cached: Vec<u8>,
-    /// Position of the keys in the files.
+    /// Point of the replication stream up to which the files contain all changes.
     pub position: Position,
 }
 
@@ -37,9 +37,9 @@ pub struct Machine {
     /// Number of starts, so that events for an earlier process are recognized.
     pub generation: u64,
     pub process: Option<Process>,
-    /// Whether the power is off. Then nobody is told that connections have ended.
+    /// Whether the power is off. Then the other ends of its connections do not notice that they have ended.
     pub is_off: bool,
-    /// End of a pause of the bus. Meanwhile, its sockets receive.
+    /// End of a pause of the bus. Until then, received packets wait in its sockets.
     pub bus_stopped_until: Instant,
     /// End of a pause of the store's thread.
     pub store_stopped_until: Instant,

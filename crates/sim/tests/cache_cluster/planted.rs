@@ -8,11 +8,12 @@ use slots::{Message, Output};
 pub enum PlantedBug {
     /// A vote leaves before it is durable.
     VoteNotDurable,
-    /// The write lease is checked with the time at the beginning of the turn, so not after a pause.
+    /// The write lease is checked with the time at the beginning of the turn, so a pause during the turn goes
+    /// unnoticed.
     LeaseUncheckedAfterPause,
     /// The clock of the lease stands still while the process is suspended.
     ClockStopsInPause,
-    /// The store uses each slot map until the next one has arrived.
+    /// The store does not receive every second slot map, and uses the previous one for longer.
     SlotMapLate,
     /// A promoted store claims its slots with an old epoch.
     ClaimWithOldEpoch,

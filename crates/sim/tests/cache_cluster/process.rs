@@ -22,7 +22,7 @@ pub enum Mail {
     Report,
 }
 
-/// What a replication stream continues.
+/// Point of an earlier replication stream at which another one begins.
 #[derive(Clone, Debug)]
 pub struct Former {
     pub position: Position,
@@ -52,7 +52,7 @@ pub struct Process {
     pub primary: Option<usize>,
     /// Parts of the files for new replicas.
     pub transfers: BTreeMap<ClientId, VecDeque<Vec<u8>>>,
-    /// Time of the next turn. `None` during a turn.
+    /// Beginning of the next turn, or of the running one.
     pub next_turn: Option<Instant>,
     pub is_in_turn: bool,
     /// Whether clients or the primary have sent something in this turn.

@@ -60,7 +60,7 @@ impl World {
         if step == Step::Begin && (process.is_in_turn || process.next_turn != Some(now)) {
             return;
         }
-        // Most turns without input would not be affected.
+        // From `Step::Write` on, a pause tests something only in a turn with input, so it waits for such a turn.
         let is_affected = step < Step::Write || process.has_input;
         let stop = state.stops_at.take_if(|(point, _)| *point == step && is_affected);
         if let Some((_, duration)) = stop {
@@ -224,7 +224,7 @@ impl World {
         if has_files {
             time = time.min(self.now.after(self.random(PART_INTERVAL_MAX)));
         }
-        // A store with a deadline in the past must not stop the time.
+        // The virtual time must advance, even if the store has a deadline in the past.
         let earliest = self.now.after(Duration::from_micros(1));
         self.begin_turn_at(machine, time.max(earliest));
     }

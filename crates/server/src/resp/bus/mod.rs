@@ -25,7 +25,8 @@ use tokio::{
     sync::{Notify, watch},
 };
 
-/// Number of reports of the store in a node timeout. A store is suspected after half a node timeout without one.
+/// Number of reports of the store per node timeout. After half a node timeout without a report, the bus sends nothing,
+/// so that a replica can take over.
 const REPORTS_PER_TIMEOUT: u32 = 8;
 
 /// Maximum number of connections. Each pair of stores needs two.
@@ -44,7 +45,7 @@ pub(super) struct BusTask {
     clock: Clock,
     settings: BusSettings,
     listener: TcpListener,
-    /// Notified after the store has run a command.
+    /// Notified when the store has changed the bus, for example with a `CLUSTER` command.
     commanded: Arc<Notify>,
     links: Links,
     nodes_file: Option<NodesFileOnDisk>,
@@ -189,8 +190,8 @@ impl BusTask {
         }
     }
 
-    /// Keeps the store from its primary, whose address other stores have announced. The store still leaves its previous
-    /// primary.
+    /// Handles a new primary whose address is not allowed: the store leaves its previous primary, but does not connect
+    /// to the new one.
     fn refuse_primary(&self, primary: StoreId, address: NodeAddress) {
         tracing::error!(
             %primary,

@@ -82,7 +82,7 @@ impl FileTransfers {
                     return false;
                 }
             }
-            // Other clients come first. Fails only if the thread ends.
+            // The next turn continues, so that other clients are served in between.
             let _ = waker.wake();
             true
         });

@@ -127,7 +127,9 @@ fn lane(input: &Input) -> Lane {
         Input::Request { request, .. } => match request {
             // Under load, clients must not lose their instances and locks.
             Request::Naming(naming::Request::Beat { .. })
-            | Request::Lock(lock::Request::Renew { .. }) => Lane::Vital,
+            | Request::Lock(lock::Request::Renew { .. } | lock::Request::KeepAlive { .. }) => {
+                Lane::Vital
+            }
             Request::Naming(_)
             | Request::Config(_)
             | Request::Access(_)

@@ -22,13 +22,7 @@ impl Lock {
         let mut rows = Vec::new();
         let outcome = match command {
             Command::Acquire { key, owner, ttl_ms, wait_ms, requester, at_ms } => {
-                let waiter = Waiter {
-                    owner: Arc::clone(owner),
-                    ttl_ms: *ttl_ms,
-                    wait_ms: *wait_ms,
-                    requester: *requester,
-                    since_ms: *at_ms,
-                };
+                let waiter = Waiter::new(owner, *ttl_ms, *wait_ms, *requester, *at_ms);
                 self.acquire(index, key, waiter, &mut rows)
             }
             Command::Renew { key, token, ttl_ms, at_ms } => {
@@ -46,6 +40,17 @@ impl Lock {
                     self.end(index, end, *at_ms, &mut rows);
                 }
                 Some(Outcome::Ended)
+            }
+            Command::Enter { key, owner, ttl_ms, is_reentrant, requester, at_ms } => {
+                let waiter = Waiter::new(owner, *ttl_ms, 0, *requester, *at_ms);
+                Some(self.enter(index, key, waiter, *is_reentrant, &mut rows))
+            }
+            Command::Leave { key, owner, at_ms } => {
+                Some(self.leave(index, key, owner, *at_ms, &mut rows))
+            }
+            Command::KeepAlive { key, owner, ttl_ms, requester, at_ms } => {
+                let waiter = Waiter::new(owner, *ttl_ms, 0, *requester, *at_ms);
+                Some(self.keep_alive(index, key, &waiter, &mut rows))
             }
         };
         Applied { outcome, rows }
@@ -65,7 +70,7 @@ impl Lock {
             None if self.leases.len() >= LOCKS_MAX => {
                 Outcome::Full { what: "locks", limit: LOCKS_MAX }
             }
-            None => self.grant(index, key, waiter, at_ms, rows),
+            None => self.grant(index, key, waiter, 0, at_ms, rows),
             Some(lease) if lease.owner == waiter.owner => {
                 let (token, ttl_ms) = (lease.token, waiter.ttl_ms);
                 self.extend(index, key, ttl_ms, at_ms, rows);
@@ -86,12 +91,22 @@ impl Lock {
                 }
             }
         };
-        // A client that still waits receives the returned outcome from the node. If the client no longer waits, its
-        // grant is released.
-        if self.pending.answer(&requester) == Recipient::Abandoned {
-            self.release_undelivered(key, &outcome, at_ms);
-        }
+        self.settle(key, requester, &outcome, at_ms);
         Some(outcome)
+    }
+
+    /// Ends a request that was decided without waiting. The node sends the outcome to the client. If the client no
+    /// longer waits, its grant is released.
+    pub(crate) fn settle(
+        &mut self,
+        key: &Arc<str>,
+        requester: Requester,
+        outcome: &Outcome,
+        at_ms: u64,
+    ) {
+        if matches!(self.pending.answer(&requester), Recipient::Abandoned | Recipient::Cancelled) {
+            self.release_undelivered(key, outcome, at_ms);
+        }
     }
 
     fn queue(&mut self, index: LogIndex, key: &Arc<str>, waiter: Waiter, rows: &mut Vec<Row>) {
@@ -109,11 +124,12 @@ impl Lock {
         }
     }
 
-    fn grant(
+    pub(crate) fn grant(
         &mut self,
         index: LogIndex,
         key: &Arc<str>,
         waiter: Waiter,
+        holds: u32,
         at_ms: u64,
         rows: &mut Vec<Row>,
     ) -> Outcome {
@@ -128,7 +144,9 @@ impl Lock {
             requester,
             granted_ms: at_ms,
             renewed_ms: at_ms,
+            holds,
         };
+        self.connections.add_lease(requester.connection, key);
         rows.push(rows::lease(key, &lease));
         let before = self.leases.insert(Arc::clone(key), lease);
         assert!(before.is_none(), "lock {key} was granted although it is held: {before:?}");
@@ -137,7 +155,7 @@ impl Lock {
         Outcome::Granted { token, ttl_ms }
     }
 
-    fn extend(
+    pub(crate) fn extend(
         &mut self,
         index: LogIndex,
         key: &Arc<str>,
@@ -173,7 +191,7 @@ impl Lock {
         }
     }
 
-    fn release(
+    pub(crate) fn release(
         &mut self,
         index: LogIndex,
         key: &Arc<str>,
@@ -203,7 +221,8 @@ impl Lock {
 
     /// Ends the current lease, and grants the lock to the next waiter.
     fn grant_next(&mut self, index: LogIndex, key: &Arc<str>, at_ms: u64, rows: &mut Vec<Row>) {
-        self.leases.remove(key).expect("checked by the caller");
+        let ended = self.leases.remove(key).expect("checked by the caller");
+        self.connections.remove_lease(ended.requester.connection, key);
         let first = self.queues.get(key).and_then(|queue| queue.keys().next().copied());
         let Some(ticket) = first else {
             rows.push(rows::no_lease(key));
@@ -212,7 +231,7 @@ impl Lock {
         };
         let waiter = self.take_waiter(key, ticket, rows).expect("found above");
         let requester = waiter.requester;
-        let outcome = self.grant(index, key, waiter, at_ms, rows);
+        let outcome = self.grant(index, key, waiter, 0, at_ms, rows);
         self.reply(key, requester, outcome, at_ms);
     }
 

@@ -24,7 +24,20 @@ pub(crate) fn request(request: &Request) -> Result<(), Refusal> {
             key(lock)?;
             lease.map_or(Ok(()), ttl)
         }
-        Request::Release { key: lock, token: _ } => key(lock),
+        Request::Enter { key: lock, owner, ttl: lease, is_reentrant: _ }
+        | Request::KeepAlive { key: lock, owner, ttl: lease } => {
+            key(lock)?;
+            name("owner", owner, OWNER_BYTES_MAX)?;
+            ttl(*lease)
+        }
+        Request::Leave { key: lock, owner } => {
+            key(lock)?;
+            name("owner", owner, OWNER_BYTES_MAX)
+        }
+        Request::Release { key: lock, token: _ } | Request::Cancel { key: lock, id: _ } => {
+            key(lock)
+        }
+        Request::EndWithConnection(_) => Ok(()),
     }
 }
 

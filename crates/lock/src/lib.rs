@@ -37,11 +37,20 @@
 //! that has timed out is never granted afterwards. If the connection closes, its requests leave the queue. If such a
 //! request has just been granted the lock, the grant is released, unless it was renewed since.
 //!
+//! # Counted holds
+//!
+//! Clients of Nacos know no tokens. They name their owner in each request, and a reentrant owner can hold a lock several
+//! times. `Enter` adds a hold, `Leave` removes one, and the lease ends with the last one. These two requests are not
+//! idempotent. `Enter` never waits: a client queues with `Acquire`, whose grant has no hold until the client enters.
+//!
+//! After `EndWithConnection`, a connection's leases end when it closes. This is known only to the node of the
+//! connection. If that node fails, the leases expire, unless their owners renew them through another node.
+//!
 //! # State
 //!
 //! | table | key | value |
 //! |---|---|---|
-//! | 0 | the lock's key | version byte, postcard of (key, `Lease`) |
+//! | 0 | the lock's key | version byte, postcard of (key, `Lease`); in version 2 also the number of holds |
 //! | 1 | the lock's key (`base::push_part`), ticket in 8 bytes, big-endian | version byte, postcard of (key, ticket, `Waiter`) |
 //!
 //! # Invariants
@@ -50,7 +59,7 @@
 //! * fencing: later grants of a key have greater tokens, even if the lock was free in between. A
 //!   token is the log index of its grant.
 //! * never early: `ended ≥ applied(grant or latest renewal, on the leader that ends the lease) +
-//!   ttl`, by that leader's clock. Exceptions are releases and grants whose client is gone.
+//!   ttl`, by that leader's clock. Exceptions are releases, and leases whose client is gone.
 //! * order: `ticket(granted waiter) = min(tickets of the key's queue)`.
 //! * bounded: `leases ≤ LOCKS_MAX`, `waiters of a key ≤ WAITERS_PER_LOCK_MAX`, `waiters ≤ WAITERS_MAX`. Every waiter
 //!   leaves the queue after its `wait`, counted anew after a change of the leader.
@@ -80,6 +89,8 @@
 
 mod apply;
 mod check;
+mod connections;
+mod holds;
 mod lock;
 mod model;
 mod pending;

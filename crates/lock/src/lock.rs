@@ -4,6 +4,7 @@ use crate::{
     Command, Input, Lease, LeaseEnd, Outcome, Output, Reply, Request, Requester, View, ViewUpdate,
     Waiter,
     check::{self, millis},
+    connections::Connections,
     pending::{ANSWER_TIMEOUT, PendingAcquires, Recipient},
     timers::{TimerKey, Timers},
 };
@@ -33,6 +34,7 @@ pub struct Lock {
     pub(crate) before_reset: BTreeSet<Arc<str>>,
     pub(crate) restoring: bool,
     pub(crate) pending: PendingAcquires,
+    pub(crate) connections: Connections,
     is_leader: bool,
     timers: Timers,
     /// Lower bound of the locks whose timers a new leader must still set. `None` if none are left.
@@ -62,6 +64,7 @@ impl Lock {
             Input::Closed(connection) => {
                 let places = self.pending.close(connection);
                 self.remove_waiters(now, places);
+                self.end_leases_of(now, connection);
             }
             Input::Leads(leads) => self.set_leader(now, leads),
             Input::Applied => self.update_timers(now),
@@ -106,16 +109,25 @@ impl Lock {
             self.outputs.push_back(Output::Reply { to, id, reply: Reply::Refused(why) });
             return;
         }
-        if matches!(request, Request::Acquire { .. }) && self.pending.len() >= PENDING_MAX {
+        let acquires = matches!(request, Request::Acquire { .. } | Request::Enter { .. });
+        if acquires && self.pending.len() >= PENDING_MAX {
             let full =
                 Outcome::Full { what: "pending lock requests on this node", limit: PENDING_MAX };
             self.outputs.push_back(Output::Reply { to, id, reply: Reply::Outcome(full) });
             return;
         }
+        let output = match self.command(now, Requester { connection: to, id }, request) {
+            Some(command) => Output::Propose { to, id, command },
+            None => Output::Reply { to, id, reply: Reply::Outcome(Outcome::Ended) },
+        };
+        self.outputs.push_back(output);
+    }
+
+    /// Command for a valid request. Requests that concern only this node have none, and are carried out here.
+    fn command(&mut self, now: Now, requester: Requester, request: Request) -> Option<Command> {
         let at_ms = now.unix_ms;
-        let command = match request {
+        Some(match request {
             Request::Acquire { key, owner, ttl, wait } => {
-                let requester = Requester { connection: to, id };
                 let until = now.instant.after(wait).after(ANSWER_TIMEOUT);
                 self.pending.insert(requester, Arc::clone(&key), until);
                 let (ttl_ms, wait_ms) = (millis(ttl), millis(wait));
@@ -125,8 +137,50 @@ impl Lock {
                 Command::Renew { key, token, ttl_ms: ttl.map(millis), at_ms }
             }
             Request::Release { key, token } => Command::Release { key, token, at_ms },
-        };
-        self.outputs.push_back(Output::Propose { to, id, command });
+            Request::Enter { key, owner, ttl, is_reentrant } => {
+                self.pending.insert(requester, Arc::clone(&key), now.instant.after(ANSWER_TIMEOUT));
+                Command::Enter { key, owner, ttl_ms: millis(ttl), is_reentrant, requester, at_ms }
+            }
+            Request::Leave { key, owner } => Command::Leave { key, owner, at_ms },
+            Request::KeepAlive { key, owner, ttl } => {
+                Command::KeepAlive { key, owner, ttl_ms: millis(ttl), requester, at_ms }
+            }
+            Request::Cancel { key, id } => {
+                self.cancel(now, &key, Requester { id, ..requester });
+                return None;
+            }
+            Request::EndWithConnection(true) => {
+                self.connections.insert(requester.connection);
+                return None;
+            }
+            Request::EndWithConnection(false) => {
+                self.connections.remove(requester.connection);
+                return None;
+            }
+        })
+    }
+
+    fn cancel(&mut self, now: Now, key: &Arc<str>, requester: Requester) {
+        let place = self.pending.cancel(&requester);
+        self.remove_waiters(now, place.into_iter().collect());
+        if let Some(lease) = self.leases.get(key).filter(|lease| lease.requester == requester) {
+            let granted = Outcome::Granted { token: lease.token, ttl_ms: lease.ttl_ms };
+            self.release_undelivered(key, &granted, now.unix_ms);
+        }
+    }
+
+    /// Proposes to end the leases of a closed connection, if it has requested that. If the proposal is lost, they expire.
+    fn end_leases_of(&mut self, now: Now, connection: ConnectionId) {
+        let ends = self.connections.remove(connection).into_iter().filter_map(|key| {
+            let lease = self.leases.get(&key)?;
+            let (token, renewed) = (lease.token, lease.renewed);
+            (lease.requester.connection == connection).then_some(LeaseEnd { key, token, renewed })
+        });
+        for leases in ends.collect::<Vec<_>>().chunks(ENDED_MAX) {
+            let command =
+                Command::End { leases: leases.to_vec(), waiters: Vec::new(), at_ms: now.unix_ms };
+            self.outputs.push_back(Output::ProposeInternal(command));
+        }
     }
 
     /// Proposes to remove abandoned waiters from their queues. If the proposal is lost, the waiters are removed when
@@ -201,7 +255,7 @@ impl Lock {
         self.schedule_timers(now);
         self.propose_expired(now);
         while let Some((requester, pending)) = self.pending.expired(now.instant) {
-            if !pending.abandoned {
+            if pending.recipient != Recipient::Abandoned {
                 let Requester { connection: to, id } = requester;
                 self.outputs.push_back(Output::Reply { to, id, reply: Reply::Unknown });
             }
@@ -239,21 +293,23 @@ impl Lock {
         outcome: Outcome,
         at_ms: u64,
     ) {
-        match (self.pending.answer(&requester), outcome) {
-            (Recipient::Foreign, _) => {}
-            (Recipient::Client, outcome) => {
-                let Requester { connection: to, id } = requester;
-                let reply = Reply::Outcome(outcome);
-                self.outputs.push_back(Output::Reply { to, id, reply });
+        let outcome = match self.pending.answer(&requester) {
+            Recipient::Foreign => return,
+            Recipient::Abandoned => return self.release_undelivered(key, &outcome, at_ms),
+            Recipient::Cancelled => {
+                self.release_undelivered(key, &outcome, at_ms);
+                Outcome::TimedOut
             }
-            (Recipient::Abandoned, outcome) => self.release_undelivered(key, &outcome, at_ms),
-        }
+            Recipient::Client => outcome,
+        };
+        let Requester { connection: to, id } = requester;
+        self.outputs.push_back(Output::Reply { to, id, reply: Reply::Outcome(outcome) });
     }
 
     /// Releases a grant whose client no longer waits. This has no effect if the lease was renewed after the grant,
     /// because its owner may rely on the renewal.
     pub(crate) fn release_undelivered(&mut self, key: &Arc<str>, outcome: &Outcome, at_ms: u64) {
-        if let Outcome::Granted { token, .. } = outcome {
+        if let Outcome::Granted { token, .. } | Outcome::Holds { token, .. } = outcome {
             let renewed = LogIndex(token.0);
             let leases = vec![LeaseEnd { key: Arc::clone(key), token: *token, renewed }];
             let command = Command::End { leases, waiters: Vec::new(), at_ms };

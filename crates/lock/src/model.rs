@@ -43,6 +43,10 @@ pub struct Lease {
     pub granted_ms: u64,
     /// Wall clock at the latest renewal in milliseconds, for display only.
     pub renewed_ms: u64,
+    /// Number of times that the owner has entered the lock and not left it. Zero for a lease that was only acquired.
+    /// Stored behind the other fields, since version 2 of the row.
+    #[serde(skip)]
+    pub holds: u32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,6 +58,18 @@ pub struct Waiter {
     pub requester: Requester,
     /// Wall clock at the request in milliseconds, for display only.
     pub since_ms: u64,
+}
+
+impl Waiter {
+    pub(crate) fn new(
+        owner: &Arc<str>,
+        ttl_ms: u64,
+        wait_ms: u64,
+        requester: Requester,
+        since_ms: u64,
+    ) -> Self {
+        Self { owner: Arc::clone(owner), ttl_ms, wait_ms, requester, since_ms }
+    }
 }
 
 /// Identifies a lease to end. It no longer matches if the lease was renewed.

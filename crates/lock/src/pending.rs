@@ -17,8 +17,7 @@ pub(crate) struct PendingAcquire {
     pub(crate) key: Arc<str>,
     /// Log index of the request, by which the queue is sorted. `None` until the request is queued.
     pub(crate) ticket: Option<LogIndex>,
-    /// Whether the client no longer waits for the reply. A grant is then released.
-    pub(crate) abandoned: bool,
+    pub(crate) recipient: Recipient,
     /// Time at which the request is answered with "unknown".
     pub(crate) until: Instant,
 }
@@ -31,7 +30,7 @@ pub(crate) struct PendingAcquires {
 }
 
 /// Determines who receives the outcome of an acquire request.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Recipient {
     /// This node does not reply: another node or an earlier generation received the request, or the reply was already
     /// sent.
@@ -40,11 +39,13 @@ pub(crate) enum Recipient {
     Client,
     /// The client no longer waits, so a grant must be released.
     Abandoned,
+    /// The client has withdrawn the request. A grant must be released, and the client still needs a reply.
+    Cancelled,
 }
 
 impl PendingAcquires {
     pub(crate) fn insert(&mut self, requester: Requester, key: Arc<str>, until: Instant) {
-        let pending = PendingAcquire { key, ticket: None, abandoned: false, until };
+        let pending = PendingAcquire { key, ticket: None, recipient: Recipient::Client, until };
         let before = self.all.insert(requester, pending);
         assert!(before.is_none(), "request ids are unique: {requester:?}");
         self.order.insert((until, requester));
@@ -54,16 +55,12 @@ impl PendingAcquires {
     pub(crate) fn queued(&mut self, requester: &Requester, ticket: LogIndex) -> bool {
         let Some(pending) = self.all.get_mut(requester) else { return false };
         pending.ticket = Some(ticket);
-        pending.abandoned
+        pending.recipient != Recipient::Client
     }
 
     /// Removes a request whose outcome is known.
     pub(crate) fn answer(&mut self, requester: &Requester) -> Recipient {
-        match self.remove(requester) {
-            None => Recipient::Foreign,
-            Some(PendingAcquire { abandoned: true, .. }) => Recipient::Abandoned,
-            Some(PendingAcquire { abandoned: false, .. }) => Recipient::Client,
-        }
+        self.remove(requester).map_or(Recipient::Foreign, |pending| pending.recipient)
     }
 
     pub(crate) fn remove(&mut self, requester: &Requester) -> Option<PendingAcquire> {
@@ -82,9 +79,17 @@ impl PendingAcquires {
         let PendingAcquire { key, ticket, until: before, .. } = self.remove(requester)?;
         let until = until.min(before);
         let place = ticket.map(|ticket| (Arc::clone(&key), ticket));
-        self.all.insert(*requester, PendingAcquire { key, ticket, abandoned: true, until });
+        let recipient = Recipient::Abandoned;
+        self.all.insert(*requester, PendingAcquire { key, ticket, recipient, until });
         self.order.insert((until, *requester));
         place
+    }
+
+    /// Marks a request as withdrawn. Returns its key and ticket, if it is queued.
+    pub(crate) fn cancel(&mut self, requester: &Requester) -> Option<(Arc<str>, LogIndex)> {
+        let pending = self.all.get_mut(requester).filter(|it| it.recipient == Recipient::Client)?;
+        pending.recipient = Recipient::Cancelled;
+        Some((Arc::clone(&pending.key), pending.ticket?))
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -97,7 +102,7 @@ impl PendingAcquires {
         let last = Requester { connection, id: RequestId(u64::MAX) };
         let mut places = Vec::new();
         for (_, pending) in self.all.range_mut(first..=last) {
-            pending.abandoned = true;
+            pending.recipient = Recipient::Abandoned;
             places.extend(pending.ticket.map(|ticket| (Arc::clone(&pending.key), ticket)));
         }
         places

@@ -1,7 +1,7 @@
 //! Requests, replicated commands and replies.
 
 use crate::{LeaseEnd, Requester, Token};
-use base::{Duration, Limit, LogIndex};
+use base::{Duration, Limit, LogIndex, RequestId};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
@@ -32,6 +32,22 @@ pub enum Request {
         /// without tokens use this.
         token: Option<Token>,
     },
+    /// Acquires a lock if it is free, or renews the owner's lease, and adds a hold.
+    Enter {
+        key: Arc<str>,
+        owner: Arc<str>,
+        ttl: Duration,
+        /// Whether the owner may already have a hold.
+        is_reentrant: bool,
+    },
+    /// Removes a hold of the owner. The last one releases the lock.
+    Leave { key: Arc<str>, owner: Arc<str> },
+    /// Renews the owner's lease, whatever its token is.
+    KeepAlive { key: Arc<str>, owner: Arc<str>, ttl: Duration },
+    /// Withdraws an `Acquire` of this connection. If it was granted and not renewed since, the lock is released.
+    Cancel { key: Arc<str>, id: RequestId },
+    /// Sets whether the leases of this connection end when it closes. Applies to leases that it acquires later.
+    EndWithConnection(bool),
 }
 
 /// Replicated command. Contains everything that `apply` needs besides the replicated state, so that every node gets the
@@ -74,6 +90,32 @@ pub enum Command {
         /// Wall clock of the proposer in milliseconds.
         at_ms: u64,
     },
+    /// Replicated form of `Request::Enter`.
+    Enter {
+        key: Arc<str>,
+        owner: Arc<str>,
+        ttl_ms: u64,
+        is_reentrant: bool,
+        requester: Requester,
+        /// Wall clock of the proposer in milliseconds.
+        at_ms: u64,
+    },
+    /// Replicated form of `Request::Leave`.
+    Leave {
+        key: Arc<str>,
+        owner: Arc<str>,
+        /// Wall clock of the proposer in milliseconds.
+        at_ms: u64,
+    },
+    /// Replicated form of `Request::KeepAlive`.
+    KeepAlive {
+        key: Arc<str>,
+        owner: Arc<str>,
+        ttl_ms: u64,
+        requester: Requester,
+        /// Wall clock of the proposer in milliseconds.
+        at_ms: u64,
+    },
 }
 
 /// Outcome of a command, identical on every node.
@@ -84,7 +126,12 @@ pub enum Outcome {
         token: Token,
         ttl_ms: u64,
     },
-    /// Another owner holds the lock; nothing changed.
+    /// The owner has entered or left the lock, and still holds it this many times.
+    Holds {
+        token: Token,
+        count: u32,
+    },
+    /// Another owner holds the lock, or the same owner and the lock is not reentrant; nothing changed.
     Held {
         owner: Arc<str>,
         token: Token,
@@ -96,7 +143,7 @@ pub enum Outcome {
         ttl_ms: u64,
     },
     Released,
-    /// No lease has this token; nothing changed.
+    /// No lease has this token or owner; nothing changed.
     NotHeld {
         /// Token of the current lease, if the lock is held.
         current: Option<Token>,
@@ -107,7 +154,7 @@ pub enum Outcome {
         what: &'static str,
         limit: usize,
     },
-    /// Outcome of `End`, which no client waits for.
+    /// Outcome of `End`, `Cancel` and `EndWithConnection`, which cannot fail.
     Ended,
 }
 
@@ -141,6 +188,7 @@ impl Reply {
             Self::Refused(Refusal::TooLong { .. }) => Some(Limit::NameLength),
             Self::Outcome(
                 Outcome::Granted { .. }
+                | Outcome::Holds { .. }
                 | Outcome::Held { .. }
                 | Outcome::TimedOut
                 | Outcome::Renewed { .. }

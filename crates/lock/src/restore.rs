@@ -1,6 +1,6 @@
 //! Restores the state from rows, at start and after a snapshot was installed.
 
-use crate::{Lock, Outcome, Output, Reply, Requester, rows};
+use crate::{Lock, Outcome, Output, Reply, Requester, pending::Recipient, rows};
 use base::Row;
 use std::sync::Arc;
 
@@ -64,7 +64,7 @@ impl Lock {
             }
             Some(_) | None => {
                 let pending = self.pending.remove(&requester);
-                if pending.is_some_and(|pending| !pending.abandoned) {
+                if pending.is_some_and(|pending| pending.recipient != Recipient::Abandoned) {
                     let Requester { connection: to, id } = requester;
                     self.outputs.push_back(Output::Reply { to, id, reply: Reply::Unknown });
                 }

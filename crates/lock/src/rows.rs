@@ -9,8 +9,10 @@ pub(crate) const LEASES: u8 = 0;
 /// Number of the table of waiting requests.
 pub const WAITERS: u8 = 1;
 
-/// Format version of all values.
+/// Format version of waiters, and of leases without holds.
 const VERSION: u8 = 1;
+/// Format version of leases with holds.
+const VERSION_HOLDS: u8 = 2;
 
 fn lease_key(key: &str) -> Vec<u8> {
     key.as_bytes().to_vec()
@@ -24,7 +26,11 @@ fn waiter_key(key: &str, ticket: LogIndex) -> Vec<u8> {
 }
 
 pub(crate) fn lease(key: &Arc<str>, lease: &Lease) -> Row {
-    Row { table: LEASES, key: lease_key(key), value: Some(encoded(&(key, lease))) }
+    let value = match lease.holds {
+        0 => encoded(VERSION, &(key, lease)),
+        holds => encoded(VERSION_HOLDS, &(key, lease, holds)),
+    };
+    Row { table: LEASES, key: lease_key(key), value: Some(value) }
 }
 
 pub(crate) fn no_lease(key: &str) -> Row {
@@ -32,7 +38,7 @@ pub(crate) fn no_lease(key: &str) -> Row {
 }
 
 pub(crate) fn waiter(key: &Arc<str>, ticket: LogIndex, waiter: &Waiter) -> Row {
-    let value = Some(encoded(&(key, ticket, waiter)));
+    let value = Some(encoded(VERSION, &(key, ticket, waiter)));
     Row { table: WAITERS, key: waiter_key(key, ticket), value }
 }
 
@@ -51,13 +57,18 @@ pub(crate) fn read(row: &Row) -> Result<Read, String> {
         return Err(format!("lock table {}: unexpected deleted row in a snapshot", row.table));
     };
     let (read, key) = match row.table {
+        LEASES if value.first() == Some(&VERSION_HOLDS) => {
+            let (key, lease, holds): (Arc<str>, Lease, u32) = decoded(row, VERSION_HOLDS, value)?;
+            let expected = lease_key(&key);
+            (Read::Lease(key, Lease { holds, ..lease }), expected)
+        }
         LEASES => {
-            let (key, lease): (Arc<str>, Lease) = decoded(row, value)?;
+            let (key, lease): (Arc<str>, Lease) = decoded(row, VERSION, value)?;
             let expected = lease_key(&key);
             (Read::Lease(key, lease), expected)
         }
         WAITERS => {
-            let (key, ticket, waiter): (Arc<str>, LogIndex, Waiter) = decoded(row, value)?;
+            let (key, ticket, waiter): (Arc<str>, LogIndex, Waiter) = decoded(row, VERSION, value)?;
             let expected = waiter_key(&key, ticket);
             (Read::Waiter(key, ticket, waiter), expected)
         }
@@ -73,16 +84,16 @@ pub(crate) fn read(row: &Row) -> Result<Read, String> {
     Ok(read)
 }
 
-fn encoded(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_extend(value, vec![VERSION]).expect("encoding to memory cannot fail")
+fn encoded(version: u8, value: &impl Serialize) -> Vec<u8> {
+    postcard::to_extend(value, vec![version]).expect("encoding to memory cannot fail")
 }
 
-fn decoded<T: DeserializeOwned>(row: &Row, bytes: &[u8]) -> Result<T, String> {
+fn decoded<T: DeserializeOwned>(row: &Row, expected: u8, bytes: &[u8]) -> Result<T, String> {
     let Some((&version, bytes)) = bytes.split_first() else {
         return Err(unreadable(row, "the value is empty"));
     };
-    if version != VERSION {
-        let why = format!("unsupported format version {version}, expected {VERSION}");
+    if version != expected {
+        let why = format!("unsupported format version {version}, expected {expected}");
         return Err(unreadable(row, &why));
     }
     match postcard::take_from_bytes(bytes) {

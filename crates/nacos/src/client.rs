@@ -2,7 +2,7 @@
 
 use crate::{
     Payload, UdpSubscription, config_listeners::ConfigListeners, fuzzy_watch::Watches,
-    subscriptions::Subscriptions,
+    lock_waits::LockWaits, subscriptions::Subscriptions,
 };
 use base::Now;
 use config::ConfigKey;
@@ -29,6 +29,9 @@ pub(crate) struct Client {
     pub(crate) listening: ConfigListeners,
     pub(crate) watched_services: Watches<ServiceKey>,
     pub(crate) watched_configs: Watches<ConfigKey>,
+    pub(crate) lock_waits: LockWaits,
+    /// Whether the client's locks are released when the connection closes.
+    pub(crate) ends_locks: bool,
     /// UDP subscription requested by the running operation, for the node's `UdpSession`.
     pub(crate) udp: Option<UdpSubscription>,
     /// Id of the last request sent on the stream.
@@ -53,6 +56,7 @@ impl Client {
             listening,
             watched_services,
             watched_configs,
+            lock_waits,
             last_request_id,
             ..
         } = self;
@@ -64,6 +68,7 @@ impl Client {
         payloads.extend(listening.send(now, &mut next_request));
         payloads.extend(watched_services.send(now, &mut next_request));
         payloads.extend(watched_configs.send(now, &mut next_request));
+        payloads.extend(lock_waits.send(now.instant, &mut next_request));
         payloads
     }
 }

@@ -77,6 +77,7 @@ mod json;
 mod limits;
 mod liveness;
 mod lock_ops;
+mod lock_waits;
 mod login_errors;
 mod metric;
 mod multipart;
@@ -98,6 +99,7 @@ mod udp;
 
 pub use grpc::{grpc_api, result_code};
 pub use limits::{CALLS_MAX, LISTENED_KEYS_MAX, Limits, POLL_HOLD_MAX};
+pub use lock_waits::LOCK_WAITS_MAX;
 pub use metric::{AdmittedRequest, DeniedInstance, Metric, PushKind};
 pub use payload::{Any, Metadata, Payload};
 pub use routes::{

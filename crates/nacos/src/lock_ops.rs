@@ -1,12 +1,14 @@
-//! Locks: gRPC `LockOperationRequest`. As in Nacos, these locks have no owner: any client can release a lock, and its
-//! holder cannot acquire it a second time. The locks are the same as in Trine's own API, with the same keys, leases
-//! and fencing tokens.
+//! Locks: gRPC `LockOperationRequest`. They are the same locks as in Trine's own API, with the same keys, leases and
+//! fencing tokens.
+//!
+//! Clients since Nacos 3.3 name an owner, which can enter a lock again, renew it and [wait](crate::lock_waits) for it.
+//! Without an owner, any client can release a lock, and its holder cannot acquire it a second time.
 
 use crate::{
     error::ApiError,
     grpc, json,
+    lock_waits::{LOCK_WAITS_MAX, WaitKey},
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::{Response, Transport},
 };
 use access::Resource;
 use base::Duration;
@@ -15,8 +17,6 @@ use lock::{Outcome, Reply, Request};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// The only lock type of Nacos 3.0.
-const NACOS_LOCK: &str = "NACOS_LOCK";
 /// Lease if the request contains no time, or a negative one.
 const TTL_DEFAULT: Duration = Duration::from_secs(30);
 /// Maximum lease. Requests for longer ones get this one.
@@ -24,38 +24,44 @@ const TTL_MAX: Duration = Duration::from_secs(1_800);
 
 #[derive(Debug)]
 pub(crate) struct LockOperation {
-    command: Command,
+    key: Arc<str>,
+    /// An invalid request is refused with this text of Nacos, after the permission for the lock was checked.
+    command: Result<Command, String>,
 }
 
 #[derive(Debug)]
-enum Command {
-    Acquire {
-        key: Arc<str>,
-        ttl: Duration,
-    },
-    Release {
-        key: Arc<str>,
-    },
-    /// Invalid request, refused with this text of Nacos after the permission for the lock was checked.
-    Invalid {
-        key: Arc<str>,
-        reason: String,
-    },
+struct Command {
+    kind: OperationKind,
+    lock_type: LockType,
+    owner: Option<Arc<str>>,
+    ttl: Duration,
+    /// Zero if the client does not wait for a held lock.
+    wait: Duration,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub(crate) enum LockType {
+    /// The only type before Nacos 3.3. It is not reentrant.
+    NacosLock,
+    Reentrant,
+    NonReentrant,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum OperationKind {
+    Acquire,
+    Release,
+    Renew,
+    CancelWait,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct Body {
     lock_instance: Option<LockInstance>,
-    lock_operation_enum: Option<OperationKind>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-enum OperationKind {
-    Acquire,
-    Release,
-    Expire,
+    #[serde(deserialize_with = "json::text")]
+    lock_operation_enum: Option<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -68,93 +74,201 @@ struct LockInstance {
     expired_time: Option<f64>,
     #[serde(deserialize_with = "json::text")]
     lock_type: Option<String>,
+    #[serde(deserialize_with = "json::text")]
+    owner: Option<String>,
+    /// In milliseconds.
+    #[serde(deserialize_with = "json::number")]
+    wait_time: Option<f64>,
 }
 
 #[derive(Serialize)]
-struct LockResult {
+#[serde(rename_all = "camelCase")]
+struct Fields<'a> {
+    /// Read by clients before 3.3.
     result: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lock_result: Option<LockResult<'a>>,
+    /// Only sent by Trine. SDKs ignore it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fencing_token: Option<u64>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct LockResult<'a> {
+    success: bool,
+    /// The Java SDK renews a lock only if its first `ACQUIRE` returns 1.
+    reentrant_count: u32,
+    /// Position in the queue, or -1.
+    wait_position: i64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error_message: Option<&'a str>,
 }
 
 impl LockOperation {
     pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
         let Body { lock_instance, lock_operation_enum } = grpc::read(body)?;
-        let LockInstance { key, expired_time, lock_type } = lock_instance.unwrap_or_default();
-        let name: Arc<str> = key.as_deref().unwrap_or_default().into();
-        let invalid = |reason: String| Command::Invalid { key: name.clone(), reason };
-        let command = match (lock_operation_enum, key, lock_type) {
-            (None | Some(OperationKind::Expire), ..) => {
-                invalid("There is no Handler of such operations!".into())
-            }
-            (Some(_), None, _) | (Some(_), _, None) => {
-                invalid("lockType or lockKey is null.".into())
-            }
-            (Some(_), Some(_), Some(kind)) if kind != NACOS_LOCK => {
-                invalid(format!("lockType: {kind} is not exist."))
-            }
-            (Some(OperationKind::Release), ..) => Command::Release { key: name },
-            (Some(OperationKind::Acquire), ..) => {
-                Command::Acquire { key: name, ttl: ttl(expired_time) }
-            }
-        };
-        Ok(Self { command }.into())
+        let instance = lock_instance.unwrap_or_default();
+        let key = instance.key.as_deref().unwrap_or_default().into();
+        Ok(Self { key, command: Command::parse(lock_operation_enum.as_deref(), instance) }.into())
     }
 }
 
-fn ttl(expired_time: Option<f64>) -> Duration {
-    match expired_time {
-        Some(millis) if millis >= 0.0 => {
-            Duration::from_millis(millis as u64).clamp(lock::TTL_MIN, TTL_MAX)
+impl Command {
+    fn parse(kind: Option<&str>, instance: LockInstance) -> Result<Self, String> {
+        let kind = match kind {
+            Some("ACQUIRE") => OperationKind::Acquire,
+            Some("RELEASE") => OperationKind::Release,
+            Some("RENEW") => OperationKind::Renew,
+            Some("CANCEL_WAIT") => OperationKind::CancelWait,
+            Some(_) | None => return Err("There is no Handler of such operations!".into()),
+        };
+        let lock_type = match instance.key.and(instance.lock_type).as_deref() {
+            None => return Err("lockType or lockKey is null.".into()),
+            Some("NACOS_LOCK") => LockType::NacosLock,
+            Some("REENTRANT") => LockType::Reentrant,
+            Some("NON_REENTRANT") => LockType::NonReentrant,
+            Some(other) => return Err(format!("lockType: {other} is not exist.")),
+        };
+        let owner = instance.owner.filter(|owner| !owner.is_empty()).map(Arc::from);
+        if owner.is_none() && (lock_type != LockType::NacosLock || kind == OperationKind::Renew) {
+            return Err("owner is null: only the owner of a lock can enter or renew it.".into());
         }
-        Some(_) | None => TTL_DEFAULT,
+        let ttl =
+            millis(instance.expired_time).unwrap_or(TTL_DEFAULT).clamp(lock::TTL_MIN, TTL_MAX);
+        let wait = millis(instance.wait_time).unwrap_or_default().min(lock::WAIT_MAX);
+        Ok(Self { kind, lock_type, owner, ttl, wait })
     }
+}
+
+/// `None` for a missing or negative number.
+fn millis(number: Option<f64>) -> Option<Duration> {
+    number.filter(|millis| *millis >= 0.0).map(|millis| Duration::from_millis(millis as u64))
 }
 
 impl Operate for LockOperation {
     fn requirement(&self) -> Requirement {
-        let (Command::Acquire { key, .. }
-        | Command::Release { key }
-        | Command::Invalid { key, .. }) = &self.command;
-        Requirement::write(Resource::Lock(Arc::clone(key)))
+        Requirement::write(Resource::Lock(Arc::clone(&self.key)))
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
-        Step::Request(edge::Request::Lock(match &self.command {
-            Command::Acquire { key, ttl } => {
+        let command = match &self.command {
+            Ok(command) => command,
+            Err(reason) => return refuse(context, reason),
+        };
+        let (key, ttl) = (Arc::clone(&self.key), command.ttl);
+        Step::Request(edge::Request::Lock(match (command.kind, command.owner.clone()) {
+            (OperationKind::Acquire, Some(owner)) => {
+                let is_reentrant = command.lock_type == LockType::Reentrant;
+                Request::Enter { key, owner, ttl, is_reentrant }
+            }
+            (OperationKind::Acquire, None) => {
                 // Each request has its own owner. Otherwise a second request of the same client would also get the
                 // lock.
                 let owner = format!("nacos-{}-{}", context.facts.connection, context.call.0);
-                let (key, ttl, wait) = (Arc::clone(key), *ttl, Duration::ZERO);
-                Request::Acquire { key, owner: owner.into(), ttl, wait }
+                Request::Acquire { key, owner: owner.into(), ttl, wait: Duration::ZERO }
             }
-            Command::Release { key } => Request::Release { key: Arc::clone(key), token: None },
-            Command::Invalid { reason, .. } => {
-                return Step::Respond(refusal_response(context.transport, reason));
+            (OperationKind::Release, Some(owner)) => Request::Leave { key, owner },
+            (OperationKind::Release, None) => Request::Release { key, token: None },
+            (OperationKind::Renew, owner) => {
+                Request::KeepAlive { key, owner: owner.expect("checked by `parse`"), ttl }
+            }
+            (OperationKind::CancelWait, _) => {
+                self.end_wait(context);
+                return succeed(context, 0, None);
             }
         }))
     }
 
     fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
         let Event::Reply(edge::Reply::Lock(reply)) = event else { return fail(event) };
-        let result_response = |result| Step::Respond(context.transport.ok(LockResult { result }));
-        match reply {
-            Reply::Outcome(
-                Outcome::Granted { .. } | Outcome::Renewed { .. } | Outcome::Released,
-            ) => result_response(true),
-            Reply::Outcome(
-                Outcome::Held { .. } | Outcome::TimedOut | Outcome::NotHeld { .. } | Outcome::Ended,
-            ) => result_response(false),
-            Reply::Outcome(Outcome::Full { what, limit }) => {
-                let reason = format!("there are {limit} {what} already");
-                Step::Respond(refusal_response(context.transport, &reason))
+        let outcome = match reply {
+            Reply::Outcome(outcome) => outcome,
+            Reply::Unknown => return Step::Fail(Unavailable::OutcomeUnknown.into()),
+            Reply::Refused(reason) => return refuse(context, &reason.to_string()),
+        };
+        match outcome {
+            Outcome::Holds { token, count } => {
+                self.end_wait(context);
+                succeed(context, count, Some(token))
             }
-            Reply::Unknown => Step::Fail(Unavailable::OutcomeUnknown.into()),
-            Reply::Refused(reason) => {
-                Step::Respond(refusal_response(context.transport, &reason.to_string()))
+            Outcome::Granted { token, .. } => succeed(context, 1, Some(token)),
+            Outcome::Renewed { token, .. } => {
+                let count = context.views.lock(&self.key).map_or(0, |view| view.lease.holds);
+                succeed(context, count, Some(token))
+            }
+            Outcome::Released | Outcome::Ended => succeed(context, 0, None),
+            Outcome::Held { owner, .. } => self.wait_for(context, &owner),
+            Outcome::TimedOut | Outcome::NotHeld { .. } => {
+                deny(context, "the lock is not held by this owner", None)
+            }
+            Outcome::Full { what, limit } => {
+                refuse(context, &format!("there are {limit} {what} already"))
             }
         }
     }
 }
 
-fn refusal_response(transport: &Transport, reason: &str) -> Response {
-    transport.grpc_response(500, 0, Some(reason), LockResult { result: false })
+impl LockOperation {
+    fn wait_key(&self) -> Option<WaitKey> {
+        Some((Arc::clone(&self.key), self.command.as_ref().ok()?.owner.clone()?))
+    }
+
+    fn end_wait(&self, context: &mut Context<'_>) {
+        if let Some(wait_key) = self.wait_key() {
+            context.client.lock_waits.cancel(&wait_key);
+        }
+    }
+
+    /// Answers `ACQUIRE` of a held lock, and queues the owner if it wants to wait. Clients without an owner are not
+    /// queued, because a notification could not name them; they repeat their request every 2 s.
+    fn wait_for(&self, context: &mut Context<'_>, holder: &str) -> Step {
+        const HELD: &str = "the lock is held by another owner";
+        let (Ok(command), Some(wait_key)) = (&self.command, self.wait_key()) else {
+            return deny(context, HELD, None);
+        };
+        let (key, owner) = wait_key.clone();
+        if *owner == *holder {
+            return deny(
+                context,
+                "the owner holds the lock already, and it is not reentrant",
+                None,
+            );
+        }
+        if command.wait.is_zero() {
+            return deny(context, HELD, None);
+        }
+        let ahead = context.views.lock(&key).map_or(0, |view| view.waiters);
+        let acquire = Request::Acquire { key, owner, ttl: command.ttl, wait: command.wait };
+        match context.client.lock_waits.queue(&wait_key, command.lock_type, ahead, acquire) {
+            Some(position) => deny(context, HELD, Some(position)),
+            None => {
+                refuse(context, &format!("this connection has {LOCK_WAITS_MAX} waiters already"))
+            }
+        }
+    }
+}
+
+fn succeed(context: &Context<'_>, reentrant_count: u32, token: Option<lock::Token>) -> Step {
+    let lock_result =
+        Some(LockResult { success: true, reentrant_count, wait_position: -1, error_message: None });
+    let fencing_token = token.map(|token| token.0);
+    Step::Respond(context.transport.ok(Fields { result: true, lock_result, fencing_token }))
+}
+
+/// Response to a valid request that the state of the lock does not allow.
+fn deny(context: &Context<'_>, reason: &str, position: Option<usize>) -> Step {
+    let lock_result = Some(LockResult {
+        success: false,
+        reentrant_count: 0,
+        wait_position: position.map_or(-1, |position| position as i64),
+        error_message: Some(reason),
+    });
+    Step::Respond(context.transport.ok(Fields { result: false, lock_result, fencing_token: None }))
+}
+
+/// Response to an invalid request, or to one beyond a limit. SDKs throw an exception.
+fn refuse(context: &Context<'_>, reason: &str) -> Step {
+    let fields = Fields { result: false, lock_result: None, fencing_token: None };
+    Step::Respond(context.transport.grpc_response(500, 0, Some(reason), fields))
 }

@@ -157,7 +157,8 @@ impl edge::Session for Session {
             let listened = self.client.listening.deadline();
             let services = self.client.watched_services.deadline();
             let configs = self.client.watched_configs.deadline();
-            [pushed, listened, services, configs].into_iter().flatten().min()
+            let locks = self.client.lock_waits.deadline();
+            [pushed, listened, services, configs, locks].into_iter().flatten().min()
         } else {
             None
         };
@@ -350,9 +351,16 @@ impl Session {
             self.liveness.record_activity(now.instant);
             self.outputs.push_back(Output::Opened { agent: setup.agent });
         }
+        self.set_ends_locks(setup.is_for_locks);
         if setup.wants_abilities {
             let request = self.client.next_request();
             self.outputs.push_back(Output::Stream(setup::abilities(request)));
+        }
+    }
+
+    fn set_ends_locks(&mut self, ends: bool) {
+        if std::mem::replace(&mut self.client.ends_locks, ends) != ends {
+            self.ask(None, edge::Request::Lock(lock::Request::EndWithConnection(ends)));
         }
     }
 
@@ -405,6 +413,9 @@ impl Session {
         self.noted.extend(call.admitted.take().map(Metric::Admitted));
         if let Some(subscription) = self.client.udp.take() {
             self.outputs.push_back(Output::SubscribeUdp(subscription));
+        }
+        while let Some(request) = self.client.lock_waits.next_request(self.newest_ask.next()) {
+            self.ask(None, edge::Request::Lock(request));
         }
         let rendered = match next {
             Step::Request(ask) => {
@@ -468,8 +479,10 @@ impl Session {
     }
 
     fn reply(&mut self, now: Now, views: &impl Views, id: RequestId, reply: edge::Reply) {
-        if let Some(Some(call)) = self.asked.remove(&id) {
-            self.resume(now, views, call, Event::Reply(reply));
+        match self.asked.remove(&id) {
+            Some(Some(call)) => self.resume(now, views, call, Event::Reply(reply)),
+            Some(None) => self.client.lock_waits.record_reply(now.instant, id, &reply),
+            None => {}
         }
     }
 
@@ -511,6 +524,8 @@ impl Session {
     /// Asks the client to connect to `to`, or else to another member, chosen round-robin.
     fn reset(&mut self, views: &impl Views, to: Option<HostPort>) {
         let to = to.or_else(|| members::next_alive_member(views, self.facts.connection.counter));
+        // The client believes that it still holds its locks, and renews them through the next node.
+        self.set_ends_locks(false);
         let request = self.client.next_request();
         self.outputs.push_back(Output::Stream(setup::reset(request, to.as_ref())));
         self.outputs.push_back(Output::Moving);

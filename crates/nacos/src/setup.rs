@@ -22,6 +22,8 @@ pub(crate) struct Setup {
     pub(crate) address: Arc<str>,
     /// Tag for gray versions of configs.
     pub(crate) tag: Option<Arc<str>>,
+    /// Whether the client has opened this connection for locks.
+    pub(crate) is_for_locks: bool,
     /// Whether the client sent its abilities and waits for those of the server. Other clients do not understand the
     /// answer.
     pub(crate) wants_abilities: bool,
@@ -46,6 +48,7 @@ impl Setup {
             application: body.labels.get("AppName").cloned().unwrap_or_default(),
             address: address.trim().into(),
             tag: body.labels.get(TAG_LABEL).filter(|tag| !tag.is_empty()).cloned(),
+            is_for_locks: body.labels.get("module").is_some_and(|module| **module == *"lock"),
             wants_abilities: body.ability_table.is_some_and(|table| !table.is_null()),
         })
     }
@@ -74,8 +77,16 @@ struct ServerRequest<T> {
 }
 
 fn internal_request(kind: &str, request: u64, fields: impl Serialize) -> Payload {
+    server_request(kind, "internal", request, fields)
+}
+
+pub(crate) fn server_request(
+    kind: &str,
+    module: &'static str,
+    request: u64,
+    fields: impl Serialize,
+) -> Payload {
     let request_id = request.to_string();
-    let module = "internal";
     response::payload(
         kind,
         response::to_json(&ServerRequest { headers: Empty {}, request_id, fields, module }),

@@ -649,6 +649,11 @@ fn parse_reply(text: &str) -> edge::Reply {
     let keys = || rest.split(' ').filter(|k| !k.is_empty()).map(config_key).collect();
     match word {
         "granted" => lock_reply(lock::Outcome::Granted { token: lock::Token(4), ttl_ms: 1 }),
+        "holds" => {
+            lock_reply(lock::Outcome::Holds { token: lock::Token(4), count: rest.parse().unwrap() })
+        }
+        "renewed" => lock_reply(lock::Outcome::Renewed { token: lock::Token(4), ttl_ms: 1 }),
+        "timed-out" => lock_reply(lock::Outcome::TimedOut),
         "lock-held" => lock_reply(lock::Outcome::Held { owner: "x".into(), token: lock::Token(4) }),
         "released" => lock_reply(lock::Outcome::Released),
         "not-held" => lock_reply(lock::Outcome::NotHeld { current: None }),

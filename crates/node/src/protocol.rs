@@ -83,6 +83,7 @@ fn of_lock(command: &lock::Command) -> u16 {
     use lock::Command as C;
     match command {
         C::Acquire { .. } | C::Renew { .. } | C::Release { .. } | C::End { .. } => 1,
+        C::Enter { .. } | C::Leave { .. } | C::KeepAlive { .. } => 2,
     }
 }
 

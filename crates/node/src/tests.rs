@@ -78,7 +78,9 @@ fn replied(reply: &Reply) -> String {
             lock::Outcome::Renewed { .. } => "renewed".into(),
             lock::Outcome::Released => "released".into(),
             lock::Outcome::NotHeld { .. } => "not held".into(),
-            lock::Outcome::Full { .. } | lock::Outcome::Ended => format!("{outcome:?}"),
+            lock::Outcome::Holds { .. } | lock::Outcome::Full { .. } | lock::Outcome::Ended => {
+                format!("{outcome:?}")
+            }
         },
         Reply::Lock(reply) => format!("{reply:?}"),
         Reply::Fresh(freshness) => match (freshness.level, freshness.staleness) {

@@ -43,6 +43,7 @@ impl Operation for LockDelete {
             Outcome::NotHeld { current } => Err(not_held(&self.key, current)),
             other @ (Outcome::Granted { .. }
             | Outcome::Held { .. }
+            | Outcome::Holds { .. }
             | Outcome::TimedOut
             | Outcome::Renewed { .. }
             | Outcome::Full { .. }

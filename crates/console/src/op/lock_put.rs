@@ -65,6 +65,7 @@ impl Operation for LockPut {
             Outcome::TimedOut => Err(held(format!("it was not released within {:?}", self.wait))),
             other @ (Outcome::Renewed { .. }
             | Outcome::Released
+            | Outcome::Holds { .. }
             | Outcome::NotHeld { .. }
             | Outcome::Full { .. }
             | Outcome::Ended) => {

@@ -39,6 +39,7 @@ impl Operation for LockRenew {
             Outcome::NotHeld { current } => Err(not_held(&key, current)),
             other @ (Outcome::Granted { .. }
             | Outcome::Held { .. }
+            | Outcome::Holds { .. }
             | Outcome::TimedOut
             | Outcome::Released
             | Outcome::Full { .. }

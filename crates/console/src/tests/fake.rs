@@ -95,6 +95,7 @@ impl Fake {
     pub(super) fn put_lock(&mut self) {
         let requester = lock::Requester { connection: CONNECTION, id: base::RequestId(1) };
         let lease = lock::Lease {
+            holds: 0,
             owner: "alice".into(),
             token: lock::Token(41),
             renewed: LogIndex(43),

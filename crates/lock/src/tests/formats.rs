@@ -1,6 +1,9 @@
 //! Recorded rows of the state tables.
 
-use crate::rows::{self, Read};
+use crate::{
+    Lease,
+    rows::{self, Read},
+};
 use testkit::{Format, decode_row, encode_row, samples};
 
 #[test]
@@ -18,6 +21,8 @@ fn rows_keep_their_encoding() {
     };
     let mut all: Vec<Read> =
         samples().into_iter().map(|(key, lease)| Read::Lease(key, lease)).collect();
+    let entered = samples().into_iter();
+    all.extend(entered.map(|(key, lease, holds)| Read::Lease(key, Lease { holds, ..lease })));
     let waiters = samples().into_iter();
     all.extend(waiters.map(|(key, ticket, waiter)| Read::Waiter(key, ticket, waiter)));
     format.check(env!("CARGO_MANIFEST_DIR"), &all);

@@ -23,9 +23,9 @@ fn requester(id: u64) -> Requester {
 type Line = VecDeque<(LogIndex, Arc<str>)>;
 type State = (BTreeMap<Arc<str>, Lease>, BTreeMap<Arc<str>, BTreeMap<LogIndex, Waiter>>);
 
-/// Reference implementation: the queue of each lock, and the token of each holder.
+/// Reference implementation: the queue of each lock, the token of each holder, and the holds of each token.
 #[derive(Debug, Default)]
-struct Model(BTreeMap<Arc<str>, Line>, BTreeMap<Arc<str>, Token>);
+struct Model(BTreeMap<Arc<str>, Line>, BTreeMap<Arc<str>, Token>, BTreeMap<Token, u32>);
 
 impl Model {
     fn apply(&mut self, index: LogIndex, command: &Command) -> Option<Outcome> {
@@ -76,7 +76,49 @@ impl Model {
                 }
                 Some(Outcome::Ended)
             }
+            Command::Enter { key, owner, is_reentrant, .. } => {
+                Some(self.enter(index, key, owner, *is_reentrant))
+            }
+            Command::Leave { key, owner, .. } => Some(self.leave(index, key, owner)),
+            Command::KeepAlive { key, owner, ttl_ms, .. } => {
+                Some(match self.token_of(key, owner) {
+                    Some(token) => Outcome::Renewed { token, ttl_ms: *ttl_ms },
+                    None => Outcome::NotHeld { current: self.current(key) },
+                })
+            }
         }
+    }
+
+    fn enter(&mut self, index: LogIndex, key: &Arc<str>, owner: &Arc<str>, again: bool) -> Outcome {
+        let line = self.0.entry(key.clone()).or_default();
+        if line.is_empty() {
+            line.push_back((index, owner.clone()));
+            self.1.insert(key.clone(), index.into());
+        }
+        let (holder, token) = (line[0].1.clone(), self.1[key]);
+        let count = self.2.entry(token).or_default();
+        if holder != *owner || (*count > 0 && !again) {
+            return Outcome::Held { owner: holder, token };
+        }
+        *count += 1;
+        Outcome::Holds { token, count: *count }
+    }
+
+    fn leave(&mut self, index: LogIndex, key: &Arc<str>, owner: &str) -> Outcome {
+        let Some(token) = self.token_of(key, owner) else {
+            return Outcome::NotHeld { current: self.current(key) };
+        };
+        let count = self.2.entry(token).or_default();
+        *count = count.saturating_sub(1);
+        if *count > 0 {
+            return Outcome::Holds { token, count: *count };
+        }
+        self.next(index, key);
+        Outcome::Released
+    }
+
+    fn token_of(&self, key: &str, owner: &str) -> Option<Token> {
+        self.current(key).filter(|_| *self.0[key][0].1 == *owner)
     }
 
     fn current(&self, key: &str) -> Option<Token> {
@@ -116,9 +158,22 @@ enum Change {
         key: usize,
         right: bool,
     },
-    Leave {
+    GiveUp {
         key: usize,
         at: usize,
+    },
+    Enter {
+        key: usize,
+        owner: u8,
+        is_reentrant: bool,
+    },
+    Leave {
+        key: usize,
+        owner: u8,
+    },
+    KeepAlive {
+        key: usize,
+        owner: u8,
     },
 }
 
@@ -131,26 +186,27 @@ fn change() -> impl Strategy<Value = Change> {
         1 => (key.clone(), any::<bool>(), any::<bool>())
             .prop_map(|(key, right, any)| Change::Release { key, right, any }),
         1 => (key.clone(), any::<bool>()).prop_map(|(key, right)| Change::End { key, right }),
-        1 => (key, 0..3usize).prop_map(|(key, at)| Change::Leave { key, at }),
+        1 => (key.clone(), 0..3usize).prop_map(|(key, at)| Change::GiveUp { key, at }),
+        4 => (key.clone(), 0..2u8, any::<bool>())
+            .prop_map(|(key, owner, is_reentrant)| Change::Enter { key, owner, is_reentrant }),
+        2 => (key.clone(), 0..2u8).prop_map(|(key, owner)| Change::Leave { key, owner }),
+        1 => (key, 0..2u8).prop_map(|(key, owner)| Change::KeepAlive { key, owner }),
     ]
 }
 
 fn command(lock: &Lock, change: &Change, index: u64) -> Command {
-    let at_ms = index;
+    let (at_ms, requester) = (index, requester(index));
+    let owner_name = |owner: u8| Arc::<str>::from(format!("o{owner}"));
     let named = |key: usize| Arc::<str>::from(KEYS[key]);
     let token = |key: usize, right: bool| {
         let current = lock.lease(KEYS[key]).map_or(Token(0), |lease| lease.token);
         if right { current } else { Token(current.0 + 1_000) }
     };
     match *change {
-        Change::Acquire { key, owner, ttl_ms, wait_ms } => Command::Acquire {
-            key: named(key),
-            owner: format!("o{owner}").into(),
-            ttl_ms,
-            wait_ms,
-            requester: requester(index),
-            at_ms,
-        },
+        Change::Acquire { key, owner, ttl_ms, wait_ms } => {
+            let (key, owner) = (named(key), owner_name(owner));
+            Command::Acquire { key, owner, ttl_ms, wait_ms, requester, at_ms }
+        }
         Change::Renew { key, right } => {
             let token = token(key, right);
             Command::Renew { key: named(key), token, ttl_ms: Some(77), at_ms }
@@ -166,7 +222,18 @@ fn command(lock: &Lock, change: &Change, index: u64) -> Command {
             let leases = if lease.is_some() && right { vec![end] } else { Vec::new() };
             Command::End { leases, waiters: Vec::new(), at_ms }
         }
-        Change::Leave { key, at } => {
+        Change::Enter { key, owner, is_reentrant } => {
+            let (key, owner) = (named(key), owner_name(owner));
+            Command::Enter { key, owner, ttl_ms: 88, is_reentrant, requester, at_ms }
+        }
+        Change::Leave { key, owner } => {
+            Command::Leave { key: named(key), owner: owner_name(owner), at_ms }
+        }
+        Change::KeepAlive { key, owner } => {
+            let (key, owner) = (named(key), owner_name(owner));
+            Command::KeepAlive { key, owner, ttl_ms: 99, requester, at_ms }
+        }
+        Change::GiveUp { key, at } => {
             let queue = lock.queues.get(KEYS[key]);
             let ticket = queue.and_then(|queue| queue.keys().nth(at).copied());
             let waiters = ticket.map(|ticket| (named(key), ticket)).into_iter().collect();

@@ -1,6 +1,8 @@
 //! Runs the scripts in `tests/scripts`. A client is named by its node and connection, for example `0.1`. Steps:
 //!
 //! * `CLIENT acquire KEY OWNER TTL [WAIT]`, `CLIENT renew KEY TOKEN [TTL]`, `CLIENT release KEY TOKEN|*`
+//! * `CLIENT enter|reenter KEY OWNER TTL`, `CLIENT leave KEY OWNER`, `CLIENT keep KEY OWNER TTL`
+//! * `CLIENT cancel KEY REQUEST`, `CLIENT ends-with-connection yes|no`
 //! * `nodes COUNT`: starts a new cluster
 //! * `leader NODE`, `restart NODE`, `close CLIENT`
 //! * `hold`: keeps all proposals pending until `commit`
@@ -9,7 +11,7 @@
 
 use super::cluster::{Cluster, connection};
 use crate::{Input, Request, Requester, Token};
-use base::{ConnectionId, Duration};
+use base::{ConnectionId, Duration, RequestId};
 use std::{fmt::Write as _, sync::Arc};
 use testkit::{Subject, duration};
 
@@ -94,6 +96,18 @@ fn request(words: &[&str]) -> Request {
         ["release", key, token] => {
             Request::Release { key: name(key), token: Some(Token(number(token) as u64)) }
         }
+        [verb @ ("enter" | "reenter"), key, owner, ttl] => Request::Enter {
+            key: name(key),
+            owner: name(owner),
+            ttl: duration(ttl),
+            is_reentrant: *verb == "reenter",
+        },
+        ["leave", key, owner] => Request::Leave { key: name(key), owner: name(owner) },
+        ["keep", key, owner, ttl] => {
+            Request::KeepAlive { key: name(key), owner: name(owner), ttl: duration(ttl) }
+        }
+        ["cancel", key, id] => Request::Cancel { key: name(key), id: RequestId(number(id) as u64) },
+        ["ends-with-connection", ends] => Request::EndWithConnection(*ends == "yes"),
         _ => testkit::unknown(words),
     }
 }
@@ -116,5 +130,9 @@ testkit::scripts! {
         lost_end_is_repeated_and_ignored_after_renewal
         invalid_requests_are_rejected_without_effect
         request_without_decision_gets_unknown_reply
+        holds_are_counted_and_survive_restart
+        queued_grant_gets_its_first_hold_on_entry
+        cancelled_request_never_keeps_the_lock
+        leases_end_with_their_latest_connection
     }
 }

@@ -46,6 +46,10 @@ testkit::scripts! {
         v2_console_and_core_responses_match_recording
         v3_config_responses_match_recording
         invalid_lock_request_is_refused_with_nacos_text
+        lock_without_owner_is_acquired_and_released
+        lock_with_owner_is_entered_renewed_and_left
+        lock_waiter_is_notified_until_it_returns
+        locks_end_with_connection_unless_it_is_moved
         own_node_response_matches_recording
         readiness_probe_names_the_reason
         loader_lists_and_moves_clients

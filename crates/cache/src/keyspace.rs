@@ -202,15 +202,16 @@ impl Keyspace {
         for segment in segments.iter().flatten() {
             sum += segment.touch_tags();
         }
-        let mut places = [0; TOUCHED];
+        let mut places = [[0; 2]; TOUCHED];
         for ((segment, at), place) in segments.iter().zip(locations).zip(&mut places) {
-            *place = segment.map_or(0, |segment| segment.first_with_tag(at.at.tag));
+            *place = segment.map_or([0; 2], |segment| segment.candidates(at.at.tag));
         }
         for (segment, place) in segments.iter().zip(&mut places) {
-            *place = segment.map_or(0, |segment| segment.touch_index(*place));
+            *place =
+                segment.map_or([0; 2], |segment| place.map(|number| segment.touch_index(number)));
         }
-        for (segment, place) in segments.iter().zip(places) {
-            sum += segment.map_or(0, |segment| segment.touch_bytes(place));
+        for (segment, [first, last]) in segments.iter().zip(places) {
+            sum += segment.map_or(0, |it| it.touch_bytes(first) + it.touch_bytes(last));
         }
         std::hint::black_box(sum);
     }

@@ -19,6 +19,8 @@ pub(crate) const INLINE_MAX: usize = u8::MAX as usize;
 /// Maximum length of `bytes`, because offsets have two bytes.
 const BYTES_MAX: usize = u16::MAX as usize;
 const HEAD: usize = 3;
+/// Typical size of a small entry.
+const TOUCHED_BYTES: usize = 32;
 const EXPIRY: usize = size_of::<u64>();
 /// Overhead of the allocator for the blocks of a segment.
 const BLOCKS_BYTES: usize = 4 * 16;
@@ -243,9 +245,10 @@ impl<V: Object> Segment<V> {
         self.places.len() + self.tags[0] as usize + self.tags[ENTRIES_MAX / 2] as usize
     }
 
-    /// Number of the first entry with this tag, or 0.
-    pub fn first_with_tag(&self, tag: u8) -> usize {
-        memchr::memchr(tag, self.tags()).unwrap_or(0)
+    /// Numbers of the first and the last entry with this tag, or 0. Every fifth key shares its tag with another one.
+    pub fn candidates(&self, tag: u8) -> [usize; 2] {
+        [memchr::memchr(tag, self.tags()), memchr::memrchr(tag, self.tags())]
+            .map(|it| it.unwrap_or(0))
     }
 
     /// Offset of an entry, or 0 if there is no such entry.
@@ -253,8 +256,10 @@ impl<V: Object> Segment<V> {
         self.places.get(number).map_or(0, |place| place.offset as usize)
     }
 
+    /// Reads two bytes of an entry, because it can continue in the next cache line.
     pub fn touch_bytes(&self, offset: usize) -> usize {
-        self.bytes.get(offset).map_or(0, |byte| *byte as usize)
+        let byte = |offset: usize| self.bytes.get(offset).map_or(0, |byte| *byte as usize);
+        byte(offset) + byte(offset + TOUCHED_BYTES)
     }
 
     pub fn entry(&self, number: usize) -> Entry<'_, V> {

@@ -2,12 +2,13 @@
 //!
 //! Source: Redis Cluster specification, "Key distribution model" and "Hash tags".
 
-use crc::{CRC_16_XMODEM, Crc};
+use crc::{CRC_16_XMODEM, Crc, Table};
 
 /// Number of slots.
 pub const SLOTS: usize = 16384;
 
-const CRC: Crc<u16> = Crc::<u16>::new(&CRC_16_XMODEM);
+/// Takes 16 bytes in one step, because each command of the cache computes a slot.
+static CRC: Crc<u16, Table<16>> = Crc::<u16, Table<16>>::new(&CRC_16_XMODEM);
 
 /// Returns the slot of a key. If the key contains a hash tag, such as `{user7}` in `{user7}:name`, only the tag counts,
 /// so that related keys share a slot.

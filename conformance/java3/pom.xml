@@ -10,7 +10,7 @@
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <nacos.client.version>3.1.1</nacos.client.version>
+    <nacos.client.version>3.2.1</nacos.client.version>
   </properties>
 
   <dependencies>

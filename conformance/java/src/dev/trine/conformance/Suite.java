@@ -109,7 +109,13 @@ public final class Suite {
 
     private boolean failed;
 
-    private Suite() {
+    Suite() {
+        try {
+            await(Duration.ofSeconds(5), Suite::checkDial);
+            reachable = true;
+        } catch (Exception unreachable) {
+            reachable = false;
+        }
     }
 
     public static void main(String[] args) throws Exception {
@@ -120,7 +126,13 @@ public final class Suite {
             Naming.liveUntilKilled(args[1]);
             return;
         }
-        boolean failed = new Suite().run();
+        Suite suite = new Suite();
+        suite.run();
+        suite.exit();
+    }
+
+    /** Ends the process, with a status that says whether a step has failed. */
+    void exit() {
         System.out.flush();
         // The SDK leaves threads that are no daemons.
         Runtime.getRuntime().halt(failed ? 1 : 0);
@@ -136,13 +148,7 @@ public final class Suite {
         System.setProperty("tls.client.trustCertPath", authority);
     }
 
-    private boolean run() {
-        try {
-            await(Duration.ofSeconds(5), Suite::checkDial);
-            reachable = true;
-        } catch (Exception unreachable) {
-            reachable = false;
-        }
+    private void run() {
         step("login", 30, Config::login);
         step("register", 30, Naming::register);
         step("list", 30, Naming::list);
@@ -163,11 +169,10 @@ public final class Suite {
         step("fuzzy_naming", 45, FuzzyNaming::run);
         step("node_lost", 240, NodeLost::run);
         step("outage", 120, Outage::run);
-        return failed;
     }
 
     /** Runs one step and prints its line; a step that hangs fails alone. */
-    private void step(String name, int limitSeconds, Step body) {
+    void step(String name, int limitSeconds, Step body) {
         try {
             if (!reachable) {
                 throw new Unmet("the server cannot be reached at " + address());

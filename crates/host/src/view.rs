@@ -2,6 +2,7 @@
 //! are held only while a pointer is copied, or for short pieces of a search.
 
 mod credentials;
+mod dns_registry;
 mod freshness;
 mod past_lists;
 mod rendered;

@@ -3,6 +3,7 @@
 use crate::{
     CacheCluster, CacheSettings, Settings, SettingsSource, StartError,
     http::listener::HttpListener,
+    name_server::NameServer,
     peer::Tls,
     resp::CacheListener,
     server::random_seed,
@@ -34,6 +35,7 @@ pub struct BoundServer {
     pub(crate) grpc: Option<HttpListener>,
     pub(crate) metrics: Option<HttpListener>,
     pub(crate) udp: Option<Udp>,
+    pub(crate) dns: Option<NameServer>,
     pub(crate) peer: Option<TcpListener>,
     pub(crate) cache: Option<CacheListener>,
 }
@@ -49,6 +51,7 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
         Some(api) => Some(open_udp(api.address).await?),
         None => None,
     };
+    let dns = open_dns(&settings).await?;
     let mut peer = match settings.listen.peer {
         Some(address) if settings.cluster.is_configured() || address.port() == 0 => {
             Some(TcpListener::bind(address).await.map_err(|source| StartError::Listen {
@@ -66,7 +69,7 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
         settings.listen.peer = socket.local_addr().ok();
     }
     let cache = open_cache(&settings.cache)?;
-    Ok(BoundServer { settings, source: None, api, grpc, metrics, udp, peer, cache })
+    Ok(BoundServer { settings, source: None, api, grpc, metrics, udp, dns, peer, cache })
 }
 
 fn open_cache(settings: &CacheSettings) -> Result<Option<CacheListener>, StartError> {
@@ -134,7 +137,8 @@ impl BoundServer {
         let peer = self.peer().map(|address| ("peer", address));
         let metrics = self.metrics.as_ref().map(|listener| ("metrics", listener.address));
         let cache = self.cache.as_ref().map(|listener| ("redis", listener.address));
-        let open = [api, grpc, peer, metrics, cache].into_iter().flatten();
+        let dns = self.dns.as_ref().map(|server| ("dns", server.address));
+        let open = [api, grpc, peer, metrics, dns, cache].into_iter().flatten();
         open.map(|(name, address)| edge::ListenAddress { name, address }).collect()
     }
 
@@ -248,6 +252,12 @@ async fn open(
             .map(Some)
             .map_err(|source| StartError::Listen { address, setting, source }),
     }
+}
+
+async fn open_dns(settings: &Settings) -> Result<Option<NameServer>, StartError> {
+    let Some(address) = settings.listen.dns else { return Ok(None) };
+    let server = NameServer::bind(address, settings.dns.clone()).await;
+    server.map(Some).map_err(|source| StartError::Listen { address, setting: "listen-dns", source })
 }
 
 async fn open_udp(api: SocketAddr) -> Result<Udp, StartError> {

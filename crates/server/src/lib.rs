@@ -25,6 +25,7 @@ mod load_report;
 mod log;
 mod machine_load;
 mod metrics;
+mod name_server;
 mod password_reset;
 mod peer;
 mod phase;

@@ -39,6 +39,7 @@ const TABLE: &[Row] = &[
     owner("aof", 2, &["cache", "rdb"]),
     owner("lua", 2, &["cache"]),
     row("edge", 3),
+    row("dns", 3),
     owner("nacos", 3, &["edge"]),
     owner("resp", 3, &["edge", "slots"]),
     owner("console", 3, &["edge"]),

@@ -92,6 +92,8 @@ pub struct RunningServer {
     pub peer: Option<SocketAddr>,
     /// Listen address for metrics only, if open.
     pub metrics: Option<SocketAddr>,
+    /// Listen address for DNS, if open.
+    pub dns: Option<SocketAddr>,
     cache: Option<RunningCache>,
     phase: watch::Sender<Phase>,
     stop_timeout: Duration,
@@ -130,7 +132,7 @@ impl BoundServer {
         let tls = self.tls()?;
         let client_tls = self.client_tls()?;
         let listen_addresses = self.listen_addresses();
-        let Self { settings, source, api, grpc, metrics, udp, peer, cache } = self;
+        let Self { settings, source, api, grpc, metrics, udp, dns, peer, cache } = self;
         metrics::record_start();
         let clock = Clock::start();
         let mut rng = Rng::from_seed(random_seed()?);
@@ -151,6 +153,7 @@ impl BoundServer {
             grpc: grpc.as_ref().map(|listener| listener.address),
             peer: peer.as_ref().and_then(|socket| socket.local_addr().ok()),
             metrics: metrics.as_ref().map(|listener| listener.address),
+            dns: dns.as_ref().map(|server| server.address),
             host: host.clone(),
             clock,
             cache: None,
@@ -178,6 +181,9 @@ impl BoundServer {
         let peers = PeerContext::new(host.clone(), clock, tls, peer_log.clone(), &settings.limits);
         span.in_scope(|| server.spawn_peer_tasks(peers, peer, settings.listen.peer, &phase));
         let permits = ConnectionPermits::new(&settings.limits);
+        server.tasks.extend(dns.map(|dns| {
+            tokio::spawn(dns.run(host.clone(), permits.clone(), server.rng.fork(), phase.clone()))
+        }));
         let store_settings = server.start_cache(cache, &settings, &client_tls, &permits, &phase);
         let shared = SharedState {
             cache: server.cache.as_ref().map(|cache| cache.metrics.clone()),

@@ -30,6 +30,7 @@ pub(super) struct File {
     pub(super) peer_tls_key: Option<PathBuf>,
     pub(super) peer_tls_ca: Option<PathBuf>,
     pub(super) cache: FileCache,
+    pub(super) dns: super::dns::FileDns,
     pub(super) tls: FileTls,
     #[serde(deserialize_with = "word")]
     pub(super) auth: Option<Auth>,
@@ -62,6 +63,7 @@ pub(super) struct FileListen {
     pub(super) peer: Option<String>,
     pub(super) metrics: Option<String>,
     pub(super) redis: Option<String>,
+    pub(super) dns: Option<String>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -114,6 +116,7 @@ const KEYS: &[(&str, &[&str])] = &[
             "peer_tls_key",
             "peer_tls_ca",
             "cache",
+            "dns",
             "tls",
             "auth",
             "allowed_origins",
@@ -127,7 +130,7 @@ const KEYS: &[(&str, &[&str])] = &[
             "limits",
         ],
     ),
-    ("listen", &["api", "grpc", "peer", "metrics", "redis"]),
+    ("listen", &["api", "grpc", "peer", "metrics", "redis", "dns"]),
     (
         "cache",
         &[
@@ -147,6 +150,7 @@ const KEYS: &[(&str, &[&str])] = &[
             "endpoint",
         ],
     ),
+    ("dns", &["domain", "namespace", "group", "ttl"]),
     ("tls", &["cert", "key", "client_ca", "plaintext"]),
     ("log", &["format", "level"]),
 ];

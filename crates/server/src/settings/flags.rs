@@ -58,6 +58,21 @@ pub struct Flags {
     /// Serve only metrics on this address, without a login unless --metrics-token-file is set [default: disabled]
     #[arg(long, value_name = "ADDR", env = "TRINE_LISTEN_METRICS")]
     pub listen_metrics: Option<String>,
+    /// Answer DNS queries for services on this address, without a login; the port is 5353 unless given [default: disabled]
+    #[arg(long, value_name = "ADDR", env = "TRINE_LISTEN_DNS")]
+    pub listen_dns: Option<String>,
+    /// List services in the DNS below this domain [default: nacos]
+    #[arg(long, value_name = "DOMAIN", env = "TRINE_DNS_DOMAIN")]
+    pub dns_domain: Option<String>,
+    /// List the services of this namespace in the DNS [default: public]
+    #[arg(long, value_name = "ID", env = "TRINE_DNS_NAMESPACE")]
+    pub dns_namespace: Option<String>,
+    /// Look for DNS names without a group in this group [default: DEFAULT_GROUP]
+    #[arg(long, value_name = "GROUP", env = "TRINE_DNS_GROUP")]
+    pub dns_group: Option<String>,
+    /// Let resolvers keep DNS answers for this time [default: 5s]
+    #[arg(long, value_name = "TIME", env = "TRINE_DNS_TTL")]
+    pub dns_ttl: Option<String>,
     /// Serve Redis clients on this address, if there is a cache; "" disables it [default: 0.0.0.0:6379]
     #[arg(long, value_name = "ADDR", env = "TRINE_LISTEN_REDIS")]
     pub listen_redis: Option<String>,

@@ -51,6 +51,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "listen" listen: Restart;
     "listen.redis, cache.cluster, cache.persist, cache.primary_user, cache.primary_password_file" cache: Restart;
     "tls.cert, tls.key, tls.client_ca" tls: Restart;
+    "dns" dns: Restart;
     "advertise" cluster.advertise: Restart;
     "join" cluster.join: Restart;
     "expect" cluster.expect: FirstStart;
@@ -113,6 +114,7 @@ mod tests {
         let file = || "file".into();
         other.data = Some(file());
         other.listen.api = None;
+        other.dns.ttl_s += 1;
         other.cache.cluster = CacheCluster::Single;
         other.cache_memory.bytes_max += 1;
         other.cluster.advertise = Some(Advertise { host: "a".to_owned(), port: None });

@@ -7,6 +7,7 @@
 pub(crate) mod bus;
 pub(crate) mod cache;
 pub(crate) mod cluster;
+mod dns;
 mod file;
 mod flags;
 pub(crate) mod limit_table;
@@ -50,6 +51,24 @@ pub struct Listen {
     pub peer: Option<SocketAddr>,
     /// Metrics only.
     pub metrics: Option<SocketAddr>,
+    /// DNS, by UDP and TCP.
+    pub dns: Option<SocketAddr>,
+}
+
+impl Listen {
+    fn resolve(flags: &Flags, file: &File) -> Result<Self, SettingsError> {
+        let api = either(&flags.listen_api, &file.listen.api);
+        let api = address("listen-api", api.as_deref().unwrap_or("0.0.0.0:8848"))?;
+        let grpc = match either(&flags.listen_grpc, &file.listen.grpc) {
+            Some(text) => address("listen-grpc", &text)?,
+            None => default_grpc_address(api)?,
+        };
+        let peer = either(&flags.listen_peer, &file.listen.peer);
+        let peer = address("listen-peer", &peer.unwrap_or_else(|| format!("0.0.0.0:{PEER_PORT}")))?;
+        let metrics = either(&flags.listen_metrics, &file.listen.metrics).unwrap_or_default();
+        let metrics = address("listen-metrics", &metrics)?;
+        Ok(Self { api, grpc, peer, metrics, dns: dns::listen_address(flags, file)? })
+    }
 }
 
 /// Checked settings of a server.
@@ -59,6 +78,8 @@ pub struct Settings {
     pub data: Option<PathBuf>,
     /// Listen addresses.
     pub listen: Listen,
+    /// Names under which the name server lists services.
+    pub dns: ::dns::Zone,
     /// Settings of the cache.
     pub cache: CacheSettings,
     /// Memory of the cache.
@@ -129,6 +150,7 @@ impl Settings {
     pub fn resolve(flags: Flags, file: Option<&Path>) -> Result<Self, SettingsError> {
         let file = file.map_or_else(|| Ok(File::default()), read_file)?;
         let primary_login = cache::read_primary_login(&flags, &file.cache)?;
+        let (listen, zone) = (Listen::resolve(&flags, &file)?, dns::zone(&flags, &file.dns)?);
         let memory = flags.memory.or(file.memory).unwrap_or(false);
         let input = cluster_input(&flags, &file);
         let (tls, tls_plaintext) = tls_settings(&flags, &file.tls)?;
@@ -136,19 +158,10 @@ impl Settings {
         let data = (!memory).then_some(data);
         let is_restart = data.as_deref().is_some_and(is_used);
         let cluster = cluster::resolve(input, is_restart)?;
-        let api = flags.listen_api.or(file.listen.api).unwrap_or_else(|| "0.0.0.0:8848".to_owned());
-        let api = address("listen-api", &api)?;
-        let grpc = match flags.listen_grpc.or(file.listen.grpc) {
-            Some(text) => address("listen-grpc", &text)?,
-            None => default_grpc_address(api)?,
-        };
         let password_file = flags.admin_password_file.or(file.admin_password_file);
         let password_chars_min = flags.min_password_length.or(file.min_password_length);
         let password_chars_min = check_password_chars(password_chars_min)?;
-        let peer = flags.listen_peer.or(file.listen.peer);
-        let peer = peer.unwrap_or_else(|| format!("0.0.0.0:{PEER_PORT}"));
-        let peer = address("listen-peer", &peer)?;
-        if peer.is_none() && cluster.is_configured() {
+        if listen.peer.is_none() && cluster.is_configured() {
             let problem = "other nodes must be able to connect: set an address, or remove --join, --token and the secret";
             return Err(SettingsError::Value { name: "listen-peer", problem: problem.to_owned() });
         }
@@ -157,20 +170,19 @@ impl Settings {
             header: flags.forwarded_header.or(file.forwarded_header).unwrap_or_default(),
             reject_forwarded: false,
         };
-        let metrics = flags.listen_metrics.or(file.listen.metrics).unwrap_or_default();
-        let metrics = address("listen-metrics", &metrics)?;
         let redis = flags.listen_redis.or(file.listen.redis);
         let cluster_mode = flags.cache_cluster.or(file.cache.cluster).unwrap_or_default();
         let persist = flags.cache_persist.or(file.cache.persist);
-        let listen = address("listen-redis", redis.as_deref().unwrap_or(REDIS_ADDRESS))?;
-        let mut cache = CacheSettings::resolve(cluster_mode, persist, listen, data.is_some())?;
+        let redis = address("listen-redis", redis.as_deref().unwrap_or(REDIS_ADDRESS))?;
+        let mut cache = CacheSettings::resolve(cluster_mode, persist, redis, data.is_some())?;
         cache.bus = BusSettings::resolve(&cache, flags.cache_node_timeout, &file.cache, &cluster)?;
         let memory =
             CacheMemory::resolve(flags.cache_max_memory, flags.cache_eviction, file.cache)?;
         let token_file = flags.metrics_token_file.or(file.metrics_token_file);
         Ok(Self {
             data,
-            listen: Listen { api, grpc, peer, metrics },
+            listen,
+            dns: zone,
             cache: CacheSettings { primary_login, ..cache },
             cache_memory: memory,
             cluster,
@@ -220,7 +232,14 @@ impl Settings {
         let loopback = SocketAddr::from(([127, 0, 0, 1], 0));
         Self {
             data: None,
-            listen: Listen { api: Some(loopback), grpc: None, peer: None, metrics: None },
+            listen: Listen {
+                api: Some(loopback),
+                grpc: None,
+                peer: None,
+                metrics: None,
+                dns: None,
+            },
+            dns: ::dns::Zone::default(),
             cache: CacheSettings::default(),
             cache_memory: CacheMemory::default(),
             cluster: ClusterSettings::default(),

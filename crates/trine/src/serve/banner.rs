@@ -98,6 +98,9 @@ fn print_listeners(settings: &Settings, running: &RunningServer) {
         let host = if api.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { api.ip() };
         print_line!("  console   {scheme}://{}/", SocketAddr::new(host, api.port()));
     }
+    if let Some(dns) = running.dns {
+        print_line!("  dns       {dns}");
+    }
     if let Some(grpc) = running.grpc {
         print_line!("  grpc      {grpc}");
     }

@@ -223,7 +223,7 @@ fn fail(code: u8, what: &str, why: &str) -> ExitCode {
 }
 
 fn is_loopback(settings: &Settings) -> bool {
-    let Listen { api, grpc, peer, metrics } = settings.listen;
-    let addresses = [api, grpc, peer, metrics, settings.cache.listen];
+    let Listen { api, grpc, peer, metrics, dns } = settings.listen;
+    let addresses = [api, grpc, peer, metrics, dns, settings.cache.listen];
     addresses.into_iter().flatten().all(|address| address.ip().is_loopback())
 }

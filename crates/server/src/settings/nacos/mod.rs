@@ -8,9 +8,13 @@ mod properties;
 #[cfg(test)]
 mod tests;
 
-use super::{Auth, Flags, SettingsError};
+use super::{Auth, Flags, SettingsError, dns::DNS_PORT};
 use cluster::Secret;
-use std::{collections::BTreeMap, path::Path};
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    path::Path,
+};
 
 /// Distance between the API port and the port for other nodes, in Nacos and by default in Trine.
 const PEER_PORT_OFFSET: u16 = 1000;
@@ -27,6 +31,31 @@ struct NacosSettings {
     auth: Option<Auth>,
     /// Key that signs tokens. Trine has a key of its own, and uses this one as the cluster secret.
     token_key: Option<String>,
+    dns: NacosDns,
+}
+
+/// Values of the keys `nacos.naming.dns.*`.
+#[derive(Debug, Default)]
+struct NacosDns {
+    is_enabled: bool,
+    ip: Option<IpAddr>,
+    port: Option<u16>,
+    domain: Option<String>,
+    namespace: Option<String>,
+    group: Option<String>,
+    ttl: Option<String>,
+}
+
+impl NacosDns {
+    fn fill(self, flags: &mut Flags) {
+        let ip = self.ip.unwrap_or(Ipv4Addr::LOCALHOST.into());
+        let address = SocketAddr::new(ip, self.port.unwrap_or(DNS_PORT));
+        flags.listen_dns = flags.listen_dns.take().or(self.is_enabled.then(|| address.to_string()));
+        flags.dns_domain = flags.dns_domain.take().or(self.domain);
+        flags.dns_namespace = flags.dns_namespace.take().or(self.namespace);
+        flags.dns_group = flags.dns_group.take().or(self.group);
+        flags.dns_ttl = flags.dns_ttl.take().or(self.ttl);
+    }
 }
 
 /// Reads environment variables and `application.properties`, and fills the gaps in `flags`. Returns the names that have
@@ -75,6 +104,7 @@ impl NacosSettings {
 
     fn fill(self, flags: &mut Flags) -> Result<(), SettingsError> {
         flags.auth = flags.auth.or(self.auth);
+        self.dns.fill(flags);
         if let Some(port) = self.api_port {
             flags.listen_api.get_or_insert_with(|| format!("0.0.0.0:{port}"));
             let peer_port = port.saturating_sub(PEER_PORT_OFFSET);

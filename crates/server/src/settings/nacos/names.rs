@@ -70,6 +70,64 @@ pub(super) const NAMES: &[Name] = &[
         effect: "`--advertise`",
     },
     Name {
+        names: &["nacos.naming.dns.enabled"],
+        apply: Some(|settings, value| {
+            settings.dns.is_enabled = is_true(value)?;
+            Ok(())
+        }),
+        effect: "`true`: `--listen-dns`, by default on 127.0.0.1:5353",
+    },
+    Name {
+        names: &["nacos.naming.dns.bind-address"],
+        apply: Some(|settings, value| {
+            settings.dns.ip =
+                Some(value.parse().map_err(|_| format!("`{value}` is not an IP address"))?);
+            Ok(())
+        }),
+        effect: "address of `--listen-dns`",
+    },
+    Name {
+        names: &["nacos.naming.dns.port"],
+        apply: Some(|settings, value| {
+            settings.dns.port =
+                Some(value.parse().map_err(|_| format!("`{value}` is not a port"))?);
+            Ok(())
+        }),
+        effect: "port of `--listen-dns`",
+    },
+    Name {
+        names: &["nacos.naming.dns.domain-suffix"],
+        apply: Some(|settings, value| {
+            settings.dns.domain = Some(value.to_owned());
+            Ok(())
+        }),
+        effect: "`--dns-domain`",
+    },
+    Name {
+        names: &["nacos.naming.dns.namespace"],
+        apply: Some(|settings, value| {
+            settings.dns.namespace = Some(value.to_owned());
+            Ok(())
+        }),
+        effect: "`--dns-namespace`",
+    },
+    Name {
+        names: &["nacos.naming.dns.default-group"],
+        apply: Some(|settings, value| {
+            settings.dns.group = Some(value.to_owned());
+            Ok(())
+        }),
+        effect: "`--dns-group`",
+    },
+    Name {
+        names: &["nacos.naming.dns.ttl"],
+        apply: Some(|settings, value| {
+            settings.dns.ttl = Some(format!("{value}s"));
+            Ok(())
+        }),
+        effect: "`--dns-ttl`",
+    },
+    Name {
         names: &["NACOS_AUTH_ENABLE", "nacos.core.auth.enabled"],
         apply: Some(|settings, value| {
             settings.auth = Some(if is_true(value)? { Auth::On } else { Auth::Warn });

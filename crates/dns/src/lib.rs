@@ -1,0 +1,74 @@
+//! The DNS edge: an authoritative name server for the instances of the registry (RFC 1035).
+//!
+//! # Names
+//!
+//! | name | meaning |
+//! |---|---|
+//! | `SERVICE.nacos` | a service of the default group |
+//! | `SERVICE.GROUP.nacos` | a service of another group |
+//! | `_nacos-ip-10-0-0-1.nacos` | this address, as the target of an SRV record |
+//!
+//! Further labels in front, such as `_http._tcp`, are ignored. Letter case is ignored unless several services would match.
+//! A, AAAA and SRV records list the instances that take traffic, in random order.
+//!
+//! # Differences from Nacos 3.3
+//!
+//! * A service without such instances gets an empty answer instead of NXDOMAIN, and so do other record types. After
+//!   NXDOMAIN, a resolver may treat all names below as missing (RFC 8020).
+//! * Negative answers contain an SOA record, which limits the time for which resolvers keep them (RFC 2308).
+//! * Names outside of the zone are refused, so that a resolver asks its next server. Nothing is forwarded.
+//!
+//! A query needs no state, so this edge has no session: [`Zone::respond`] reads the views and returns the response.
+#![forbid(unsafe_code)]
+
+mod lookup;
+mod records;
+mod respond;
+#[cfg(test)]
+mod tests;
+
+pub use lookup::Registry;
+pub use records::RECORDS_MAX;
+pub use respond::{QUERY_BYTES_MAX, Transport};
+
+use std::sync::Arc;
+
+/// The part of the DNS that this server answers for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Zone {
+    /// Suffix of all names, for example `nacos`. It must pass [`Zone::is_valid_domain`].
+    pub domain: String,
+    /// Namespace of all services.
+    pub namespace: Arc<str>,
+    /// Group of services whose name contains none.
+    pub default_group: Arc<str>,
+    /// Seconds for which resolvers may keep an answer, also a negative one.
+    pub ttl_s: u32,
+}
+
+impl Zone {
+    /// Maximum length of a domain. It leaves room for the longest target of an SRV record.
+    pub const DOMAIN_BYTES_MAX: usize = 128;
+
+    /// Whether a text consists of labels with letters, digits and `-`, without a final dot.
+    #[must_use]
+    pub fn is_valid_domain(text: &str) -> bool {
+        let is_valid = |label: &str| {
+            (1..=63).contains(&label.len())
+                && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+        };
+        text.len() <= Self::DOMAIN_BYTES_MAX && text.split('.').all(is_valid)
+    }
+}
+
+impl Default for Zone {
+    fn default() -> Self {
+        Self {
+            domain: "nacos".to_owned(),
+            namespace: "public".into(),
+            default_group: "DEFAULT_GROUP".into(),
+            // Nacos uses 60 s, for which a resolver then returns the address of a dead instance.
+            ttl_s: 5,
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! Finds the meaning of a name.
+
+use crate::{Zone, records};
+use naming::{ServiceKey, ServiceView};
+use std::{net::IpAddr, sync::Arc};
+
+/// Maximum number of spellings of a prefix that a search follows. With more, only the exact spelling is found.
+const SPELLINGS_MAX: usize = 16;
+
+/// Read access to the registry.
+pub trait Registry {
+    /// Whether the lists are complete. Until then, a missing service may exist.
+    fn is_ready(&self) -> bool;
+    /// The service with the smallest key that is not below `key`.
+    fn first_service_from(&self, key: &ServiceKey) -> Option<Arc<ServiceView>>;
+}
+
+#[derive(Debug)]
+pub(crate) enum Target {
+    /// The domain itself.
+    Apex,
+    Service(Arc<ServiceView>),
+    /// Target of an SRV record.
+    Address(IpAddr),
+    /// A name that only has names below it.
+    Group,
+    Missing,
+    /// A name outside of the zone.
+    Foreign,
+}
+
+impl Zone {
+    pub(crate) fn find(&self, registry: &dyn Registry, labels: &[&str]) -> Target {
+        let domain: Vec<&str> = self.domain.split('.').collect();
+        let (front, suffix) = labels.split_at(labels.len().saturating_sub(domain.len()));
+        if !suffix.join(".").eq_ignore_ascii_case(&self.domain) {
+            return Target::Foreign;
+        }
+        let in_default_group = |name| self.service(registry, &self.default_group, name);
+        match *front {
+            [] => Target::Apex,
+            [name] => (records::parse_target(name).map(Target::Address))
+                .or_else(|| in_default_group(name))
+                .or_else(|| self.groups(registry, name).first().map(|_| Target::Group))
+                .unwrap_or(Target::Missing),
+            [.., name, group] => (self.service(registry, group, name))
+                // `_http._tcp.orders` (RFC 2782)
+                .or_else(|| name.starts_with('_').then(|| in_default_group(group)).flatten())
+                .unwrap_or(Target::Missing),
+        }
+    }
+
+    /// The service with exactly this group and name, or else the only one that differs in letter case.
+    fn service(&self, registry: &dyn Registry, group: &str, name: &str) -> Option<Target> {
+        let exact = |group: &str, name: &str| {
+            let view = self.first_from(registry, group, name)?;
+            (*view.key.group == *group && *view.key.name == *name).then_some(view)
+        };
+        if let Some(view) = exact(group, name) {
+            return Some(Target::Service(view));
+        }
+        let mut similar = self.groups(registry, group).into_iter().flat_map(|group| {
+            let names = spellings(name, |prefix| {
+                let view = self.first_from(registry, &group, prefix)?;
+                (*view.key.group == *group).then(|| view.key.name.clone())
+            });
+            names.into_iter().filter_map(move |name| exact(&group, &name))
+        });
+        similar.next().filter(|_| similar.next().is_none()).map(Target::Service)
+    }
+
+    fn groups(&self, registry: &dyn Registry, group: &str) -> Vec<String> {
+        spellings(group, |prefix| Some(self.first_from(registry, prefix, "")?.key.group.clone()))
+    }
+
+    fn first_from(
+        &self,
+        registry: &dyn Registry,
+        group: &str,
+        name: &str,
+    ) -> Option<Arc<ServiceView>> {
+        let namespace = self.namespace.clone();
+        let key = ServiceKey { namespace, group: group.into(), name: name.into() };
+        registry.first_service_from(&key).filter(|view| view.key.namespace == self.namespace)
+    }
+}
+
+/// Entries of an ordered set that equal `text` apart from ASCII letter case. `first_from` returns the smallest entry that
+/// is not below its argument.
+///
+/// Extends all existing prefixes by one character at a time. So it needs no second index, and no pass over all entries.
+fn spellings(text: &str, first_from: impl Fn(&str) -> Option<Arc<str>>) -> Vec<String> {
+    let mut prefixes = vec![String::new()];
+    for character in text.chars() {
+        let mut cases = vec![character.to_ascii_uppercase(), character.to_ascii_lowercase()];
+        cases.dedup();
+        let longer = |prefix| cases.iter().map(move |case| format!("{prefix}{case}"));
+        let exists = |prefix: &String| first_from(prefix).is_some_and(|it| it.starts_with(prefix));
+        prefixes = prefixes.iter().flat_map(longer).filter(exists).collect();
+        if prefixes.len() > SPELLINGS_MAX {
+            return Vec::new();
+        }
+    }
+    prefixes.retain(|prefix| first_from(prefix).is_some_and(|entry| *entry == **prefix));
+    prefixes
+}

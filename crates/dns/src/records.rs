@@ -1,0 +1,114 @@
+//! Resource records for instances, and for the zone.
+
+use crate::Zone;
+use base::Rng;
+use naming::{Instance, ServiceView};
+use simple_dns::{
+    CLASS, Label, Name, ResourceRecord, TYPE,
+    rdata::{RData, SOA, SRV},
+};
+use std::net::IpAddr;
+
+/// Maximum number of instances in an answer, as in Nacos. Of more instances, each answer has a random choice.
+pub const RECORDS_MAX: usize = 20;
+const TARGET_PREFIX: &str = "_nacos-ip-";
+
+pub(crate) type Record = ResourceRecord<'static>;
+
+/// Record of the answer section, and for SRV the address of its target.
+pub(crate) struct Answer {
+    pub(crate) record: Record,
+    pub(crate) additional: Option<Record>,
+}
+
+impl Zone {
+    /// Instances with a host name instead of an IP address are left out, as in Nacos.
+    pub(crate) fn instances(
+        &self,
+        name: &Name<'static>,
+        kind: TYPE,
+        service: &ServiceView,
+        rng: &mut Rng,
+    ) -> Vec<Answer> {
+        let usable = service.instances.iter().filter(|instance| instance.takes_traffic());
+        let mut usable: Vec<(IpAddr, &Instance)> = usable
+            .filter_map(|instance| {
+                Some((instance.ip.trim_matches(['[', ']']).parse().ok()?, &**instance))
+            })
+            .filter(|(ip, _)| kind == TYPE::SRV || kind == address_type(*ip))
+            .collect();
+        // A set of records contains no duplicates (RFC 2181 §5).
+        let identity = |(ip, instance): &(IpAddr, &Instance)| {
+            (*ip, (kind == TYPE::SRV).then_some(instance.port))
+        };
+        usable.sort_by_key(identity);
+        usable.dedup_by_key(|entry| identity(entry));
+        let chosen = (0..usable.len().min(RECORDS_MAX))
+            .map(|_| usable.swap_remove(rng.below(usable.len() as u64) as usize));
+        let answer = |(ip, instance)| match kind {
+            TYPE::SRV => self.service_record(name, ip, instance),
+            _ => self.address(name, ip),
+        };
+        chosen.map(answer).collect()
+    }
+
+    pub(crate) fn address(&self, name: &Name<'static>, ip: IpAddr) -> Answer {
+        let data = match ip {
+            IpAddr::V4(ip) => RData::A(ip.into()),
+            IpAddr::V6(ip) => RData::AAAA(ip.into()),
+        };
+        Answer { record: self.record(name, data), additional: None }
+    }
+
+    fn service_record(&self, name: &Name<'static>, ip: IpAddr, instance: &Instance) -> Answer {
+        let target = self.name(Some(&target_label(ip)));
+        let additional = Some(self.address(&target, ip).record);
+        let weight = (instance.weight as u16).max(1);
+        let data = RData::SRV(SRV { priority: 0, weight, port: instance.port, target });
+        Answer { record: self.record(name, data), additional }
+    }
+
+    /// Only `minimum` has an effect, because the zone has no secondary servers.
+    pub(crate) fn start_of_authority(&self) -> Record {
+        let data = RData::SOA(SOA {
+            mname: self.name(None),
+            rname: self.name(Some("hostmaster")),
+            serial: 1,
+            refresh: 3_600,
+            retry: 600,
+            expire: 86_400,
+            minimum: self.ttl_s,
+        });
+        self.record(&self.name(None), data)
+    }
+
+    fn record(&self, name: &Name<'static>, data: RData<'static>) -> Record {
+        ResourceRecord::new(name.clone(), CLASS::IN, self.ttl_s, data)
+    }
+
+    /// The domain, or a name directly below it.
+    fn name(&self, label: Option<&str>) -> Name<'static> {
+        let labels = label.into_iter().chain(self.domain.split('.'));
+        let labels: Vec<_> = labels.map(|label| Label::new_unchecked(label.as_bytes())).collect();
+        Name::new_with_labels(&labels).into_owned()
+    }
+}
+
+pub(crate) fn address_type(ip: IpAddr) -> TYPE {
+    if ip.is_ipv4() { TYPE::A } else { TYPE::AAAA }
+}
+
+fn target_label(ip: IpAddr) -> String {
+    let parts = match ip {
+        IpAddr::V4(ip) => ip.octets().map(|octet| octet.to_string()).join("-"),
+        IpAddr::V6(ip) => ip.segments().map(|segment| format!("{segment:04x}")).join("-"),
+    };
+    format!("{TARGET_PREFIX}{parts}")
+}
+
+/// Inverse of [`target_label`].
+pub(crate) fn parse_target(label: &str) -> Option<IpAddr> {
+    let label = label.to_ascii_lowercase();
+    let parts = label.strip_prefix(TARGET_PREFIX)?;
+    parts.replace('-', ".").parse().or_else(|_| parts.replace('-', ":").parse()).ok()
+}

@@ -1,0 +1,16 @@
+//! The registry as the DNS edge reads it.
+
+use super::read;
+use crate::Host;
+use naming::{ServiceKey, ServiceView};
+use std::sync::Arc;
+
+impl dns::Registry for Host {
+    fn is_ready(&self) -> bool {
+        Host::is_ready(self)
+    }
+
+    fn first_service_from(&self, key: &ServiceKey) -> Option<Arc<ServiceView>> {
+        read(&self.views.services).range(key..).next().map(|(_, view)| Arc::clone(view))
+    }
+}

@@ -426,12 +426,35 @@ export interface CacheStatus {
   evicted: number
   commands: number
   connections: number
+  stores: CacheStore[]
+  /** Nodes and stores that did not answer. */
+  silent?: string[]
+}
+
+export interface CacheStore {
+  /** Node and number, such as `n1/2`. Without a node, the address. */
+  name: string
+  node?: string
+  /** Absent outside of a Redis Cluster. */
+  id?: string
+  address: string
+  role: 'primary' | 'replica'
+  /** Id of the primary. */
+  primary?: string
+  epoch: number
+  health: 'ok' | 'suspect' | 'failed'
+  /** First and last slot of each range. */
+  slots: [number, number][]
+  numbers?: { keys: number; cluster_down: boolean; lease_ms?: number; link_up?: boolean }
 }
 
 export interface CacheKeys {
   keys: string[]
   /** Position of the next part. */
   next?: number
+  next_store?: string
+  /** Nodes and stores whose keys cannot be listed. */
+  missing?: string[]
 }
 
 export interface CacheKey {
@@ -448,5 +471,13 @@ export interface CacheKey {
 export interface HotKeys {
   /** Number of sampled commands. */
   samples: number
-  keys: { key: string; samples: number }[]
+  keys: HotKey[]
+}
+
+export interface HotKey {
+  key: string
+  samples: number
+  slot: number
+  /** Number of all sampled commands of its store. */
+  store_samples: number
 }

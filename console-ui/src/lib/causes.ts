@@ -3,8 +3,8 @@
 import type { Cause, Trigger } from '../api/types'
 import { clock } from './clock.svelte'
 import { describeTrigger } from './event_text'
-import { span, time } from './format'
-import type { TextKey } from './text'
+import { bytes, span, time } from './format'
+import { t, type TextKey } from './text'
 import { texts } from './texts'
 
 type Shown = string | number | { node: string } | { nodes: string[] }
@@ -18,6 +18,8 @@ function shown(name: string, value: unknown): Shown {
   if (name === 'node') return { node: String(value) }
   if (name === 'by') return describeTrigger(value as Trigger)
   if (name === 'subscribers') return (value as string[]).join(', ')
+  if (name === 'origin') return t(`cause.origin-${value}` as TextKey)
+  if (name === 'bytes_max') return bytes(Number(value))
   if (name === 'ttl_ms') return span(Number(value))
   return value as string | number
 }

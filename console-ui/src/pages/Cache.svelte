@@ -1,7 +1,8 @@
 <script lang="ts">
   import { get, path } from '../api/client'
   import { Loader } from '../api/load.svelte'
-  import type { CacheKey, CacheKeys, CacheStatus, HotKeys } from '../api/types'
+  import type { CacheKey, CacheKeys, CacheStatus, Explanation, HotKeys } from '../api/types'
+  import CauseLine from '../components/CauseLine.svelte'
   import CodeBlock from '../components/CodeBlock.svelte'
   import Empty from '../components/Empty.svelte'
   import FilterField from '../components/FilterField.svelte'
@@ -9,7 +10,10 @@
   import Page from '../components/Page.svelte'
   import ProblemView from '../components/ProblemView.svelte'
   import Row from '../components/Row.svelte'
+  import Say from '../components/Say.svelte'
   import Skeleton from '../components/Skeleton.svelte'
+  import SlotMap from '../components/SlotMap.svelte'
+  import StoreList from '../components/StoreList.svelte'
   import Table from '../components/Table.svelte'
   import { curl, showCommand, trine } from '../lib/command.svelte'
   import { bytes, count, span } from '../lib/format'
@@ -19,28 +23,51 @@
   const INTERVAL_MS = 3000
   const LIMIT = 10_000
   const SHOWN = 200
-  /** Every node passes these reads on to the one that runs the cache. */
+  const PARTS_MAX = 16
+  const HOT_SHOWN = 20
+  /** The map of heat needs more keys than the list. */
+  const HOT_LIMIT = 1000
+  /** Every node passes these reads on to those that run the cache. */
   const ANY_NODE = { node: undefined }
 
   const pattern = $derived(router.route.query.get('pattern') ?? '')
   const status = new Loader((signal) => get<CacheStatus>('v1/cache', ANY_NODE, signal), INTERVAL_MS)
-  const hot = new Loader((signal) => (pattern ? undefined : get<HotKeys>('v1/cache/hot', ANY_NODE, signal)), INTERVAL_MS)
+  const hot = new Loader((signal) => get<HotKeys>('v1/cache/hot', { ...ANY_NODE, limit: HOT_LIMIT }, signal), INTERVAL_MS)
   const found = new Loader((signal) => (pattern ? find(signal) : undefined))
 
   let open = $state('')
   const key = new Loader((signal) => (open ? get<CacheKey>(path`v1/cache/keys/${open}`, ANY_NODE, signal) : undefined))
 
-  /** A text without `*` is a part of the key. */
-  const find = (signal: AbortSignal) =>
-    get<CacheKeys>('v1/cache/keys', { ...ANY_NODE, pattern: pattern.includes('*') ? pattern : `*${pattern}*`, limit: LIMIT }, signal)
+  /** The open key, or else the text of the search as a key. */
+  const located = $derived(open || (pattern.includes('*') ? '' : pattern))
+  const explained = new Loader((signal) => (located ? locate(located, signal) : undefined), INTERVAL_MS)
+  const location = $derived(explained.data?.key === located ? explained.data : undefined)
+
+  async function locate(key: string, signal: AbortSignal) {
+    const { subject, cause, also } = await get<Explanation>(path`v1/cache/keys/${key}/explain`, ANY_NODE, signal)
+    const causes = [cause, ...also].toSorted((a, b) => Number(b.id === 'slot-owned') - Number(a.id === 'slot-owned'))
+    return { key, slot: Number(subject.replace('slot ', '')), causes }
+  }
+
+  /** A text without `*` is a part of the key. Each part of the result comes from one store. */
+  async function find(signal: AbortSignal) {
+    const query = { ...ANY_NODE, pattern: pattern.includes('*') ? pattern : `*${pattern}*`, limit: LIMIT }
+    let all = await get<CacheKeys>('v1/cache/keys', query, signal)
+    for (let parts = 1; parts < PARTS_MAX && all.next !== undefined && all.keys.length <= SHOWN; parts++) {
+      const part = await get<CacheKeys>('v1/cache/keys', { ...query, store: all.next_store, cursor: all.next }, signal)
+      all = { ...part, keys: [...new Set([...all.keys, ...part.keys])] }
+    }
+    return all
+  }
 
   const share = (part: number, whole: number) => (whole > 0 ? `${Math.round((100 * part) / whole)}\u00a0%` : '–')
   const now = $derived(status.data)
+  const isRedisCluster = $derived(now?.stores.some(({ id }) => id !== undefined))
   const isMissing = $derived(status.problem?.status === 404)
   const rows = $derived(
     pattern
       ? (found.data?.keys ?? []).slice(0, SHOWN).map((key) => ({ key, use: '' }))
-      : (hot.data?.keys ?? []).map(({ key, samples }) => ({ key, use: share(samples, hot.data!.samples) })),
+      : (hot.data?.keys ?? []).slice(0, HOT_SHOWN).map(({ key, samples, store_samples }) => ({ key, use: share(samples, store_samples) })),
   )
 
   showCommand(() =>
@@ -53,25 +80,36 @@
     <Empty title={t('cache.none')} why={t('cache.none_why')}><CodeBlock text="trine server --cache-cluster single" /></Empty>
   {:else if status.problem}<ProblemView problem={status.problem} retry={status.reload} />{/if}
   {#if now && !isMissing}
-    <dl class="facts">
-      <div><dt>{t('head.node')}</dt><dd><NodeName node={now.node} /></dd></div>
-      <div><dt>{t('cache.keys')}</dt><dd>{count(now.keys)}</dd></div>
-      <div>
-        <dt>{t('cache.memory')}</dt>
-        <dd>{now.memory_bytes_max ? t('cache.memory_of', { used: bytes(now.memory_bytes), of: bytes(now.memory_bytes_max) }) : bytes(now.memory_bytes)}</dd>
-      </div>
-      <div><dt>{t('cache.hit_rate')}</dt><dd>{share(now.hits, now.hits + now.misses)}</dd></div>
-      <div><dt>{t('cache.removed')}</dt><dd class={{ warn: now.evicted > 0 }}>{t('cache.removed_n', { evicted: count(now.evicted), expired: count(now.expired) })}</dd></div>
-      <div><dt>{t('cache.clients')}</dt><dd>{count(now.connections)}</dd></div>
-    </dl>
+    <div class="summary">
+      <SlotMap stores={now.stores} hot={hot.data?.keys ?? []} marked={location?.slot} />
+      <dl class="facts">
+        {#if !isRedisCluster}<div><dt>{t('head.node')}</dt><dd><NodeName node={now.node} /></dd></div>{/if}
+        <div><dt>{t('cache.keys')}</dt><dd>{count(now.keys)}</dd></div>
+        <div>
+          <dt>{t('cache.memory')}</dt>
+          <dd>{now.memory_bytes_max ? t('cache.memory_of', { used: bytes(now.memory_bytes), of: bytes(now.memory_bytes_max) }) : bytes(now.memory_bytes)}</dd>
+        </div>
+        <div><dt>{t('cache.hit_rate')}</dt><dd>{share(now.hits, now.hits + now.misses)}</dd></div>
+        <div><dt>{t('cache.removed')}</dt><dd class={{ warn: now.evicted > 0 }}>{t('cache.removed_n', { evicted: count(now.evicted), expired: count(now.expired) })}</dd></div>
+        <div><dt>{t('cache.clients')}</dt><dd>{count(now.connections)}</dd></div>
+      </dl>
+    </div>
+    {#if now.silent}<p class="warn">{t('cache.silent', { names: now.silent.join(', ') })}</p>{/if}
+    {#if isRedisCluster}<StoreList stores={now.stores} />{/if}
     <div class="tools">
       <FilterField bind:value={() => pattern, (text) => router.update({ pattern: text })} label={t('cache.find')} />
       <span class="quiet">{pattern ? '' : t('cache.hot_why', { n: hot.data?.samples ?? 0 })}</span>
     </div>
+    {#if location}
+      <p class="location">
+        <Say text="cache.key_slot" values={{ key: { code: location.key }, slot: { code: `${location.slot}` } }} />
+        {#each location.causes as cause (cause.id)}{' '}<CauseLine {cause} />{/each}
+      </p>
+    {/if}
     {#if found.problem ?? hot.problem}<ProblemView problem={(found.problem ?? hot.problem)!} />{/if}
     {#if rows.length > 0}
       <Table kind="cache" label={pattern ? t('cache.keys') : t('cache.hot')} columns={[{ text: t('cache.key') }, { text: pattern ? '' : t('cache.use'), isEnd: true }]}>
-        {#each rows as row (row.key)}
+        {#each rows as row}
           <Row onclick={() => (open = open === row.key ? '' : row.key)} isOpen={open === row.key}>
             {#snippet name()}<span class="mono">{row.key}</span>{/snippet}
             <span role="cell" class="end">{row.use}</span>
@@ -96,12 +134,15 @@
         {/each}
       </Table>
     {:else if pattern && found.data}<p class="quiet">{t('cache.no_match')}</p>{/if}
+    {#if pattern && found.data?.missing}<p class="warn">{t('cache.missing', { names: found.data.missing.join(', ') })}</p>{/if}
     {#if pattern && (found.data?.next !== undefined || (found.data?.keys.length ?? 0) > SHOWN)}<p class="quiet">{t('cache.more')}</p>{/if}
   {:else if !status.problem}<Skeleton />{/if}
 </Page>
 
 <style>
   :global(.cache .line) { grid-template-columns: minmax(0, 1fr) 120px; }
+  .summary { display: flex; flex-wrap: wrap; align-items: flex-end; gap: var(--s4) var(--s6); }
+  .location { overflow-wrap: anywhere; }
   .detail { padding: var(--s3) var(--s2); border-bottom: 1px solid var(--line); background: var(--paper); }
   pre { margin: var(--s3) 0 0; white-space: pre-wrap; overflow-wrap: anywhere; }
 </style>

@@ -137,6 +137,17 @@ impl Store {
         self.ensure_memory(0)
     }
 
+    /// Whether [`Self::check_memory`] fails, because the memory is full and the policy can evict no key.
+    #[must_use]
+    pub fn is_out_of_memory(&self) -> bool {
+        let evictable = match self.eviction {
+            NoEviction => 0,
+            policy if policy.needs_expiry() => self.expiring(),
+            _ => self.len(),
+        };
+        self.heap_size() > self.max_memory && evictable == 0
+    }
+
     /// Sets the last access of a key that comes from another server. LRU policies use the idle time in seconds, LFU
     /// policies use the access counter.
     pub(crate) fn restore_access(

@@ -5,6 +5,7 @@ mod accounts;
 mod agreement;
 mod anonymous_clients;
 mod cache;
+mod cache_stores;
 mod cause;
 mod config_archive;
 mod config_gray;
@@ -22,6 +23,7 @@ mod providers;
 mod rebalance;
 mod reload;
 mod services;
+mod slot_cause;
 mod status;
 mod subscribers;
 mod verify;
@@ -37,6 +39,7 @@ pub use anonymous_clients::{AnonymousClient, AnonymousClients};
 pub use cache::{
     CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheValue, HotKey, HotKeys, SlotKeys, SlotRange,
 };
+pub use cache_stores::{CacheStore, StoreHealth, StoreNumbers, StoreRole};
 pub use cause::{
     Advice, CallerCause, Cause, ConfigCause, EventGap, Finding, ListedCause, LockCause,
     MissingCause, Time, Trigger,
@@ -65,6 +68,7 @@ pub use services::{
     BeatResult, COPIED_FROM, Instance, InstanceUpdate, Registration, RegistrationResult, Service,
     ServiceList, ServiceStates, ServiceSummary, ServiceUpdate, SubscriberCounts,
 };
+pub use slot_cause::{SlotCause, SlotOrigin};
 pub(crate) use status::state_name;
 pub use status::{Counts, Disk, Raft, Status};
 pub(crate) use subscribers::WATCH;

@@ -1,16 +1,18 @@
-//! Explains the state of an instance, config or lock by its causes, from its events and its current state. The causes
+//! Explains the state of an instance, config, lock or hash slot by its causes, from its events and its current state. The causes
 //! are data; `text` writes the English sentence.
 
 mod advice;
 mod config;
 mod instance;
 mod lock;
+mod slot;
 mod text;
 
 pub(crate) use advice::Arguments;
 pub(crate) use config::explain_config;
 pub(crate) use instance::{InstanceFacts, explain_instance};
 pub(crate) use lock::{explain_lock, explain_past_lock};
+pub(crate) use slot::explain_slot;
 
 use crate::{
     api::{self, EventGap, Finding, Time},

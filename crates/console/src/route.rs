@@ -290,25 +290,31 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Release a lock")
         .query("token=41")
         .returns::<WriteResult>(),
-    route(Method::GET, "/v1/cache", op::cache::status)
-        .summary("Show the numbers of the cache")
+    route(Method::GET, "/v1/cache", op::cache::status::parse)
+        .summary("Show the numbers and stores of the cache")
         .returns::<CacheStatus>(),
-    route(Method::GET, "/v1/cache/keys", op::cache::keys)
+    route(Method::GET, "/v1/cache/keys", op::cache::scan::parse)
         .summary("List keys of the cache, part by part")
         .returns::<CacheKeys>(),
-    route(Method::GET, "/v1/cache/keys/{}", op::cache::key)
+    route(Method::GET, "/v1/cache/keys/{}", op::cache::key::parse)
         .summary("Show a key of the cache")
         .returns::<CacheKey>(),
-    route(Method::PUT, "/v1/cache/keys/{}", op::cache::set)
+    route(Method::PUT, "/v1/cache/keys/{}", op::cache::set::parse)
         .summary("Store a string in the cache")
         .body::<CacheValue>(r#"{"value": "blue", "ttl_ms": 60000}"#)
         .returns::<WriteResult>(),
-    route(Method::GET, "/v1/cache/hot", op::cache::hot_keys)
+    route(Method::GET, "/v1/cache/keys/{}/explain", op::cache::explain::of_key)
+        .summary("Explain which store owns a key, and why writes are refused")
+        .returns::<Explanation>(),
+    route(Method::GET, "/v1/cache/hot", op::cache::hot::parse)
         .summary("List the keys of the cache that clients use most")
         .returns::<HotKeys>(),
-    route(Method::GET, "/v1/cache/slots", op::cache::slots)
+    route(Method::GET, "/v1/cache/slots", op::cache::slots::parse)
         .summary("Show the hash slots of the cache")
         .returns::<CacheSlots>(),
+    route(Method::GET, "/v1/cache/slots/{}/explain", op::cache::explain::of_slot)
+        .summary("Explain which store owns a hash slot, and why writes are refused")
+        .returns::<Explanation>(),
     route(Method::GET, "/v1/namespaces", op::namespace_list::parse)
         .summary("List the namespaces")
         .returns::<List<Namespace>>()

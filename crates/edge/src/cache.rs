@@ -1,15 +1,25 @@
-//! Requests about the keys of the cache. The store of the node answers them between the commands of its clients.
+//! Requests about the keys of the cache. Each store of the node answers them between the commands of its clients.
 
+mod stores;
+
+pub use stores::{
+    KeyOrSlot, KeyRedirect, OwnerCause, OwnerChange, SlotState, StoreDescription, StoreHealth,
+    StoreState, WriteObstacle,
+};
+
+use base::Instant;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// A request to the cache of this node.
+/// A request to the stores of this node. All of them receive it, except for `Keys`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheRequest {
     /// Numbers of the store.
     Status,
     /// Some keys that match a pattern.
     Keys {
+        /// Number of the store on its node, from 1.
+        store: usize,
         /// Pattern, as in `SCAN`.
         pattern: Arc<str>,
         /// Position in the order of all keys; 0 for the first one.
@@ -38,24 +48,30 @@ pub enum CacheRequest {
         /// Largest number of slots.
         limit: usize,
     },
+    /// The owner of a hash slot, and why it refuses writes.
+    Explain(KeyOrSlot),
 }
 
 /// Reply to a [`CacheRequest`]. Bytes of keys and values that are not UTF-8 are replaced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheReply {
     /// Reply to `Status`.
-    Status(CacheStatus),
+    Status(Box<StoreState>),
     /// Reply to `Keys`: the keys, and the cursor for the next ones.
     Keys(Vec<String>, Option<u64>),
     /// Reply to `Key`. `None` if the key does not exist.
     Key(Option<CacheKey>),
     /// Reply to `Set`, with the error of the command.
     Set(Result<(), String>),
-    /// Reply to `HotKeys`: number of sampled commands, and the most frequent keys with their numbers.
-    HotKeys(usize, Vec<(String, usize)>),
-    /// Reply to `Slots`: slots with their numbers of keys, largest first.
-    Slots(Vec<(u16, usize)>),
-    /// There is no store on this node, or it did not answer in time. Nothing was written, or the outcome is unknown.
+    /// Reply to `HotKeys`: number of sampled commands, and the most frequent keys.
+    HotKeys(usize, Vec<HotCacheKey>),
+    /// Reply to `Slots`: the state of the store, and slots with their numbers of keys, largest first.
+    Slots(Box<StoreState>, Vec<(u16, usize)>),
+    /// Reply to `Explain`.
+    Slot(Box<SlotState>),
+    /// Reply to `Key` or `Set` in a Redis Cluster, if this store does not serve the key.
+    Redirect(KeyRedirect),
+    /// The store does not run, or it did not answer in time. Nothing was written, or the outcome is unknown.
     Unavailable,
 }
 
@@ -86,7 +102,7 @@ impl CacheDisk {
     }
 }
 
-/// Numbers of the cache. Counters begin with its start.
+/// Numbers of a store. Counters begin with its start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CacheStatus {
     /// Number of keys.
@@ -113,6 +129,35 @@ pub struct CacheStatus {
     pub commands: u64,
     /// Open connections.
     pub connections: u64,
+    /// Number of hash slots that the store owns.
+    pub slots: u64,
+    /// Whether the store refuses commands with keys, because it considers its Redis Cluster down.
+    pub is_cluster_down: bool,
+    /// End of the write lease. `None` outside of a Redis Cluster, where writes need no lease.
+    pub lease_end: Option<Instant>,
+    /// Offset up to which a primary has written the replication stream, or a replica has applied it.
+    pub offset: u64,
+    /// Whether a replica receives the stream of its primary. `None` for a primary.
+    pub is_link_up: Option<bool>,
+}
+
+impl CacheStatus {
+    /// Whether the store has a write lease, or needs none.
+    #[must_use]
+    pub fn has_lease(&self, now: Instant) -> bool {
+        self.lease_end.is_none_or(|end| now < end)
+    }
+}
+
+/// A key that clients use often.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HotCacheKey {
+    /// The key.
+    pub key: String,
+    /// Hash slot.
+    pub slot: u16,
+    /// Number of sampled commands with this key.
+    pub samples: usize,
 }
 
 /// A key of the cache.

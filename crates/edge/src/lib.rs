@@ -50,7 +50,11 @@ pub use archive::{
     ARCHIVE_FILES_MAX, ARCHIVE_INFLATED_BYTES_MAX, ARCHIVE_RATIO_MAX, Archive, ArchiveError, pack,
 };
 pub use backup::{Backup, BackupParts, BackupRefusal};
-pub use cache::{CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus};
+pub use cache::{
+    CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus, HotCacheKey, KeyOrSlot,
+    KeyRedirect, OwnerCause, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreState,
+    WriteObstacle,
+};
 pub use client::{CallId, ConnectedClient, HostPort, Login, MoveClients, Requester};
 pub use config_archive::{
     ArchiveFile, ArchiveFormat, ArchivedConfigs, EXPORT_BYTES_MAX, EXPORT_CONFIGS_MAX, ExportError,

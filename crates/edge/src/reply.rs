@@ -110,8 +110,8 @@ pub enum HostReply {
     Reloaded(Result<Reloaded, Arc<str>>),
     /// Reply to `Move`: number of clients that will connect to other nodes.
     Moved(usize),
-    /// Reply to `Cache`.
-    Cache(CacheReply),
+    /// Reply to `Cache`: those of the stores that received the request, in order. Empty if the node has no such store.
+    Cache(Vec<CacheReply>),
 }
 
 impl From<HostReply> for Reply {

@@ -1,18 +1,34 @@
-//! Requests of clients to the cache, whose store belongs to the server around the host.
+//! Requests of clients to the cache, whose stores belong to the server around the host.
 
 use crate::{Host, Signal, mutex::lock, session::AnySlot};
 use base::{ConnectionId, Now, RequestId};
 use edge::{CacheReply, CacheRequest, HostReply, SessionEvent};
-use std::sync::Mutex;
+use std::{
+    sync::{
+        Mutex,
+        atomic::{AtomicBool, Ordering},
+    },
+    task::Waker,
+};
 
-/// Requests that wait for the store.
+/// Requests that wait for the stores.
 #[derive(Default)]
 pub struct CacheRequests {
     waiting: Mutex<Vec<CacheCall>>,
     /// Raised when there is a new request, see `Host::take_cache_calls`.
-    pub signal: Signal,
+    signal: Signal,
+    /// Whether the node has stores.
+    is_served: AtomicBool,
     /// Raised when another node runs the cache, see `cluster::View::cache`.
     pub moved: Signal,
+}
+
+impl CacheRequests {
+    /// Announces that the node has stores. `waker` is woken when there is a new request.
+    pub fn serve(&self, waker: Waker) {
+        self.signal.listen(waker);
+        self.is_served.store(true, Ordering::Release);
+    }
 }
 
 /// A request, and who waits for the reply.
@@ -25,8 +41,8 @@ pub struct CacheCall {
 
 impl Host {
     pub(crate) fn request_cache(&self, slot: &dyn AnySlot, id: RequestId, request: CacheRequest) {
-        if !self.settings.cluster.cache {
-            let reply = HostReply::Cache(CacheReply::Unavailable).into();
+        if !self.cache_requests.is_served.load(Ordering::Acquire) {
+            let reply = HostReply::Cache(Vec::new()).into();
             return slot.post(SessionEvent::Reply { id, reply });
         }
         lock(&self.cache_requests.waiting).push(CacheCall { session: slot.id(), id, request });
@@ -38,10 +54,10 @@ impl Host {
         std::mem::take(&mut *lock(&self.cache_requests.waiting))
     }
 
-    /// Sends the reply to the client that waits for it.
-    pub fn answer_cache_call(&self, now: Now, call: &CacheCall, reply: CacheReply) {
+    /// Sends the replies of the stores to the client that waits for them.
+    pub fn answer_cache_call(&self, now: Now, call: &CacheCall, replies: Vec<CacheReply>) {
         if let Some(slot) = self.slot(call.session) {
-            let reply = HostReply::Cache(reply).into();
+            let reply = HostReply::Cache(replies).into();
             slot.post(SessionEvent::Reply { id: call.id, reply });
             self.run(now, &[slot]);
         }

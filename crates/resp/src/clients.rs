@@ -106,6 +106,8 @@ impl Clients {
     pub fn status(&self) -> CacheStatus {
         let store = &self.server.store;
         let (lookups, (limit, eviction)) = (store.lookups(), store.memory_limit());
+        let view = self.server.cluster.as_ref().map(|member| &member.view);
+        let replication = &self.server.replication;
         CacheStatus {
             keys: store.len() as u64,
             memory_bytes: store.heap_size() as u64,
@@ -122,6 +124,11 @@ impl Clients {
             evicted: store.evicted_keys,
             commands: self.server.commands_processed,
             connections: self.server.sessions.len() as u64,
+            slots: view.map_or(slots::SLOTS, |view| view.slots_len) as u64,
+            is_cluster_down: view.is_some_and(|view| !view.map.cluster_ok),
+            lease_end: view.map(|view| view.lease_end()),
+            offset: replication.backlog.end,
+            is_link_up: replication.link.as_ref().map(|link| link.is_online()),
         }
     }
 

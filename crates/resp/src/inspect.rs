@@ -1,8 +1,10 @@
 //! Answers requests of operators, between the commands of clients.
 
+mod stores;
+
 use crate::clients::Clients;
 use cache::{Caller, ClientId, OwnedArguments, Rights, command};
-use edge::{CacheKey, CacheReply, CacheRequest};
+use edge::{CacheKey, CacheReply, CacheRequest, HotCacheKey};
 
 /// Client id for commands of operators. No connection has this id.
 const OPERATOR: ClientId = ClientId(0);
@@ -20,10 +22,13 @@ impl Clients {
         if uses_keys && (self.is_running_script() || self.server.store.is_loading) {
             return CacheReply::Unavailable;
         }
+        if let Some(redirect) = self.server.redirect_operator(&request) {
+            return CacheReply::Redirect(redirect);
+        }
         let store = &mut self.server.store;
         match request {
-            CacheRequest::Status => CacheReply::Status(self.status()),
-            CacheRequest::Keys { pattern, cursor, limit } => {
+            CacheRequest::Status => CacheReply::Status(Box::new(self.store_state())),
+            CacheRequest::Keys { pattern, cursor, limit, store: _ } => {
                 let (keys, next) = store.list_keys(pattern.as_bytes(), cursor, limit);
                 CacheReply::Keys(keys.iter().map(|key| text(key)).collect(), next)
             }
@@ -52,10 +57,18 @@ impl Clients {
             }
             CacheRequest::HotKeys { limit } => {
                 let (samples, keys) = store.hot_keys(limit);
-                let keys = keys.into_iter().map(|hot| (text(&hot.key), hot.samples));
+                let keys = keys.into_iter().map(|hot| HotCacheKey {
+                    key: text(&hot.key),
+                    slot: cache::slot(&hot.key),
+                    samples: hot.samples,
+                });
                 CacheReply::HotKeys(samples, keys.collect())
             }
-            CacheRequest::Slots { limit } => CacheReply::Slots(store.largest_slots(limit)),
+            CacheRequest::Slots { limit } => {
+                let largest = store.largest_slots(limit);
+                CacheReply::Slots(Box::new(self.store_state()), largest)
+            }
+            CacheRequest::Explain(subject) => CacheReply::Slot(Box::new(self.slot_state(&subject))),
         }
     }
 
@@ -68,6 +81,11 @@ impl Clients {
         self.server.check_state(command, true).map_err(|error| error.to_string())?;
         if self.server.pause.is_some() {
             return Err("writes are paused by `CLIENT PAUSE`, `MIGRATE` or a failover".to_owned());
+        }
+        if !self.has_write_lease(self.server.store.now().instant) {
+            return Err(
+                "the store has no write lease: most primaries have not answered it".to_owned()
+            );
         }
         let store = &mut self.server.store;
         let (rights, at) = (Rights::all(), store.locate(&args[1]));

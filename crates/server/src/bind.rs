@@ -7,6 +7,7 @@ use crate::{
     resp::CacheListener,
     server::random_seed,
     settings::cluster::{Advertise, PEER_PORT, format_address},
+    settings::stores::StoreNumber,
     udp::Udp,
 };
 use cluster::{Address, Secret};
@@ -35,7 +36,7 @@ pub struct BoundServer {
     pub(crate) metrics: Option<HttpListener>,
     pub(crate) udp: Option<Udp>,
     pub(crate) peer: Option<TcpListener>,
-    pub(crate) cache: Option<CacheListener>,
+    pub(crate) cache: Vec<CacheListener>,
 }
 
 /// Opens the listeners of a server, so that their addresses are known before it starts.
@@ -69,28 +70,40 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
     Ok(BoundServer { settings, source: None, api, grpc, metrics, udp, peer, cache })
 }
 
-fn open_cache(settings: &CacheSettings) -> Result<Option<CacheListener>, StartError> {
-    let address = settings.listen.filter(|_| settings.cluster != CacheCluster::Off);
-    let Some(address) = address else { return Ok(None) };
-    let is_member = settings.cluster == CacheCluster::Manual;
-    let listener = CacheListener::bind(address);
-    match listener {
-        Ok(listener) if is_member => {
-            let port = settings.bus.port;
-            let listener = listener.with_bus(port).map_err(|source| StartError::Listen {
-                address: SocketAddr::new(address.ip(), port),
-                setting: "cache.bus_port",
-                source,
-            })?;
-            Ok(Some(listener))
+/// Opens the listeners of each store.
+fn open_cache(settings: &CacheSettings) -> Result<Vec<CacheListener>, StartError> {
+    let first = settings.listen.filter(|_| settings.cluster != CacheCluster::Off);
+    let Some(first) = first else { return Ok(Vec::new()) };
+    let stores = StoreNumber::all(settings.stores);
+    match stores.map(|store| open_store(settings, first, store)).collect() {
+        Err(StartError::Listen { address, setting: "listen-redis", source })
+            if settings.is_optional =>
+        {
+            tracing::warn!(%address, error = %source, "no cache: its port cannot be opened");
+            Ok(Vec::new())
         }
-        Ok(listener) => Ok(Some(listener)),
-        Err(error) if settings.is_optional => {
-            tracing::warn!(%address, %error, "no cache: its port cannot be opened");
-            Ok(None)
-        }
-        Err(source) => Err(StartError::Listen { address, setting: "listen-redis", source }),
+        opened => opened,
     }
+}
+
+fn open_store(
+    settings: &CacheSettings,
+    first: SocketAddr,
+    store: StoreNumber,
+) -> Result<CacheListener, StartError> {
+    let mut address = first;
+    address.set_port(store.port(first.port()));
+    let listener = CacheListener::bind(address).map_err(|source| StartError::Listen {
+        address,
+        setting: "listen-redis",
+        source,
+    })?;
+    if settings.cluster != CacheCluster::Manual {
+        return Ok(listener);
+    }
+    address.set_port(store.port(settings.bus.port));
+    let listener = listener.with_bus(address.port());
+    listener.map_err(|source| StartError::Listen { address, setting: "cache.bus_port", source })
 }
 
 /// Opens the listeners of servers that bootstrap a cluster together. They receive a new common secret and each other's
@@ -133,8 +146,8 @@ impl BoundServer {
         let grpc = self.grpc.as_ref().map(|listener| ("grpc", listener.address));
         let peer = self.peer().map(|address| ("peer", address));
         let metrics = self.metrics.as_ref().map(|listener| ("metrics", listener.address));
-        let cache = self.cache.as_ref().map(|listener| ("redis", listener.address));
-        let open = [api, grpc, peer, metrics, cache].into_iter().flatten();
+        let cache = self.cache.iter().map(|listener| ("redis", listener.address));
+        let open = [api, grpc, peer, metrics].into_iter().flatten().chain(cache);
         open.map(|(name, address)| edge::ListenAddress { name, address }).collect()
     }
 
@@ -179,7 +192,7 @@ impl BoundServer {
             expect: settings.expect,
             secret: settings.secret.clone(),
             token: settings.token.clone(),
-            cache: self.settings.cache.cluster == CacheCluster::Single && self.cache.is_some(),
+            cache: self.settings.cache.cluster == CacheCluster::Single && !self.cache.is_empty(),
         })
     }
 }

@@ -9,15 +9,19 @@ use crate::{
 };
 use clap::Subcommand;
 use console::api::{
-    CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheValue, HotKeys, WriteResult,
+    CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheStore, CacheValue, HotKeys, StoreHealth,
+    StoreRole, WriteResult,
 };
 use http::Method;
-use std::time::Duration;
+use std::{collections::BTreeSet, ops::Range, time::Duration};
+
+/// Number of hash slots.
+const SLOTS: u16 = 16384;
 
 /// Commands for the cache.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
-    /// Show the node, memory, hit rate and clients of the cache
+    /// Show memory, hit rate and clients of the cache, and its stores
     Info,
     /// Show a key with its type, lifetime, size and, for a string, its value
     Get {
@@ -45,7 +49,7 @@ pub(crate) enum Verb {
     },
     /// Show the keys that clients use most, from a sample of the newest commands
     Hot,
-    /// Show which node has which hash slots, and the slots with the most keys
+    /// Show which store has which hash slots, and the slots with the most keys
     Slots,
 }
 
@@ -54,6 +58,11 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Info => {
             let status: CacheStatus = client.call(Call::get(&["v1", "cache"])).await?;
             output::write(format, &status, || status_rows(&status));
+            if format == Format::Table && is_redis_cluster(&status.stores) {
+                output::line("");
+                output::write(format, &status, || store_rows(&status.stores));
+            }
+            output::silent_nodes(&status.silent);
         }
         Verb::Get { key } => {
             let found: CacheKey = client.call(Call::get(&["v1", "cache", "keys", &key])).await?;
@@ -76,16 +85,23 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Hot => {
             let hot: HotKeys = client.call(Call::get(&["v1", "cache", "hot"])).await?;
             output::write(format, &hot, || {
-                let mut rows = Rows::new(&["KEY", "COMMANDS"]);
+                let mut rows = Rows::new(&["KEY", "COMMANDS", "OF STORE"]);
                 for key in &hot.keys {
-                    rows.push([key.key.clone(), percent(key.samples as u64, hot.samples as u64)]);
+                    let share = percent(key.samples as u64, key.store_samples as u64);
+                    rows.push([key.key.clone(), share, key.store.clone()]);
                 }
                 rows
             });
+            output::silent_nodes(&hot.silent);
         }
         Verb::Slots => {
             let slots: CacheSlots = client.call(Call::get(&["v1", "cache", "slots"])).await?;
-            output::write(format, &slots, || slot_rows(&slots));
+            output::write(format, &slots, || range_rows(&slots));
+            if format == Format::Table && !slots.largest.is_empty() {
+                output::line("");
+                output::write(format, &slots, || largest_rows(&slots));
+            }
+            output::silent_nodes(&slots.silent);
         }
     }
     Ok(())
@@ -93,14 +109,22 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
 
 /// Scans the keyspace until it has found `limit` keys or reached the end.
 async fn scan(client: &Client, pattern: &str, limit: usize) -> Result<Vec<String>, Failure> {
-    let (mut keys, mut cursor) = (Vec::new(), 0);
+    let (mut keys, mut cursor, mut store) = (Vec::new(), 0, None);
+    let mut missing = BTreeSet::new();
     while keys.len() < limit {
         let call = Call::get(&["v1", "cache", "keys"]);
         let call = call.with("pattern", Some(pattern)).with("cursor", Some(cursor));
-        let part: CacheKeys = client.call(call).await?;
+        let part: CacheKeys = client.call(call.with("store", store)).await?;
         keys.extend(part.keys);
+        missing.extend(part.missing);
         let Some(next) = part.next else { break };
-        cursor = next;
+        (cursor, store) = (next, part.next_store);
+    }
+    if !missing.is_empty() {
+        let missing = Vec::from_iter(missing).join(", ");
+        output::message(&format!(
+            "note: the keys of {missing} are missing: `trine cache info` shows these stores"
+        ));
     }
     keys.truncate(limit);
     Ok(keys)
@@ -113,7 +137,9 @@ fn status_rows(status: &CacheStatus) -> Rows {
         0 => "no limit".to_owned(),
         limit => format!("{} of {}", percent(status.memory_bytes, limit), mebibytes(limit)),
     };
-    row("node", status.node.clone());
+    if !is_redis_cluster(&status.stores) {
+        row("node", status.node.clone());
+    }
     row("keys", status.keys.to_string());
     row("memory", format!("{}, {limit}", mebibytes(status.memory_bytes)));
     row("eviction", format!("{}, {} keys evicted", status.eviction, status.evicted));
@@ -139,6 +165,7 @@ fn key_rows(key: &CacheKey) -> Rows {
     row("length", format!("{} {unit}", key.length));
     row("memory", format!("{} B", key.bytes));
     row("slot", key.slot.to_string());
+    row("store", key.store.clone());
     let expires = key.ttl_ms.map(|ttl| format!("in {}", output::duration(ttl / 1000)));
     row("expires", expires.unwrap_or_else(|| "never".to_owned()));
     if let Some(value) = &key.value {
@@ -147,14 +174,87 @@ fn key_rows(key: &CacheKey) -> Rows {
     rows
 }
 
-fn slot_rows(slots: &CacheSlots) -> Rows {
-    let mut rows = Rows::new(&["SLOTS", "NODE", "KEYS"]);
-    for range in &slots.ranges {
-        rows.push([format!("{}-{}", range.from, range.to), range.node.clone(), "-".to_owned()]);
+fn is_redis_cluster(stores: &[CacheStore]) -> bool {
+    stores.iter().any(|store| store.id.is_some())
+}
+
+fn store_rows(stores: &[CacheStore]) -> Rows {
+    let mut rows =
+        Rows::new(&["STORE", "ADDRESS", "ROLE", "EPOCH", "SLOTS", "KEYS", "OFFSET", "STATE"]);
+    for store in stores {
+        let primary = stores.iter().find(|other| other.id.is_some() && other.id == store.primary);
+        let role = match (store.role, primary) {
+            (StoreRole::Primary, _) => "primary".to_owned(),
+            (StoreRole::Replica, None) => "replica".to_owned(),
+            (StoreRole::Replica, Some(primary)) => format!("replica of {}", primary.name),
+        };
+        let slots: usize = store.slots.iter().map(|[first, last]| (*first..=*last).len()).sum();
+        let numbers = store.numbers.as_ref();
+        rows.push([
+            store.name.clone(),
+            store.address.clone(),
+            role,
+            store.epoch.to_string(),
+            slots.to_string(),
+            numbers.map_or("-".to_owned(), |numbers| numbers.keys.to_string()),
+            numbers.map_or("-".to_owned(), |numbers| numbers.offset.to_string()),
+            state(store).to_owned(),
+        ]);
     }
-    for slot in &slots.largest {
-        rows.push([slot.slot.to_string(), "-".to_owned(), slot.keys.to_string()]);
+    rows
+}
+
+/// The most serious problem of a store, or `ok`.
+fn state(store: &CacheStore) -> &'static str {
+    match (store.health, &store.numbers) {
+        (StoreHealth::Failed, _) => "failed",
+        (StoreHealth::Suspect, _) => "suspect",
+        (_, Some(numbers)) if numbers.cluster_down => "cluster down",
+        (_, Some(numbers)) if numbers.lease_ms == Some(0) => "no lease",
+        (_, Some(numbers)) if numbers.link_up == Some(false) => "link down",
+        (StoreHealth::Ok, _) => "ok",
     }
+}
+
+fn range_rows(slots: &CacheSlots) -> Rows {
+    let mut rows = Rows::new(&["SLOTS", "STORE", "EPOCH", "REPLICAS", "LEASE", "STATE"]);
+    let mut ranges: Vec<_> = slots
+        .stores
+        .iter()
+        .flat_map(|store| store.slots.iter().map(move |range| (*range, store)))
+        .collect();
+    ranges.sort_by_key(|(range, _)| *range);
+    let mut next = 0;
+    for ([first, last], store) in ranges {
+        push_unassigned(&mut rows, next..first);
+        next = last.saturating_add(1);
+        let replicas =
+            slots.stores.iter().filter(|it| it.primary.is_some() && it.primary == store.id);
+        let replicas: Vec<&str> = replicas.map(|replica| replica.name.as_str()).collect();
+        let lease = store.numbers.as_ref().and_then(|numbers| numbers.lease_ms);
+        rows.push([
+            format!("{first}-{last}"),
+            store.name.clone(),
+            store.epoch.to_string(),
+            if replicas.is_empty() { "-".to_owned() } else { replicas.join(",") },
+            lease.map_or("-".to_owned(), |lease| format!("{lease} ms")),
+            state(store).to_owned(),
+        ]);
+    }
+    push_unassigned(&mut rows, next..SLOTS);
+    rows
+}
+
+fn push_unassigned(rows: &mut Rows, slots: Range<u16>) {
+    if !slots.is_empty() {
+        let slots = format!("{}-{}", slots.start, slots.end - 1);
+        rows.push([&slots, "-", "-", "-", "-", "no owner"].map(str::to_owned));
+    }
+}
+
+fn largest_rows(slots: &CacheSlots) -> Rows {
+    let mut rows = Rows::new(&["SLOT", "KEYS"]);
+    slots.largest.iter().for_each(|slot| rows.push([slot.slot.to_string(), slot.keys.to_string()]));
     rows
 }
 

@@ -1,4 +1,4 @@
-//! `trine explain instance|config|lock`: explains the current state of one object.
+//! `trine explain instance|config|lock|key|slot`: explains the current state of one object.
 
 use super::events;
 use crate::{
@@ -50,6 +50,16 @@ pub(crate) enum Target {
         #[command(flatten)]
         consistency: ConsistencyOption,
     },
+    /// Explain which store of the cache owns a key, and why writes to it are refused
+    Key {
+        /// The key
+        key: String,
+    },
+    /// Explain which store of the cache owns a hash slot, and why writes to it are refused
+    Slot {
+        /// Number of the slot, from 0 to 16383
+        slot: u16,
+    },
 }
 
 pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Result<(), Failure> {
@@ -70,6 +80,8 @@ pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Resu
         Target::Lock { name, past, consistency } => Call::get(&["v1", "locks", name, "explain"])
             .with("at", past.at.as_ref())
             .with("consistency", consistency.or_linearizable()),
+        Target::Key { key } => Call::get(&["v1", "cache", "keys", key, "explain"]),
+        Target::Slot { slot } => Call::get(&["v1", "cache", "slots", &slot.to_string(), "explain"]),
     };
     let explanation: Explanation = client.call(call).await?;
     match format {

@@ -102,7 +102,7 @@ pub enum Command {
     /// Save the state of the cluster in a file, check such a file, and restore it
     #[command(subcommand)]
     Backup(backup::Verb),
-    /// Explain the state of an instance, config or lock
+    /// Explain the state of an instance, config, lock, or a key or slot of the cache
     #[command(subcommand)]
     Explain(explain::Target),
     /// Print events of a node as they happen: instances, configs, locks, connections

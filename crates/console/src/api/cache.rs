@@ -1,22 +1,23 @@
 //! The cache and its keys. Bytes that are not UTF-8 are replaced in keys and values.
 
+use super::CacheStore;
 #[cfg(test)]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Numbers of the cache. Counters begin with its start.
+/// Numbers of the cache: sums of the stores of all nodes. Counters begin with the start of each store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct CacheStatus {
-    /// Node that runs the cache.
+    /// Node that runs the cache. In a Redis Cluster, the node that answers.
     pub node: String,
-    /// Number of keys.
+    /// Number of keys, without the copies of replicas in a Redis Cluster.
     pub keys: u64,
     /// Memory of keys and values.
     pub memory_bytes: u64,
     /// Limit of this memory; 0 means none.
     pub memory_bytes_max: u64,
-    /// Keys that are removed at the limit, as a policy of Redis.
+    /// Keys that are removed at the limit, as a policy of Redis. If stores differ, their policies with commas.
     pub eviction: String,
     /// Whether the keys are on disk: `off`, `loading` after a start, `ok`, or `failing` while the disk refuses changes.
     pub disk: String,
@@ -34,6 +35,11 @@ pub struct CacheStatus {
     pub commands: u64,
     /// Open connections.
     pub connections: u64,
+    /// All stores, including members of the Redis Cluster that belong to no node.
+    pub stores: Vec<CacheStore>,
+    /// Nodes and stores that did not answer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub silent: Vec<String>,
 }
 
 /// Part of the keys.
@@ -42,9 +48,15 @@ pub struct CacheStatus {
 pub struct CacheKeys {
     /// Keys that match the pattern. There can be none, and still more to come.
     pub keys: Vec<String>,
-    /// Value of `cursor` for the next part. Absent at the end.
+    /// Value of `cursor` for the next part. Absent at the end of all stores.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<u64>,
+    /// Value of `store` for the next part.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_store: Option<String>,
+    /// Nodes and stores whose keys cannot be listed, because they did not answer or belong to no node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<String>,
 }
 
 /// Key of the cache with its value.
@@ -58,6 +70,8 @@ pub struct CacheKey {
     pub kind: String,
     /// Hash slot.
     pub slot: u16,
+    /// Name of the store that has the key.
+    pub store: String,
     /// Time until the key expires, in milliseconds. Absent if it does not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl_ms: Option<u64>,
@@ -86,10 +100,13 @@ pub struct CacheValue {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct HotKeys {
-    /// Number of sampled commands, at most 1024.
+    /// Number of sampled commands, at most 1024 of each store.
     pub samples: usize,
     /// The most frequent keys in them.
     pub keys: Vec<HotKey>,
+    /// Nodes and stores that did not answer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub silent: Vec<String>,
 }
 
 /// Key that clients use often.
@@ -100,19 +117,30 @@ pub struct HotKey {
     pub key: String,
     /// Number of sampled commands with this key.
     pub samples: usize,
+    /// Hash slot.
+    pub slot: u16,
+    /// Name of the store that has run these commands.
+    pub store: String,
+    /// Number of all sampled commands of this store.
+    pub store_samples: usize,
 }
 
 /// Hash slots of the cache.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct CacheSlots {
-    /// Slots by node.
+    /// Slots by store. Slots without an owner are missing.
     pub ranges: Vec<SlotRange>,
     /// Slots with the most keys.
     pub largest: Vec<SlotKeys>,
+    /// All stores, including members of the Redis Cluster that belong to no node.
+    pub stores: Vec<CacheStore>,
+    /// Nodes and stores that did not answer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub silent: Vec<String>,
 }
 
-/// Successive slots of one node.
+/// Successive slots of one store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct SlotRange {
@@ -120,8 +148,11 @@ pub struct SlotRange {
     pub from: u16,
     /// Last slot.
     pub to: u16,
-    /// The node.
-    pub node: String,
+    /// Name of the store.
+    pub store: String,
+    /// Node of the store. Absent if the store belongs to no node, or did not answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
 }
 
 /// Number of keys in a slot.

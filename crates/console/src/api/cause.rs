@@ -1,5 +1,6 @@
 //! Causes of a state, as data. Clients can show them in any language.
 
+use super::SlotCause;
 use crate::dates::{parse_rfc3339, rfc3339};
 #[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -54,6 +55,8 @@ pub enum Cause {
     Config(ConfigCause),
     /// About a lock.
     Lock(LockCause),
+    /// About a hash slot of the cache.
+    Slot(SlotCause),
     /// The journals do not explain the state.
     Unknown(EventGap),
 }
@@ -403,6 +406,14 @@ pub enum Advice {
     CorrectWrite,
     /// Some callers do not respond to their node.
     CheckCallers,
+    /// Some hash slots have no owner.
+    AssignSlots,
+    /// Stores of the cache are down or do not reach each other.
+    CheckStores,
+    /// The disk is full or broken.
+    CheckDisk,
+    /// The memory of a store is full.
+    FreeMemory,
 }
 
 /// Cause with advice.

@@ -81,7 +81,7 @@ pub struct Explanation {
     pub history: History,
     /// Node whose state is explained.
     pub node: String,
-    /// Whether the node lists the instance, has the config, or knows a holder of the lock.
+    /// Whether the node lists the instance, has the config, or knows a holder of the lock or an owner of the slot.
     pub exists: bool,
     /// Main cause of the state. For a listed instance, the reason why callers do not use it, if there is one.
     pub cause: Finding,

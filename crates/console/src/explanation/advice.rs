@@ -1,7 +1,7 @@
 //! Advice, and commands to run, for each cause that `explain` reports.
 
 use crate::{
-    api::{Advice, Cause, ConfigCause, EventGap, Finding, ListedCause, MissingCause},
+    api::{Advice, Cause, ConfigCause, EventGap, Finding, ListedCause, MissingCause, SlotCause},
     names,
 };
 use config::ConfigKey;
@@ -94,6 +94,7 @@ pub(super) fn finding(cause: &Cause, arguments: &Arguments) -> Finding {
         Cause::Callers(_) => Some(Advice::CheckCallers),
         Cause::Config(ConfigCause::WriteRefused { .. }) => Some(Advice::CorrectWrite),
         Cause::Config(_) | Cause::Lock(_) => None,
+        Cause::Slot(cause) => slot(cause),
         Cause::Unknown(EventGap::NodesSilent { .. }) => Some(Advice::CheckNodes),
         Cause::Unknown(_) if arguments.address.is_some() => Some(Advice::CheckRegistration),
         Cause::Unknown(_) => None,
@@ -141,6 +142,24 @@ fn missing(cause: &MissingCause) -> Option<Advice> {
     }
 }
 
+fn slot(cause: &SlotCause) -> Option<Advice> {
+    match cause {
+        SlotCause::SlotUnassigned {} | SlotCause::ClusterDown { unassigned: 1.., .. } => {
+            Some(Advice::AssignSlots)
+        }
+        SlotCause::OwnerSilent { .. }
+        | SlotCause::ClusterDown { .. }
+        | SlotCause::LeaseMissing {} => Some(Advice::CheckStores),
+        SlotCause::DiskFailing { .. } => Some(Advice::CheckDisk),
+        SlotCause::MemoryFull { .. } => Some(Advice::FreeMemory),
+        SlotCause::SlotOwned { .. }
+        | SlotCause::SlotMigrating { .. }
+        | SlotCause::StoreLoading {}
+        | SlotCause::StoreFollows { .. }
+        | SlotCause::WritesPaused {} => None,
+    }
+}
+
 impl Advice {
     fn commands(self, Arguments { name, address, scope, .. }: &Arguments) -> Vec<String> {
         let address = address.as_deref().unwrap_or_default();
@@ -156,7 +175,9 @@ impl Advice {
             Self::CheckRegistration => vec![format!("trine instance list {name}{scope}")],
             Self::CorrectWrite => vec![format!("trine config history {name}{scope}")],
             Self::CheckCallers => vec![format!("trine service subscribers {name}{scope}")],
-            Self::CorrectName | Self::Enable | Self::RaiseWeight => Vec::new(),
+            Self::AssignSlots | Self::CheckStores => vec!["trine cache slots".to_owned()],
+            Self::FreeMemory => vec!["trine cache info".to_owned()],
+            Self::CorrectName | Self::Enable | Self::RaiseWeight | Self::CheckDisk => Vec::new(),
         }
     }
 }

@@ -17,13 +17,14 @@ impl Cause {
             Self::Callers(cause) => cause.text(now_ms),
             Self::Config(cause) => cause.text(now_ms),
             Self::Lock(cause) => cause.text(now_ms),
+            Self::Slot(cause) => cause.text(now_ms),
             Self::Unknown(gap) => gap.text(now_ms),
         }
     }
 }
 
 impl Time {
-    fn text(self, now_ms: u64) -> String {
+    pub(super) fn text(self, now_ms: u64) -> String {
         moment(self.unix_ms, now_ms)
     }
 }
@@ -261,6 +262,10 @@ impl Advice {
             Self::CompareNodes => "compare the lists of the nodes",
             Self::CorrectWrite => "correct the write and send it again",
             Self::CheckCallers => "check that these applications run and are not overloaded",
+            Self::AssignSlots => "assign all slots, with `redis-cli --cluster create` or `fix`",
+            Self::CheckStores => "check which stores run and reach each other",
+            Self::CheckDisk => "free space on the disk of this node, or repair it",
+            Self::FreeMemory => "delete keys, or change `max_memory` or `eviction` in [cache]",
         }
     }
 }

@@ -32,6 +32,7 @@ const PATH: &[PathParameter] = &[
     path("namespaces", "id", "Id of the namespace", "team"),
     path("roles", "role", "Name of the role", "developer"),
     path("services", "service", "Name of the service, without its group", "web"),
+    path("slots", "slot", "Number of the hash slot, from 0 to 16383", "12182"),
     path("users", "user", "Name of the user", "orders"),
 ];
 
@@ -117,6 +118,7 @@ const QUERY: &[QueryParameter] = &[
         "Only services in this state: `unhealthy` if they have an unhealthy instance, `empty`, or `differs` if another node \
          lists other instances",
     ),
+    text("store", "Store that lists the next part: the `next_store` of an earlier one"),
     text("tags", "Tags, separated by commas. Unchanged if absent"),
     text(
         "topics",

@@ -172,42 +172,6 @@ pub(super) fn listeners() -> Vec<config::KeyListener> {
     ]
 }
 
-/// Reply of the cache.
-pub(super) fn cache_reply(text: &str) -> edge::CacheReply {
-    use edge::{CacheKey, CacheReply, CacheStatus};
-    match text {
-        "cache status" => CacheReply::Status(CacheStatus {
-            keys: 3,
-            memory_bytes: 1_000_000,
-            memory_bytes_max: 536_870_912,
-            eviction: "volatile-lru",
-            disk: edge::CacheDisk::Ok,
-            disk_bytes: 2_000_000,
-            hits: 90,
-            misses: 10,
-            expired: 4,
-            evicted: 5,
-            commands: 120,
-            connections: 2,
-        }),
-        "cache keys" => CacheReply::Keys(vec!["user:1".to_owned()], Some(77)),
-        "cache key" => CacheReply::Key(Some(CacheKey {
-            kind: "string",
-            ttl_ms: Some(9_000),
-            slot: 12_182,
-            len: 4,
-            bytes: 4,
-            value: Some("blue".to_owned()),
-        })),
-        "cache without key" => CacheReply::Key(None),
-        "cache set" => CacheReply::Set(Ok(())),
-        "cache full" => CacheReply::Set(Err("OOM command not allowed".to_owned())),
-        "cache hot keys" => CacheReply::HotKeys(10, vec![("user:1".to_owned(), 7)]),
-        "cache slots" => CacheReply::Slots(vec![(12_182, 2), (7, 1)]),
-        _ => CacheReply::Unavailable,
-    }
-}
-
 /// Cluster of three nodes with a valid join token. This node is the leader, the second is suspect, and the third is
 /// down and unknown to gossip.
 pub(super) fn three_nodes() -> cluster::View {

@@ -2,6 +2,7 @@
 
 mod explanation;
 mod fake;
+mod fake_cache;
 mod limits;
 mod permissions;
 mod scripts;

@@ -64,6 +64,7 @@ fn success(request: &Request) -> &'static str {
             CacheRequest::Set { .. } => "cache set",
             CacheRequest::HotKeys { .. } => "cache hot keys",
             CacheRequest::Slots { .. } => "cache slots",
+            CacheRequest::Explain(_) => "cache slot",
         },
         Request::Host(HostRequest::Pack(_)) => "packed",
         Request::Host(HostRequest::Inspect(_)) => "archive",

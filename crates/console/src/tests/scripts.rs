@@ -15,6 +15,8 @@ pub(super) struct Conversation {
     pub(super) now: Now,
     /// Result of the last requested comparison.
     compared: Vec<edge::ContentDiff>,
+    /// The last read that the session has sent to other nodes.
+    last_read: Option<edge::NodeRead>,
 }
 
 impl Conversation {
@@ -22,7 +24,13 @@ impl Conversation {
         let remote = ([10, 0, 0, 9], 4711).into();
         let facts = Facts { connection: CONNECTION, remote, login, password_chars_min: 8 };
         let now = Now { unix_ms: 1_795_232_695_824, ..Now::START };
-        Self { session: Session::new(facts), views: Fake::new(), now, compared: Vec::new() }
+        Self {
+            session: Session::new(facts),
+            views: Fake::new(),
+            now,
+            compared: Vec::new(),
+            last_read: None,
+        }
     }
 
     pub(super) fn step(&mut self, input: impl Into<Input>) {
@@ -38,6 +46,9 @@ impl Conversation {
             } = &output
             {
                 self.compared = crate::compare_contents(pairs);
+            }
+            if let Output::Request { request: edge::Request::Read { read, .. }, .. } = &output {
+                self.last_read = Some(read.clone());
             }
             text += &(show(&output) + "\n");
         }
@@ -368,8 +379,9 @@ impl Conversation {
                 let why = "settings file /etc/trine.toml: unknown key";
                 edge::HostReply::Reloaded(Err(why.into())).into()
             }
-            text if text.starts_with("cache ") => {
-                edge::HostReply::Cache(fake::cache_reply(text)).into()
+            text if text.starts_with("cache ") => super::fake_cache::answer(text),
+            text if text.starts_with("stores ") => {
+                super::fake_cache::answer_of_nodes(self.last_read.as_ref().expect("a read"), text)
             }
             "shifted" => edge::Reply::Moved { clients: 15, silent: Vec::new() },
             "shifted but n1" => edge::Reply::Moved { clients: 0, silent: vec![NodeId(1)] },
@@ -605,6 +617,8 @@ testkit::scripts! {
         backup
         bad_requests
         cache
+        cache_cluster
+        cache_explain
         cluster
         config
         config_archive

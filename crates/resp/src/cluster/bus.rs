@@ -23,6 +23,8 @@ const PUBLISHED_BYTES_MAX: usize = 64 << 20;
 #[derive(Debug)]
 pub(crate) struct ClusterView {
     pub map: SlotMap,
+    /// Number of slots that the store owns.
+    pub slots_len: usize,
     version: u64,
     /// End of the write lease in nanoseconds. 0 if there is none.
     lease_end: AtomicU64,
@@ -30,8 +32,10 @@ pub(crate) struct ClusterView {
 
 impl ClusterView {
     fn new(bus: &Bus) -> Arc<Self> {
+        let map = bus.slot_map();
         let view = Self {
-            map: bus.slot_map(),
+            slots_len: if map.primary.is_none() { bus.shard_slots().len() } else { 0 },
+            map,
             version: bus.slot_map_version(),
             lease_end: AtomicU64::default(),
         };
@@ -51,7 +55,11 @@ impl ClusterView {
 
     /// Whether the store may acknowledge writes for its slots.
     pub fn has_lease(&self, now: Instant) -> bool {
-        now.as_nanos() < self.lease_end.load(Ordering::Acquire)
+        now < self.lease_end()
+    }
+
+    pub fn lease_end(&self) -> Instant {
+        Instant::from_nanos(self.lease_end.load(Ordering::Acquire))
     }
 }
 

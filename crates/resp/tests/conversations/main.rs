@@ -24,7 +24,7 @@ testkit::scripts! {
         hashes field_expiry sets collection_events
     }
     Conversation::new() => {
-        dumps dumps_of_redis_8 dumps_of_valkey slots
+        dumps dumps_of_redis_8 dumps_of_valkey slots slot_stats
         lists waiting sorted_sets sorted_set_algebra waiting_for_members list_events
     }
 }

@@ -55,8 +55,8 @@ pub(crate) struct SharedState {
     pub(crate) metrics_access: MetricsAccess,
     pub(crate) origin_policy: Arc<OriginPolicy>,
     pub(crate) peer_log: Arc<PeerLog>,
-    /// Numbers of the cache, if this node can run it.
-    pub(crate) cache: Option<Arc<CacheMetrics>>,
+    /// Numbers of each store that this node can run.
+    pub(crate) stores: Arc<[Arc<CacheMetrics>]>,
     /// `None` if clients cannot use TLS.
     pub(crate) tls: Option<Arc<ClientTls>>,
     /// Clients that may connect without TLS.

@@ -6,6 +6,7 @@
 //! Several nodes can run in one process, so there is no global registry. Each scrape creates a page from plain numbers.
 
 mod authorization;
+mod cache;
 mod legacy;
 mod page;
 mod peers;
@@ -16,12 +17,10 @@ use crate::http::{
     connection::{HttpConnection, SharedState},
     response_body::ResponseBody,
 };
-use crate::resp::CacheMetrics;
 use access::{Denial, DeniedRequest};
 pub(crate) use authorization::MetricsAccess;
 use base::Limit;
 use bytes::Bytes;
-use edge::CacheDisk;
 use host::{Gauges, Host};
 use http::{HeaderValue, Method, Request, Response, StatusCode, header};
 use hyper::body::Incoming;
@@ -98,9 +97,7 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     peers::write(&mut page, host, gauges, &connection.shared.peer_log);
     write_journal(&mut page, gauges);
     write_rejections(&mut page, gauges, host);
-    if let Some(cache) = &connection.shared.cache {
-        write_cache(&mut page, cache);
-    }
+    cache::write(&mut page, &connection.shared.stores, connection.shared.clock.now().instant);
     process::write(&mut page);
     page.finish()
 }
@@ -254,35 +251,6 @@ fn write_raft(page: &mut Page, gauges: &Gauges, host: &Host) {
     .set(gauges.counters.clock_skew_rejected);
     page.histogram("trine_raft_fsync_duration_seconds", "Time to make a batch of entries durable")
         .add_histogram(&[], &host.counters.fsync.counts());
-}
-
-fn write_cache(page: &mut Page, cache: &CacheMetrics) {
-    let now = cache.status();
-    page.gauge("trine_cache_keys", "Keys of the cache").set(now.keys);
-    page.gauge("trine_cache_memory_bytes", "Memory of keys and values").set(now.memory_bytes);
-    page.gauge("trine_cache_memory_limit_bytes", "Limit of this memory; 0 means none")
-        .set(now.memory_bytes_max);
-    page.gauge("trine_cache_disk_bytes", "Size of the files with the keys").set(now.disk_bytes);
-    page.gauge(
-        "trine_cache_disk_failing",
-        "1 while changes cannot be written to disk, so that commands that change keys are refused",
-    )
-    .set(u64::from(now.disk == CacheDisk::Failing));
-    let lookups = page.counter("trine_cache_lookups", "Keys that commands have read, by result");
-    lookups.add(&[("result", "hit")], now.hits);
-    lookups.add(&[("result", "miss")], now.misses);
-    let removed = page.counter("trine_cache_removed_keys", "Keys removed by the cache, by reason");
-    removed.add(&[("reason", "expired")], now.expired);
-    removed.add(&[("reason", "evicted")], now.evicted);
-    page.counter("trine_cache_commands", "Commands of Redis clients").set(now.commands);
-    page.gauge("trine_cache_connections", "Open connections of Redis clients").set(now.connections);
-    page.histogram(
-        "trine_cache_turn_duration_seconds",
-        "Time in which the cache answers all clients that have sent commands; others wait meanwhile",
-    )
-    .add_histogram(&[], &cache.turns());
-    page.counter("trine_cache_restarts", "Restarts of the cache because of a bug")
-        .set(cache.restarts());
 }
 
 fn write_journal(page: &mut Page, gauges: &Gauges) {

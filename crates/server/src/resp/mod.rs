@@ -11,6 +11,7 @@ mod files;
 mod logins;
 mod metrics;
 mod migrations;
+mod operators;
 mod replication;
 mod socket;
 mod store_thread;
@@ -19,6 +20,7 @@ mod task;
 pub(crate) use bus::ClusterMember;
 pub(crate) use files::FileSettings;
 pub(crate) use metrics::CacheMetrics;
+pub(crate) use operators::pass_operator_requests;
 pub(crate) use store_thread::{CacheListener, StoreContext, StoreThread};
 pub(crate) use task::{CacheState, CacheTask};
 
@@ -30,6 +32,7 @@ use std::sync::{Arc, mpsc};
 /// Settings that can change while a store runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct StoreSettings {
+    /// Share of the store.
     pub(crate) memory: CacheMemory,
     /// Whether clients must log in. Also true for `auth = "warn"`, which exempts only Nacos clients from the login.
     pub(crate) login: bool,
@@ -40,7 +43,7 @@ pub(crate) struct StoreSettings {
 impl StoreSettings {
     pub(crate) fn of(settings: &Settings) -> Self {
         Self {
-            memory: settings.cache_memory,
+            memory: settings.cache_memory.share(settings.cache.stores),
             login: settings.auth != Auth::Off,
             plaintext: settings.tls_plaintext,
         }

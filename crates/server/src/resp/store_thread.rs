@@ -148,7 +148,9 @@ impl StoreThread {
         let mailbox = Mailbox { sender, waker: waker.clone() };
         let host = context.host.clone();
         let thread = std::thread::Builder::new().name("store".to_owned());
+        let span = tracing::Span::current();
         let handle = thread.spawn(move || {
+            let _span = span.entered();
             previous.into_iter().for_each(Self::stop);
             host.halt_on_panic(|| {
                 Loop::new(poll, waker, socket, mail, context, requests).run(turn)
@@ -162,6 +164,12 @@ impl StoreThread {
         self.mailbox.send(Mail::Stop);
         // A panic outside of the store has already halted the node.
         let _ = self.handle.join();
+    }
+
+    /// Stops several stores, which write the rest of their logs at the same time.
+    pub(crate) fn stop_all(stores: Vec<Self>) {
+        stores.iter().for_each(|store| store.mailbox.send(Mail::Stop));
+        stores.into_iter().for_each(Self::stop);
     }
 }
 

@@ -1,13 +1,12 @@
-//! Starts the store when the cluster has assigned the cache to this node, and stops the store if another node runs the
+//! Starts one store when the cluster has assigned the cache to this node, and stops the store if another node runs the
 //! cache.
 
 use super::{
-    CacheListener, Mail, StoreContext, StoreSettings, StoreThread, bus::PreparedBus,
+    CacheListener, Mail, Mailbox, StoreContext, StoreSettings, StoreThread, bus::PreparedBus,
     logins::accounts, migrations, store_thread::Requests,
 };
 use crate::{BusSettings, phase::Phase, waker};
 use base::NodeId;
-use edge::CacheReply;
 use std::{net::SocketAddr, time::Duration};
 use tokio::{
     sync::{mpsc::unbounded_channel, watch},
@@ -17,9 +16,6 @@ use tracing::Instrument;
 
 /// Interval at which a cache that is not running is reported, and a port in use is tried again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
-
-/// Time for the store to answer an operator. A long command of a client delays it.
-const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Whether this node runs the cache.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +38,8 @@ pub(crate) struct CacheTask {
     /// Whether each node may run a store, as a member of a Redis Cluster.
     is_member: bool,
     store: Option<RunningStore>,
+    /// Mailbox of the running store, for requests of operators.
+    mailbox: watch::Sender<Option<Mailbox>>,
     /// Thread of an earlier store, which may still write its files.
     closing: Option<StoreThread>,
 }
@@ -61,15 +59,31 @@ impl CacheTask {
     ) -> Self {
         let (address, is_member) = (listener.address, listener.bus.is_some());
         let listener = Some(listener);
-        Self { address, listener, context, settings, bus, is_member, store: None, closing: None }
+        let mailbox = watch::Sender::new(None);
+        Self {
+            address,
+            listener,
+            context,
+            settings,
+            bus,
+            is_member,
+            store: None,
+            mailbox,
+            closing: None,
+        }
+    }
+
+    /// Mailbox of the store, while it runs.
+    pub(crate) fn mailbox(&self) -> watch::Receiver<Option<Mailbox>> {
+        self.mailbox.subscribe()
     }
 
     /// Runs until the server stops. Returns the thread of the store, which the caller must stop.
     pub(crate) async fn run(mut self, mut phase: watch::Receiver<Phase>) -> Option<StoreThread> {
         let (moved, waker) = waker::notify_one();
-        self.context.host.cache_requests.moved.listen(waker);
-        let (requested, waker) = waker::notify_one();
-        self.context.host.cache_requests.signal.listen(waker);
+        if !self.is_member {
+            self.context.host.cache_requests.moved.listen(waker);
+        }
         loop {
             self.follow_owner(&phase);
             let waits = self.store.is_none() && self.other_owner().is_none();
@@ -77,7 +91,6 @@ impl CacheTask {
                 biased;
                 () = Phase::Stopped.reached(&mut phase) => break,
                 () = moved.notified() => {}
-                () = requested.notified() => self.pass_requests(),
                 Ok(()) = self.settings.changed() => self.apply_settings(),
                 () = tokio::time::sleep(RETRY_INTERVAL), if waits => self.report_waiting(),
             }
@@ -104,6 +117,7 @@ impl CacheTask {
             Some(_) if self.store.is_some() => {}
             Some(_) => match self.start(phase) {
                 Ok(store) => {
+                    self.mailbox.send_replace(Some(store.thread.mailbox.clone()));
                     self.store = Some(store);
                 }
                 Err(error) => {
@@ -159,6 +173,7 @@ impl CacheTask {
     /// Closes the port, because `owner` runs the cache.
     fn close(&mut self, owner: NodeId) {
         self.listener = None;
+        self.mailbox.send_replace(None);
         if let Some(store) = self.store.take() {
             store.thread.mailbox.send(Mail::Stop);
             self.closing = Some(store.thread);
@@ -170,22 +185,6 @@ impl CacheTask {
                 "cache port closed: another node runs the cache of this cluster, and two caches would have different keys. \
                  Connect clients to that node, or restart it without --cache-cluster to move the cache here"
             );
-        }
-    }
-
-    /// Passes requests of operators to the store, and its replies back.
-    fn pass_requests(&self) {
-        for call in self.context.host.take_cache_calls() {
-            let (reply, replied) = tokio::sync::oneshot::channel();
-            if let Some(store) = &self.store {
-                store.thread.mailbox.send(Mail::Request(call.request.clone(), reply));
-            }
-            let (host, clock) = (self.context.host.clone(), self.context.clock);
-            tokio::spawn(async move {
-                let reply = tokio::time::timeout(REPLY_TIMEOUT, replied).await;
-                let reply = reply.ok().and_then(Result::ok).unwrap_or(CacheReply::Unavailable);
-                host.answer_cache_call(clock.now(), &call, reply);
-            });
         }
     }
 

@@ -7,8 +7,9 @@ use crate::{
     phase::Phase,
     resp::{
         CacheListener, CacheMetrics, CacheState, CacheTask, FileSettings, StoreContext,
-        StoreSettings,
+        StoreSettings, pass_operator_requests,
     },
+    settings::stores::StoreNumber,
     tls::acceptor::ClientTls,
 };
 use resp::Facts;
@@ -21,8 +22,8 @@ const REDIS_VERSION: &str = "7.2.4";
 /// Longest time to wait until the cluster has decided which node runs the cache.
 const DECISION_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The cache of a running server.
-pub(super) struct RunningCache {
+/// A store of a running server.
+pub(super) struct StoreHandle {
     address: SocketAddr,
     state: watch::Receiver<CacheState>,
     pub(super) task: JoinHandle<Option<crate::resp::StoreThread>>,
@@ -30,62 +31,94 @@ pub(super) struct RunningCache {
 }
 
 impl RunningServer {
-    /// Starts the task that runs the store, once the cluster has chosen this node. Returns the sender of later settings.
+    /// Starts a task for each store, which runs it once the cluster has chosen this node. Returns the sender of later
+    /// settings.
     pub(super) fn start_cache(
         &mut self,
-        listener: Option<CacheListener>,
+        listeners: Vec<CacheListener>,
         settings: &Settings,
         tls: &Option<Arc<ClientTls>>,
         permits: &Arc<ConnectionPermits>,
         phase: &watch::Receiver<Phase>,
     ) -> watch::Sender<StoreSettings> {
         let (settings_sender, store_settings) = watch::channel(StoreSettings::of(settings));
-        let Some(listener) = listener else { return settings_sender };
-        let (address, metrics) = (listener.address, Arc::<CacheMetrics>::default());
-        let (persist, bus) = (settings.cache.persist, settings.cache.bus.clone());
-        let directory = settings.data.as_ref().map(|data| data.join("cache"));
-        let files = directory.map(|directory| FileSettings { directory, persist });
-        let (state_sender, state) = watch::channel(CacheState::Undecided);
-        let context = StoreContext {
+        let mut mailboxes = Vec::new();
+        for (listener, number) in listeners.into_iter().zip(StoreNumber::all(settings.cache.stores))
+        {
+            let address = listener.address;
+            let context = self.store_context(number, address.port(), settings, tls, permits);
+            let (state, metrics) = (context.state.subscribe(), context.metrics.clone());
+            let bus = settings.cache.bus.of_store(number);
+            let task = CacheTask::new(listener, context, store_settings.clone(), bus);
+            mailboxes.push(task.mailbox());
+            let span = match settings.cache.stores {
+                1 => self.span.clone(),
+                _ => tracing::error_span!(parent: None, "store", node = %self.host.id(), store = %number),
+            };
+            let task = tokio::spawn(task.run(phase.clone()).instrument(span));
+            self.stores.push(StoreHandle { address, state, task, metrics });
+        }
+        if !mailboxes.is_empty() {
+            let task =
+                pass_operator_requests(self.host.clone(), self.clock, mailboxes, phase.clone());
+            self.tasks.push(tokio::spawn(task));
+        }
+        settings_sender
+    }
+
+    fn store_context(
+        &mut self,
+        number: StoreNumber,
+        port: u16,
+        settings: &Settings,
+        tls: &Option<Arc<ClientTls>>,
+        permits: &Arc<ConnectionPermits>,
+    ) -> StoreContext {
+        let directory = settings.data.as_ref().map(|data| number.directory(data));
+        let persist = settings.cache.persist;
+        StoreContext {
             host: self.host.clone(),
             clock: self.clock,
             facts: Facts {
-                port: address.port(),
+                port,
                 run_id: String::new(),
                 redis_version: REDIS_VERSION,
                 version: env!("CARGO_PKG_VERSION"),
                 process_id: std::process::id(),
                 login: true,
             },
-            settings: *store_settings.borrow(),
+            settings: StoreSettings::of(settings),
             rng: self.rng.fork(),
             tls: tls.clone(),
             permits: permits.clone(),
-            metrics: metrics.clone(),
+            metrics: Arc::default(),
             cluster: None,
-            files,
+            files: directory.map(|directory| FileSettings { directory, persist }),
             primary_login: settings.cache.primary_login.clone(),
-            state: state_sender,
-        };
-        let task = CacheTask::new(listener, context, store_settings, bus);
-        let task = tokio::spawn(task.run(phase.clone()).instrument(self.span.clone()));
-        self.cache = Some(RunningCache { address, state, task, metrics });
-        settings_sender
+            state: watch::Sender::new(CacheState::Undecided),
+        }
     }
 
-    /// Listen address for Redis clients. `None` if there is no cache, or if another node of the cluster runs it.
+    /// Listen address of the first store whose port is open. `None` if there is no cache, or if another node of the
+    /// cluster runs it.
     #[must_use]
     pub fn redis(&self) -> Option<SocketAddr> {
-        let cache = self.cache.as_ref()?;
-        (*cache.state.borrow() != CacheState::Closed).then_some(cache.address)
+        self.store_addresses().next()
+    }
+
+    /// Listen addresses of all stores whose ports are open.
+    pub fn store_addresses(&self) -> impl Iterator<Item = SocketAddr> {
+        let open = self.stores.iter().filter(|store| *store.state.borrow() != CacheState::Closed);
+        open.map(|store| store.address)
     }
 
     /// Waits until it is known whether this node runs the cache, but only for a few seconds.
     pub async fn cache_decided(&self) {
-        if let Some(cache) = &self.cache {
-            let mut state = cache.state.clone();
-            let decided = state.wait_for(|state| *state != CacheState::Undecided);
-            let _ = tokio::time::timeout(DECISION_TIMEOUT, decided).await;
-        }
+        let decided = async {
+            for store in &self.stores {
+                let _ = store.state.clone().wait_for(|state| *state != CacheState::Undecided).await;
+            }
+        };
+        let _ = tokio::time::timeout(DECISION_TIMEOUT, decided).await;
     }
 }

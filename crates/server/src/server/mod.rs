@@ -25,7 +25,7 @@ use crate::{
     waker,
 };
 use base::Rng;
-use cache::RunningCache;
+use cache::StoreHandle;
 use edge::Login;
 use host::{Host, KeyName, StartedHost};
 use reload::Reloader;
@@ -92,7 +92,7 @@ pub struct RunningServer {
     pub peer: Option<SocketAddr>,
     /// Listen address for metrics only, if open.
     pub metrics: Option<SocketAddr>,
-    cache: Option<RunningCache>,
+    stores: Vec<StoreHandle>,
     phase: watch::Sender<Phase>,
     stop_timeout: Duration,
     rng: Rng,
@@ -153,7 +153,7 @@ impl BoundServer {
             metrics: metrics.as_ref().map(|listener| listener.address),
             host: host.clone(),
             clock,
-            cache: None,
+            stores: Vec::new(),
             phase: phase_sender,
             stop_timeout: settings.stop_timeout,
             rng: shutdown_rng,
@@ -180,7 +180,7 @@ impl BoundServer {
         let permits = ConnectionPermits::new(&settings.limits);
         let store_settings = server.start_cache(cache, &settings, &client_tls, &permits, &phase);
         let shared = SharedState {
-            cache: server.cache.as_ref().map(|cache| cache.metrics.clone()),
+            stores: server.stores.iter().map(|store| store.metrics.clone()).collect(),
             tls: client_tls,
             certificates: certificates.clone(),
             ..shared_state(&settings, host.clone(), clock, peer_log)
@@ -231,7 +231,7 @@ fn shared_state(
         metrics_access: MetricsAccess::new(None),
         origin_policy: Arc::new(OriginPolicy { allowed: Vec::new(), login: true }),
         peer_log,
-        cache: None,
+        stores: Arc::default(),
         tls: None,
         plaintext: Plaintext::Allow,
         login: Login::Required,

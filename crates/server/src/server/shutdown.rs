@@ -1,6 +1,7 @@
 //! Orderly stop of a server: its clients move to other nodes first, and its queued data reaches the disk.
 
 use super::RunningServer;
+use crate::resp::StoreThread;
 use crate::{clock::Clock, phase::Phase};
 use base::Rng;
 use host::{Host, TransportId};
@@ -43,15 +44,13 @@ impl RunningServer {
         for task in self.tasks {
             let _ = task.await;
         }
-        let store = match self.cache {
-            Some(cache) => cache.task.await.ok().flatten(),
-            None => None,
-        };
+        let mut stores = Vec::new();
+        for store in self.stores {
+            stores.extend(store.task.await.ok().flatten());
+        }
         let threads = self.threads;
         let threads_end = tokio::task::spawn_blocking(move || {
-            if let Some(store) = store {
-                store.stop();
-            }
+            StoreThread::stop_all(stores);
             threads.stop();
         });
         if tokio::time::timeout_at(start + self.stop_timeout, threads_end).await.is_err() {

@@ -6,6 +6,7 @@ use super::{
     cluster::ClusterSettings,
     file::FileCache,
     limit_table::parse_time,
+    stores::StoreNumber,
 };
 use crate::Network;
 use resp::PreferredEndpoint;
@@ -53,6 +54,16 @@ pub struct BusSettings {
 }
 
 impl BusSettings {
+    /// Settings of one store of the node.
+    pub(crate) fn of_store(&self, store: StoreNumber) -> Self {
+        Self {
+            port: store.port(self.port),
+            announced_port: self.announced_port.map(|port| store.port(port)),
+            announced_bus_port: self.announced_bus_port.map(|port| store.port(port)),
+            ..self.clone()
+        }
+    }
+
     /// Returns unused settings if the cache is not a member of a cluster.
     ///
     /// # Errors

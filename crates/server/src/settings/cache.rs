@@ -1,16 +1,17 @@
 //! Settings of the cache.
 
 use super::{
-    SettingsError, bus::BusSettings, file::FileCache, flags::Flags, limit_table::parse_size,
+    SettingsError, bus::BusSettings, cluster::ClusterSettings, file::FileCache, flags::Flags,
+    limit_table::parse_size, stores,
 };
 use cache::EvictionPolicy;
 use serde::Deserialize;
-use std::net::SocketAddr;
+use std::{net::SocketAddr, path::Path};
 
 /// Listen address for Redis clients, with the port of Redis.
 pub(super) const REDIS_ADDRESS: &str = "0.0.0.0:6379";
 
-/// An empty cache needs half a megabyte.
+/// An empty store needs half a megabyte.
 const MEMORY_BYTES_MIN: u64 = 1 << 20;
 const MEMORY_BYTES_MAX: u64 = 1 << 40;
 
@@ -44,7 +45,7 @@ pub enum CachePersist {
 /// Memory of keys and values, and what happens when it is full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CacheMemory {
-    /// Limit in bytes.
+    /// Limit of all stores of the node together, in bytes.
     pub bytes_max: usize,
     /// Keys that are removed at the limit.
     pub eviction: EvictionPolicy,
@@ -60,19 +61,20 @@ impl CacheMemory {
     /// # Errors
     /// If a value is unknown or out of range.
     pub(super) fn resolve(
-        bytes_max: Option<String>,
-        eviction: Option<String>,
-        file: FileCache,
+        flags: &Flags,
+        file: &FileCache,
+        stores: u16,
     ) -> Result<Self, SettingsError> {
-        let (bytes_max, eviction) = (bytes_max.or(file.max_memory), eviction.or(file.eviction));
+        let bytes_max = flags.cache_max_memory.as_ref().or(file.max_memory.as_ref());
+        let eviction = flags.cache_eviction.as_ref().or(file.eviction.as_ref());
         let default = Self::default();
         let bytes_max = bytes_max.map_or(Ok(default.bytes_max), |text| {
-            let size = parse_size(&text, MEMORY_BYTES_MIN..=MEMORY_BYTES_MAX);
+            let size = parse_size(text, MEMORY_BYTES_MIN * u64::from(stores)..=MEMORY_BYTES_MAX);
             size.map(|bytes| bytes as usize)
         });
         let bytes_max = bytes_max
             .map_err(|problem| SettingsError::Value { name: "cache-max-memory", problem })?;
-        let eviction = eviction.map_or(Some(default.eviction), |name| EvictionPolicy::parse(&name));
+        let eviction = eviction.map_or(Some(default.eviction), |name| EvictionPolicy::parse(name));
         let eviction = eviction.ok_or_else(|| SettingsError::Value {
             name: "cache-eviction",
             problem: format!(
@@ -82,16 +84,23 @@ impl CacheMemory {
         })?;
         Ok(Self { bytes_max, eviction })
     }
+
+    /// Share of one store. The shares are fixed, because stores would have to wait for each other to borrow memory.
+    pub(crate) fn share(self, stores: u16) -> Self {
+        Self { bytes_max: self.bytes_max / usize::from(stores), ..self }
+    }
 }
 
 /// Checked settings of the cache.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CacheSettings {
     /// Who owns the hash slots.
     pub cluster: CacheCluster,
+    /// Number of stores, at least 1. Each further store has the next higher ports.
+    pub stores: u16,
     /// When changes of keys are durable.
     pub persist: CachePersist,
-    /// Listen address for Redis clients. `None` means closed.
+    /// Listen address of the first store for Redis clients. `None` means closed.
     pub listen: Option<SocketAddr>,
     /// User and password with which the cache logs in to its primary, if it is a replica.
     pub primary_login: Option<(String, String)>,
@@ -99,6 +108,20 @@ pub struct CacheSettings {
     pub is_optional: bool,
     /// Connection to the other stores, for `CacheCluster::Manual`.
     pub bus: BusSettings,
+}
+
+impl Default for CacheSettings {
+    fn default() -> Self {
+        Self {
+            cluster: CacheCluster::default(),
+            stores: 1,
+            persist: CachePersist::default(),
+            listen: None,
+            primary_login: None,
+            is_optional: false,
+            bus: BusSettings::default(),
+        }
+    }
 }
 
 impl CachePersist {
@@ -116,7 +139,7 @@ impl CachePersist {
 ///
 /// # Errors
 /// If the file cannot be read or is empty, or if a user has no password.
-pub(super) fn read_primary_login(
+fn read_primary_login(
     flags: &Flags,
     file: &FileCache,
 ) -> Result<Option<(String, String)>, SettingsError> {
@@ -139,14 +162,16 @@ pub(super) fn read_primary_login(
 
 impl CacheSettings {
     /// # Errors
-    /// If changes should be durable, although the node keeps everything in memory.
+    /// If changes should be durable, although the node keeps everything in memory, or if another setting is invalid.
     pub(super) fn resolve(
-        cluster: CacheCluster,
-        persist: Option<CachePersist>,
+        flags: &Flags,
+        file: &FileCache,
         listen: Option<SocketAddr>,
-        has_data: bool,
+        data: Option<&Path>,
+        node: &ClusterSettings,
     ) -> Result<Self, SettingsError> {
-        let persist = match persist {
+        let has_data = data.is_some();
+        let persist = match flags.cache_persist.or(file.persist) {
             Some(CachePersist::Everysec | CachePersist::Always) if !has_data => {
                 return Err(SettingsError::Value {
                     name: "cache-persist",
@@ -157,6 +182,17 @@ impl CacheSettings {
             None if has_data => CachePersist::Everysec,
             chosen => chosen.unwrap_or_default(),
         };
-        Ok(Self { cluster, persist, listen, ..Self::default() })
+        let mut settings = Self {
+            cluster: flags.cache_cluster.or(file.cluster).unwrap_or_default(),
+            stores: flags.cache_stores.or(file.stores).unwrap_or(1),
+            persist,
+            listen,
+            primary_login: read_primary_login(flags, file)?,
+            ..Self::default()
+        };
+        settings.bus =
+            BusSettings::resolve(&settings, flags.cache_node_timeout.clone(), file, node)?;
+        stores::check(&settings, data)?;
+        Ok(settings)
     }
 }

@@ -71,6 +71,7 @@ pub(super) struct FileCache {
     pub(super) cluster: Option<CacheCluster>,
     #[serde(deserialize_with = "word")]
     pub(super) persist: Option<CachePersist>,
+    pub(super) stores: Option<u16>,
     pub(super) max_memory: Option<String>,
     pub(super) eviction: Option<String>,
     pub(super) node_timeout: Option<String>,
@@ -132,6 +133,7 @@ const KEYS: &[(&str, &[&str])] = &[
         "cache",
         &[
             "cluster",
+            "stores",
             "persist",
             "max_memory",
             "eviction",

@@ -64,13 +64,16 @@ pub struct Flags {
     /// Run a cache for Redis clients on this node [default: off]
     #[arg(long, value_enum, env = "TRINE_CACHE_CLUSTER")]
     pub cache_cluster: Option<CacheCluster>,
+    /// Run this many stores, each with a thread and a port of its own; above 1 only in a Redis Cluster [default: 1]
+    #[arg(long, value_name = "COUNT", env = "TRINE_CACHE_STORES")]
+    pub cache_stores: Option<u16>,
     /// Suspect another store of a Redis Cluster after this time without an answer [default: 15s]
     #[arg(long, value_name = "TIME", env = "TRINE_CACHE_NODE_TIMEOUT")]
     pub cache_node_timeout: Option<String>,
     /// When changes of keys in the cache are durable; with --memory never [default: everysec]
     #[arg(long, value_enum, value_name = "WHEN", env = "TRINE_CACHE_PERSIST")]
     pub cache_persist: Option<CachePersist>,
-    /// Use at most this much memory for keys and values of the cache [default: 512MiB]
+    /// Use at most this much memory for keys and values of the cache, in equal parts for its stores [default: 512MiB]
     #[arg(long, value_name = "SIZE", env = "TRINE_CACHE_MAX_MEMORY")]
     pub cache_max_memory: Option<String>,
     /// Remove these keys when the memory of the cache is full [default: volatile-lru]

@@ -49,7 +49,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "log.level" log_level: Immediate;
     "data, memory" data: Restart;
     "listen" listen: Restart;
-    "listen.redis, cache.cluster, cache.persist, cache.primary_user, cache.primary_password_file" cache: Restart;
+    "listen.redis, cache.cluster, cache.stores, cache.persist, cache.primary_user, cache.primary_password_file" cache: Restart;
     "tls.cert, tls.key, tls.client_ca" tls: Restart;
     "advertise" cluster.advertise: Restart;
     "join" cluster.join: Restart;

@@ -13,9 +13,9 @@ pub(crate) mod limit_table;
 pub(crate) mod limits;
 pub(crate) mod live;
 mod nacos;
+pub(crate) mod stores;
 
 use self::{
-    bus::BusSettings,
     cache::{CacheMemory, CacheSettings, REDIS_ADDRESS},
     cluster::PEER_PORT,
     file::{File, FileTls, read_file},
@@ -128,14 +128,17 @@ impl Settings {
     /// Returns the first error, with the name of the setting.
     pub fn resolve(flags: Flags, file: Option<&Path>) -> Result<Self, SettingsError> {
         let file = file.map_or_else(|| Ok(File::default()), read_file)?;
-        let primary_login = cache::read_primary_login(&flags, &file.cache)?;
         let memory = flags.memory.or(file.memory).unwrap_or(false);
         let input = cluster_input(&flags, &file);
         let (tls, tls_plaintext) = tls_settings(&flags, &file.tls)?;
-        let data = flags.data.or(file.data).unwrap_or_else(|| PathBuf::from("trine-data"));
+        let data = flags.data.clone().or(file.data).unwrap_or_else(|| PathBuf::from("trine-data"));
         let data = (!memory).then_some(data);
         let is_restart = data.as_deref().is_some_and(is_used);
         let cluster = cluster::resolve(input, is_restart)?;
+        let redis = flags.listen_redis.as_deref().or(file.listen.redis.as_deref());
+        let redis = address("listen-redis", redis.unwrap_or(REDIS_ADDRESS))?;
+        let cache = CacheSettings::resolve(&flags, &file.cache, redis, data.as_deref(), &cluster)?;
+        let cache_memory = CacheMemory::resolve(&flags, &file.cache, cache.stores)?;
         let api = flags.listen_api.or(file.listen.api).unwrap_or_else(|| "0.0.0.0:8848".to_owned());
         let api = address("listen-api", &api)?;
         let grpc = match flags.listen_grpc.or(file.listen.grpc) {
@@ -159,20 +162,12 @@ impl Settings {
         };
         let metrics = flags.listen_metrics.or(file.listen.metrics).unwrap_or_default();
         let metrics = address("listen-metrics", &metrics)?;
-        let redis = flags.listen_redis.or(file.listen.redis);
-        let cluster_mode = flags.cache_cluster.or(file.cache.cluster).unwrap_or_default();
-        let persist = flags.cache_persist.or(file.cache.persist);
-        let listen = address("listen-redis", redis.as_deref().unwrap_or(REDIS_ADDRESS))?;
-        let mut cache = CacheSettings::resolve(cluster_mode, persist, listen, data.is_some())?;
-        cache.bus = BusSettings::resolve(&cache, flags.cache_node_timeout, &file.cache, &cluster)?;
-        let memory =
-            CacheMemory::resolve(flags.cache_max_memory, flags.cache_eviction, file.cache)?;
         let token_file = flags.metrics_token_file.or(file.metrics_token_file);
         Ok(Self {
             data,
             listen: Listen { api, grpc, peer, metrics },
-            cache: CacheSettings { primary_login, ..cache },
-            cache_memory: memory,
+            cache,
+            cache_memory,
             cluster,
             tls,
             tls_plaintext,

@@ -28,9 +28,27 @@ impl World {
         let repaired = self.now;
         self.pass_until(REPAIR_TIME_MAX, World::is_settled);
         self.pass_until(REPAIR_TIME_MAX, |world| world.laws.all_keys_written_since(repaired));
-        let epochs = self.process(0).bus.step(|bus| bus.info().current_epoch);
+        let epochs = self.epochs();
         let epochs_max = 2 * (self.machines.len() + self.laws.promotions.len() + count) as u64;
         assert!(epochs <= epochs_max, "{epochs} epochs");
+    }
+
+    fn epochs(&mut self) -> u64 {
+        self.process(0).bus.step(|bus| bus.info().current_epoch)
+    }
+
+    /// As [`Self::check_all`], and prints the totals of the run.
+    pub fn check_and_print(&mut self, name: &str) -> usize {
+        let (lost, epochs, shards) = (self.check_all(), self.epochs(), self.machines.len() / 2);
+        let laws = &self.laws;
+        println!(
+            "{name}: {shards}+{shards} stores, {} writes confirmed, {lost} lost above the offset of the promoted replica, \
+             {} forced failovers, {} writes confirmed by a replaced store, {epochs} epochs",
+            laws.confirmed(),
+            laws.forced_failovers,
+            laws.contradictions,
+        );
+        lost
     }
 
     /// Suspends random stores in the middle of their turns, for longer than a write lease lasts.

@@ -12,6 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A write that a store has confirmed.
 struct Confirmed {
     write: Write,
+    machine: usize,
+    time: Instant,
     /// End of the replication stream after the write.
     position: Position,
 }
@@ -22,8 +24,8 @@ pub struct Laws {
     pub promotions: BTreeMap<usize, Instant>,
     /// Machine that has confirmed the latest write of each key, and when.
     writers: BTreeMap<usize, (usize, Instant)>,
-    /// Whether an operator has promoted a store without pausing its primary (`FORCE`, `TAKEOVER`).
-    pub has_forced_failover: bool,
+    /// Number of promotions that an operator has ordered without pausing the primary (`FORCE`, `TAKEOVER`).
+    pub forced_failovers: usize,
     /// Writes that a replaced store has confirmed after a forced failover.
     pub contradictions: usize,
     confirmed: Vec<Confirmed>,
@@ -42,13 +44,13 @@ impl Laws {
             let promotion = |machine| self.promotions.get(&machine).copied();
             let is_replaced = previous != machine && promotion(machine) <= promotion(previous);
             assert!(
-                !is_replaced || self.has_forced_failover,
+                !is_replaced || self.forced_failovers > 0,
                 "{time}: machine {machine} confirms {write:?}, although machine {previous} has replaced it"
             );
             self.contradictions += usize::from(is_replaced);
             self.writers.insert(write.key, (machine, time));
         }
-        self.confirmed.push(Confirmed { write, position: position.clone() });
+        self.confirmed.push(Confirmed { write, machine, time, position: position.clone() });
     }
 
     /// A vote is durable before it is sent, so that a restarted store does not vote again in the same epoch.
@@ -87,7 +89,7 @@ impl Laws {
             }
         }
         let missing = self.confirmed.iter().filter(|it| !found.contains(&it.write.number));
-        for Confirmed { write, position: end } in missing.clone() {
+        for Confirmed { write, position: end, .. } in missing.clone() {
             assert!(
                 !self.includes(position, end),
                 "machine {machine} at {position:?} has lost {write:?} at {end:?}"
@@ -110,6 +112,11 @@ impl Laws {
 
     pub fn all_keys_written_since(&self, start: Instant) -> bool {
         self.writers.len() == KEYS && self.writers.values().all(|(_, time)| *time > start)
+    }
+
+    /// Machines that have confirmed writes after a time.
+    pub fn writers_since(&self, start: Instant) -> BTreeSet<usize> {
+        self.confirmed.iter().filter(|it| it.time > start).map(|it| it.machine).collect()
     }
 
     pub fn confirmed(&self) -> usize {

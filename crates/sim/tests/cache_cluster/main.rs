@@ -14,6 +14,7 @@ mod laws;
 mod links;
 mod machine;
 mod network;
+mod partitions;
 mod planted;
 mod process;
 mod traffic;
@@ -51,9 +52,7 @@ fn run_with_faults(seed: u64, bug: Option<PlantedBug>) {
     } else {
         world.survive_faults(20);
     }
-    let lost = world.check_all();
-    let confirmed = world.laws.confirmed();
-    println!("seed {seed}: {primaries} primaries, {confirmed} writes confirmed, {lost} lost");
+    world.check_and_print(&format!("seed {seed}"));
 }
 
 #[test]
@@ -164,13 +163,12 @@ fn forced_failover_ends_with_equal_stores() {
     for order in ["CLUSTER FAILOVER FORCE\r\n", "CLUSTER FAILOVER TAKEOVER\r\n"] {
         let mut world = World::new(7, 3, CLIENTS, None);
         world.pass(Duration::from_secs(5));
-        world.laws.has_forced_failover = true;
+        world.laws.forced_failovers += 1;
         world.process(3).order = Some(order);
         world.wake_store(3);
         world.pass_until(Duration::from_secs(5), |world| world.laws.promotions.contains_key(&3));
         world.survive_faults(0);
-        let (lost, contradictions) = (world.check_all(), world.laws.contradictions);
-        println!("{}: {lost} lost, {contradictions} contradictions", order.trim_end());
+        world.check_and_print(order.trim_end());
     }
 }
 

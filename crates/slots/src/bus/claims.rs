@@ -1,6 +1,6 @@
 //! Claims to slots. The claim with the highest epoch wins.
 
-use super::{Bus, Election, Output};
+use super::{Bus, Election, Output, OwnerCause};
 use crate::message::Header;
 use crate::{SlotSet, StoreId};
 use alloc::format;
@@ -50,7 +50,7 @@ impl Bus {
         let shard = me.primary.unwrap_or(me.id);
         let lost_by_shard = &taken & &self.members[shard].slots;
         if !taken.is_empty() {
-            self.members.assign(&taken, Some(claimer));
+            self.give_slots(&taken, claimer, self.cause_of_claim(claimer));
             self.unclaimed = &self.unclaimed - &taken;
             self.open_votes.settle_won(&self.members);
             self.changed_durably();
@@ -64,6 +64,13 @@ impl Bus {
             self.output(Output::DeleteKeys(lost));
         }
         self.leave_sub_replica();
+    }
+
+    /// A store that was a replica a moment ago receives its first slots by a failover.
+    fn cause_of_claim(&self, claimer: StoreId) -> OwnerCause {
+        let claimer = &self.members[claimer];
+        let is_failover = claimer.slots.is_empty() && self.was_just_promoted(claimer);
+        if is_failover { OwnerCause::Failover } else { OwnerCause::Claim }
     }
 
     /// Avoids a replica of a replica: if the primary of this store has become a replica, this store follows the same

@@ -1,6 +1,6 @@
 //! Elections: a replica replaces its failed primary if a majority of the voters agrees.
 
-use super::{Bus, Output};
+use super::{Bus, Output, OwnerCause};
 use crate::StoreId;
 use crate::message::{Body, Header, Message, MessageFlags};
 use alloc::collections::BTreeSet;
@@ -58,7 +58,12 @@ impl Bus {
             self.log(format!("election won epoch={epoch} primary={primary}"));
             let me = self.members.me_mut();
             me.config_epoch = me.config_epoch.max(epoch);
-            self.replace_primary();
+            let is_manual = self.manual_failover.can_start();
+            self.replace_primary(if is_manual {
+                OwnerCause::ManualFailover
+            } else {
+                OwnerCause::Failover
+            });
         }
     }
 
@@ -137,12 +142,12 @@ impl Bus {
     }
 
     /// Takes over the slots of the primary.
-    pub(super) fn replace_primary(&mut self) {
+    pub(super) fn replace_primary(&mut self, cause: OwnerCause) {
         let me = self.members.me();
         let (me, Some(primary)) = (me.id, me.primary) else { return };
         let slots = self.members[primary].slots.clone();
         self.members.promote(me);
-        self.members.assign(&slots, Some(me));
+        self.give_slots(&slots, me, cause);
         self.election = Election::default();
         self.reset_manual_failover();
         self.output(Output::Lead);

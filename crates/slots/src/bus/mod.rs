@@ -15,6 +15,7 @@ mod member;
 mod members;
 mod migration;
 mod open_votes;
+mod owner_changes;
 mod receive;
 mod restore;
 mod send;
@@ -27,6 +28,7 @@ mod vote;
 
 pub use command::{Command, CommandError, FailoverMode, Keys, SlotChange};
 pub use members::MEMBERS_LEN_MAX;
+pub use owner_changes::{OwnerCause, OwnerChange};
 pub use settings::Settings;
 pub use surface::{LinkId, LogLevel, Output, StoreReport};
 pub use view::{
@@ -45,6 +47,7 @@ use link::Link;
 use manual_failover::ManualFailover;
 use members::Members;
 use open_votes::OpenVotes;
+use owner_changes::OwnerChanges;
 use traffic::Traffic;
 
 /// The cluster bus of one store: its view of the cluster, as a state machine.
@@ -69,6 +72,7 @@ pub struct Bus {
     importing: BTreeMap<u16, StoreId>,
     /// Slots whose owner no longer claims them. Any other store may take them.
     unclaimed: SlotSet,
+    owner_changes: OwnerChanges,
     /// Removed stores, with the time until which gossip must not add them again.
     forgotten: BTreeMap<StoreId, Instant>,
     availability: Availability,
@@ -129,6 +133,7 @@ impl Bus {
             migrating: BTreeMap::new(),
             importing: BTreeMap::new(),
             unclaimed: SlotSet::default(),
+            owner_changes: OwnerChanges::default(),
             forgotten: BTreeMap::new(),
             availability: Availability::default(),
             election: Election::default(),

@@ -1,5 +1,6 @@
 //! Handles received messages.
 
+use super::member::Member;
 use super::traffic::Traffic;
 use super::{Bus, LinkId, Output};
 use crate::message::{Body, Gossip, Header, Message, SlotUpdate};
@@ -117,12 +118,15 @@ impl Bus {
     /// applied last, the slots would lose their owner.
     fn precedes_promotion(&self, sender: StoreId, header: &Header) -> bool {
         let member = &self.members[sender];
-        let limit = self.settings.node_timeout * 2;
-        let recent = member.promoted.is_some_and(|time| self.now.instant.since(time) < limit);
-        recent
+        self.was_just_promoted(member)
             && member.is_voter()
             && header.primary.is_some()
             && header.current_epoch <= member.config_epoch
+    }
+
+    pub(super) fn was_just_promoted(&self, member: &Member) -> bool {
+        let limit = self.settings.node_timeout * 2;
+        member.promoted.is_some_and(|time| self.now.instant.since(time) < limit)
     }
 
     fn update_role(&mut self, sender: StoreId, header: &Header) {

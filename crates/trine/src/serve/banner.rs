@@ -101,7 +101,7 @@ fn print_listeners(settings: &Settings, running: &RunningServer) {
     if let Some(grpc) = running.grpc {
         print_line!("  grpc      {grpc}");
     }
-    if let Some(redis) = running.redis() {
+    for redis in running.store_addresses() {
         print_line!("  redis     {redis}   (cache for Redis clients)");
     }
     if let Some(peer) = running.peer {

@@ -4,6 +4,8 @@
 //! notice.
 #![allow(missing_docs, clippy::disallowed_methods)] // real processes need real time
 
+mod node;
+mod several_stores;
 mod store;
 
 use std::time::{Duration, Instant};

@@ -1,18 +1,19 @@
 //! A store of Trine or a server of Redis, and its commands.
 
+use super::node::{Node, server};
 use std::{
-    io::{BufRead, BufReader, Write},
+    io::Write,
     net::{Ipv4Addr, TcpListener},
-    path::Path,
     process::{Child, Command, Stdio},
 };
 use tempfile::TempDir;
 
-/// A process that ends with the test.
+/// A store. If it has a process of its own, that ends with the test.
 pub struct Store {
-    process: Child,
+    node: Option<Node>,
+    redis: Option<Child>,
     port: u16,
-    data: TempDir,
+    data: Option<TempDir>,
 }
 
 fn redis_server() -> Command {
@@ -37,14 +38,15 @@ impl Store {
     /// Starts a store of Trine.
     pub fn trine() -> Self {
         let data = tempfile::tempdir().expect("a directory");
-        let port = free_port();
-        Self { process: start_trine(data.path(), port), port, data }
+        let port = free_ports(1);
+        let node = Some(Node::start(&mut server(data.path(), port)));
+        Self { node, redis: None, port, data: Some(data) }
     }
 
     /// Starts a server of Redis.
     pub fn redis() -> Self {
         let data = tempfile::tempdir().expect("a directory");
-        let port = free_port();
+        let port = free_ports(1);
         let process = redis_server()
             .args(["--bind", "127.0.0.1", "--save", "", "--cluster-enabled", "yes"])
             .args(["--cluster-node-timeout", "2000", "--port", &port.to_string()])
@@ -53,20 +55,29 @@ impl Store {
             .stdout(Stdio::null())
             .spawn()
             .expect("it is installed");
-        let store = Self { process, port, data };
+        let store = Self { node: None, redis: Some(process), port, data: Some(data) };
         super::wait("Redis answers", || store.ask(&["ping"]) == "PONG");
         store
     }
 
+    /// A store of a node that the caller has started.
+    pub fn at(port: u16) -> Self {
+        Self { node: None, redis: None, port, data: None }
+    }
+
     pub fn kill(&mut self) {
-        self.process.kill().expect("it runs");
-        self.process.wait().expect("it ends");
+        self.node = None;
+        if let Some(mut redis) = self.redis.take() {
+            let _ = redis.kill();
+            let _ = redis.wait();
+        }
     }
 
     /// Kills the process, and starts it again with the same port and data.
     pub fn restart(&mut self) {
         self.kill();
-        self.process = start_trine(self.data.path(), self.port);
+        let data = self.data.as_ref().expect("the store has a process of its own");
+        self.node = Some(Node::start(&mut server(data.path(), self.port)));
     }
 
     pub fn address(&self) -> String {
@@ -97,33 +108,16 @@ impl Store {
 
 impl Drop for Store {
     fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
+        self.kill();
     }
 }
 
-/// Starts a store, and waits until it is ready.
-fn start_trine(data: &Path, port: u16) -> Child {
-    let mut process = Command::new(env!("CARGO_BIN_EXE_trine"))
-        .args(["server", "--auth", "off", "--listen-api", "127.0.0.1:0", "--listen-peer", ""])
-        .args(["--listen-redis", &format!("127.0.0.1:{port}"), "--cache-cluster", "manual"])
-        .args(["--cache-node-timeout", "2s", "--cache-persist", "always", "--data"])
-        .arg(data)
-        .stdout(Stdio::piped())
-        .stderr(Stdio::null())
-        .spawn()
-        .expect("the binary is built");
-    let lines = BufReader::new(process.stdout.take().expect("piped")).lines();
-    let ready = lines.map_while(Result::ok).any(|line| line.trim_start().starts_with("ready"));
-    assert!(ready, "the server has not started");
-    process
-}
-
-/// Finds a free port whose bus port is free, too.
-fn free_port() -> u16 {
+/// Finds the first of `count` successive free ports whose bus ports are free, too.
+pub fn free_ports(count: u16) -> u16 {
     let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok()?.local_addr().ok();
-    std::iter::from_fn(|| bind(0))
-        .map(|address| address.port())
-        .find(|port| port.checked_add(10_000).and_then(bind).is_some())
-        .expect("a free port")
+    let distances = (0..count).chain(10_000..10_000 + count);
+    let is_free =
+        |port: u16| distances.clone().all(|it| port.checked_add(it).and_then(bind).is_some());
+    let mut ports = std::iter::from_fn(|| bind(0)).map(|address| address.port());
+    ports.find(|port| is_free(*port)).expect("a free port")
 }

@@ -4,6 +4,7 @@ mod change;
 mod keys;
 mod show;
 mod single;
+mod slot_stats;
 
 use super::{Context, Handler};
 use crate::{cluster::Member, commands::refused};
@@ -36,6 +37,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("cluster|setslot", change::set_slot),
     ("cluster|shards", show::shards),
     ("cluster|slaves", show::replicas),
+    ("cluster|slot-stats", slot_stats::run),
     ("cluster|slots", show::slots),
 ];
 

@@ -93,7 +93,7 @@ impl PreparedBus {
             ..slots::Settings::new(announce)
         };
         let bus = Bus::new(bus, content, clock.now(), rng);
-        tracing::info!(node = %bus.id(), port = own_port, "cluster bus opened");
+        tracing::info!(id = %bus.id(), port = own_port, "cluster bus opened");
         let (commanded, waker) = crate::waker::notify_one();
         let bus = Arc::new(ClusterBus::new(bus, waker));
         let member = ClusterMember { bus, endpoint: settings.endpoint };

@@ -56,7 +56,7 @@ impl Loop {
                 let held = HeldReply { receiver, end, cluster_command: 0, confirms_write: false };
                 self.held.log.push_back(held);
             } else {
-                send_to_operator(reply);
+                self.send_to_operator(reply);
             }
         }
         let mut closed = Vec::new();
@@ -115,7 +115,7 @@ impl Loop {
             let (client, output) = match receiver {
                 Receiver::Client(client, output) => (client, output),
                 Receiver::Operator(reply) if end <= durable => {
-                    send_to_operator(reply);
+                    self.send_to_operator(reply);
                     continue;
                 }
                 Receiver::Operator(_) => continue,
@@ -129,9 +129,13 @@ impl Loop {
             }
         }
     }
-}
 
-/// Fails if the request has already timed out.
-fn send_to_operator((reply, receiver): OperatorReply) {
-    let _ = receiver.send(reply);
+    /// Confirms a write only while the lease is valid. Without a reply, the operator learns that the outcome is unknown.
+    fn send_to_operator(&self, (reply, receiver): OperatorReply) {
+        let confirms_write = reply == CacheReply::Set(Ok(()));
+        if !confirms_write || self.clients.has_write_lease(self.context.clock.now().instant) {
+            // Fails if the request has already timed out.
+            let _ = receiver.send(reply);
+        }
+    }
 }

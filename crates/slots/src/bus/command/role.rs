@@ -3,6 +3,7 @@
 use super::{CommandError, FailoverMode, Keys};
 use crate::StoreId;
 use crate::bus::Bus;
+use crate::bus::OwnerCause;
 
 impl Bus {
     pub(super) fn replicate(&mut self, id: StoreId, keys: Keys) -> Result<(), CommandError> {
@@ -35,7 +36,7 @@ impl Bus {
             FailoverMode::Force => self.start_manual_failover(primary, true),
             FailoverMode::Takeover => {
                 self.bump_epoch();
-                self.replace_primary();
+                self.replace_primary(OwnerCause::ManualFailover);
             }
         }
         Ok(())

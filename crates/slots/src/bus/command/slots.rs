@@ -1,7 +1,7 @@
 //! Commands that change the owners of slots.
 
 use super::{CommandError, Keys, SlotChange};
-use crate::bus::Bus;
+use crate::bus::{Bus, OwnerCause};
 use crate::{SlotSet, StoreId};
 use alloc::format;
 use base::Now;
@@ -30,7 +30,10 @@ impl Bus {
     fn assign(&mut self, slots: &SlotSet, owner: Option<StoreId>) {
         self.importing.retain(|slot, _| !slots.contains(*slot));
         self.unclaimed = &self.unclaimed - slots;
-        self.members.assign(slots, owner);
+        match owner {
+            Some(owner) => self.give_slots(slots, owner, OwnerCause::Assignment),
+            None => self.members.assign(slots, None),
+        }
         self.changed_durably();
     }
 
@@ -48,7 +51,7 @@ impl Bus {
                 }
             }
             let free = &foreign - &self.members.owned_slots();
-            self.members.assign(&free, Some(me));
+            self.give_slots(&free, me, OwnerCause::Assignment);
             self.log(format!("keys found in slots that this node did not own slots={foreign}"));
             self.changed_durably();
         }
@@ -113,7 +116,7 @@ impl Bus {
         }
         let slots = SlotSet::from_iter([slot]);
         self.unclaimed = &self.unclaimed - &slots;
-        self.members.assign(&slots, Some(owner));
+        self.give_slots(&slots, owner, OwnerCause::Migration);
         if is_mine {
             // Others learn it again from the owner if they forget it.
             self.changed_durably();

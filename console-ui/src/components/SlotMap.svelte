@@ -1,0 +1,48 @@
+<!-- All hash slots, by owner or by use. -->
+<script lang="ts">
+  import type { CacheStore, HotKey } from '../api/types'
+  import { cluster } from '../lib/cluster.svelte'
+  import { rangesPath, SIDE, slotSquare } from '../lib/slots'
+  import { t } from '../lib/text'
+  import Tabs from './Tabs.svelte'
+
+  let { stores, hot, marked }: { stores: CacheStore[]; hot: HotKey[]; marked?: number } = $props()
+
+  /** Stores of one node share its colour. */
+  const SHADES = [0.9, 0.6, 0.75, 0.45]
+
+  let by = $state<'owner' | 'heat'>('owner')
+  const owners = $derived(stores.filter(({ slots }) => slots.length > 0))
+  const colour = (store?: CacheStore) => (store?.node ? cluster.colour(store.node) : '')
+  const shade = (store: CacheStore) => SHADES[owners.filter(({ node }) => node === store.node).indexOf(store) % SHADES.length]
+  const heat = $derived.by(() => {
+    const samples = new Map<number, number>()
+    for (const key of hot) samples.set(key.slot, (samples.get(key.slot) ?? 0) + key.samples)
+    const most = Math.max(...samples.values())
+    return [...samples].map(([slot, count]) => ({ slot, share: count / most, ...slotSquare(slot) }))
+  })
+  const mark = $derived(marked === undefined ? undefined : slotSquare(marked))
+</script>
+
+<figure>
+  <Tabs label={t('cache.map')} bind:chosen={by} choices={[{ value: 'owner', text: t('cache.by_owner') }, { value: 'heat', text: t('cache.by_heat') }]} />
+  <svg viewBox="0 0 {SIDE} {SIDE}" role="img" aria-label={t('cache.map')}>
+    {#each owners as store (store.id ?? store.name)}
+      <path class={colour(store)} d={rangesPath(store.slots)} opacity={shade(store) * (by === 'heat' ? 0.15 : 1)}><title>{store.name}</title></path>
+    {/each}
+    {#if by === 'heat'}
+      {#each heat as { slot, share, x, y } (slot)}
+        <circle class="heat" cx={x + 0.5} cy={y + 0.5} r={0.6 + 2.4 * Math.sqrt(share)}><title>{t('cache.slot')} {slot}</title></circle>
+      {/each}
+    {/if}
+    {#if mark}<circle class="mark" cx={mark.x + 0.5} cy={mark.y + 0.5} r="2.5" />{/if}
+  </svg>
+</figure>
+
+<style>
+  figure { display: grid; gap: var(--s3); width: min(100%, 280px); }
+  svg { display: block; width: 100%; aspect-ratio: 1; overflow: visible; background: var(--paper); }
+  path { fill: var(--who, var(--ink-3)); shape-rendering: crispEdges; }
+  .heat { fill: var(--ink); opacity: 0.7; }
+  .mark { fill: var(--sheet); stroke: var(--ink); stroke-width: 1.2; }
+</style>

@@ -1,0 +1,79 @@
+//! Stores of the cache. A store is what Redis calls a node.
+
+#[cfg(test)]
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A store of a node, or another member of its Redis Cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+pub struct CacheStore {
+    /// Node and number of the store, such as `n1/2`. Without a node, its address.
+    pub name: String,
+    /// Node that runs the store. Absent if the store belongs to no node, or did not answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
+    /// Id in a Redis Cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
+    /// Address for clients. The host is empty if the store announces none.
+    pub address: String,
+    /// Role in a Redis Cluster.
+    pub role: StoreRole,
+    /// Id of the primary of a replica.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub primary: Option<String>,
+    /// Epoch of its slots, or of those of its primary. The claim with the highest epoch wins.
+    pub epoch: u64,
+    /// Whether the store answers on the cluster bus.
+    pub health: StoreHealth,
+    /// First and last slot of each range that the store owns.
+    pub slots: Vec<[u16; 2]>,
+    /// Numbers that only the store itself knows. Absent without a node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub numbers: Option<StoreNumbers>,
+}
+
+/// Role of a store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum StoreRole {
+    /// The store can own slots.
+    Primary,
+    /// The store copies the keys of a primary.
+    Replica,
+}
+
+/// Whether a store answers on the cluster bus.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum StoreHealth {
+    /// The store answers.
+    Ok,
+    /// Another store has received no answer for a node timeout.
+    Suspect,
+    /// A majority of the primaries suspects the store.
+    Failed,
+}
+
+/// Numbers of a store.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+pub struct StoreNumbers {
+    /// Number of keys.
+    pub keys: u64,
+    /// Memory of keys and values.
+    pub memory_bytes: u64,
+    /// Offset up to which a primary has written the replication stream, or a replica has applied it.
+    pub offset: u64,
+    /// Whether the store refuses commands with keys, because it considers its Redis Cluster down.
+    pub cluster_down: bool,
+    /// Remaining time of the write lease in milliseconds; 0 if the store confirms no writes. Absent if it needs none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lease_ms: Option<u64>,
+    /// Whether a replica receives the changes of its primary. Absent for a primary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub link_up: Option<bool>,
+}

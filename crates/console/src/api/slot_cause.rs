@@ -1,0 +1,95 @@
+//! Causes of the state of a hash slot of the cache.
+
+use super::Time;
+#[cfg(test)]
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Cause of the state of a hash slot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(tag = "id", content = "values", rename_all = "kebab-case")]
+pub enum SlotCause {
+    /// A store owns the slot.
+    SlotOwned {
+        /// Name of the store, or its address if it belongs to no node or did not answer.
+        store: String,
+        /// Address of the store for clients.
+        address: String,
+        /// Epoch of its claim. Absent outside of a Redis Cluster.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        epoch: Option<u64>,
+        /// Time of the change.
+        since: Time,
+        /// Kind of the change.
+        origin: SlotOrigin,
+        /// Address of the previous owner.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        previous: Option<String>,
+        /// Store that reports this, if the owner itself does not. `since` is the time at which it learned of the change.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        seen_by: Option<String>,
+    },
+    /// No store owns the slot.
+    SlotUnassigned {},
+    /// The keys of the slot are being moved to another store.
+    SlotMigrating {
+        /// Address of that store.
+        to: String,
+    },
+    /// The owner does not answer on the cluster bus.
+    OwnerSilent {
+        /// Whether a majority of the primaries agrees, so that a replica may replace the owner.
+        failed: bool,
+    },
+    /// Commands with keys are refused, because the cluster is down. If both numbers are 0, the store has just started
+    /// or rejoined.
+    ClusterDown {
+        /// Number of slots without an owner.
+        unassigned: usize,
+        /// Number of slots whose owner does not answer.
+        unreachable: usize,
+    },
+    /// Writes are refused, because a majority of the primaries has not answered the owner recently.
+    LeaseMissing {},
+    /// Commands are refused while the owner reads its keys.
+    StoreLoading {},
+    /// Writes are refused, because the disk of the owner fails.
+    DiskFailing {
+        /// Error of the disk.
+        reason: String,
+    },
+    /// Writes that need memory are refused, because it is full and no key can be evicted.
+    MemoryFull {
+        /// Limit of the store.
+        bytes_max: u64,
+        /// Eviction policy.
+        eviction: String,
+    },
+    /// Writes are refused, because the store follows a primary after `REPLICAOF`.
+    StoreFollows {
+        /// Address of the primary.
+        primary: String,
+    },
+    /// Writes wait because of `CLIENT PAUSE`, `MIGRATE` or a planned failover.
+    WritesPaused {},
+}
+
+/// How a store has received a slot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum SlotOrigin {
+    /// The owner has not changed since the start of the store that reports it.
+    Start,
+    /// The slot had no owner, and was assigned to the store.
+    Assignment,
+    /// The store has replaced its primary.
+    Failover,
+    /// The store has replaced its primary because of `CLUSTER FAILOVER`.
+    ManualFailover,
+    /// `CLUSTER SETSLOT` has moved the slot.
+    Migration,
+    /// The store has claimed the slot on the cluster bus, which carries no reason.
+    Claim,
+}

@@ -1,0 +1,190 @@
+//! /v1/cache: the cache and its keys.
+//!
+//! Any node answers reads. It passes them to the node that runs the single cache. In a Redis Cluster, it passes them to
+//! all nodes: each one asks its stores, and the first node merges the responses.
+
+pub(crate) mod explain;
+pub(crate) mod hot;
+pub(crate) mod key;
+pub(crate) mod scan;
+pub(crate) mod set;
+pub(crate) mod slots;
+pub(crate) mod status;
+mod stores;
+
+use super::node_read::ReadElsewhere;
+use crate::{
+    all_nodes, api,
+    operation::{Context, HttpRequest, Next, Operation, Plan, Right, unexpected_reply},
+    problem::Problem,
+};
+use access::{Action, Resource};
+use base::{LogIndex, NodeId};
+use edge::{CacheReply, CacheRequest, HostReply, HostRequest, NodeRead, NodeResponse};
+use serde::de::DeserializeOwned;
+use std::{fmt::Debug, sync::Arc};
+
+/// A read that all stores answer.
+trait CacheRead: Debug + Send + 'static {
+    fn request(&self) -> CacheRequest;
+
+    /// Response of this node.
+    fn of_node(&self, cx: &Context<'_>, replies: StoreReplies) -> Result<Next, Problem>;
+
+    /// Response of the cluster.
+    fn merge(&self, cx: &Context<'_>, responses: NodeResponses) -> Next;
+}
+
+fn read(http: &HttpRequest, right: Right, read: impl CacheRead) -> Plan {
+    Plan::new(right, Read { read, uri: http.all_nodes(), elsewhere: None })
+}
+
+#[derive(Debug)]
+struct Read<R> {
+    read: R,
+    /// Path and query, if other nodes may answer.
+    uri: Option<Arc<str>>,
+    elsewhere: Option<ReadElsewhere>,
+}
+
+impl<R: CacheRead> Operation for Read<R> {
+    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
+        if let Some(elsewhere) = &mut self.elsewhere {
+            return elsewhere.resume(cx, reply);
+        }
+        match reply {
+            None => match (self.uri.clone(), single_owner(cx)) {
+                (Some(uri), None) => Ok(ask_all_nodes(cx, uri)),
+                (Some(uri), Some(node)) if node != cx.facts.connection.node => {
+                    self.elsewhere.insert(read_at(cx, node, uri)).resume(cx, None)
+                }
+                _ => Ok(ask_stores(self.read.request())),
+            },
+            Some(edge::Reply::Host(HostReply::Cache(replies))) => {
+                self.read.of_node(cx, StoreReplies::new(cx, replies)?)
+            }
+            Some(edge::Reply::Responses { responses, silent }) => {
+                Ok(self.read.merge(cx, NodeResponses::new(cx, responses, &silent)?))
+            }
+            other => unexpected_reply(&other),
+        }
+    }
+}
+
+/// Replies of the stores of this node. At least one has answered.
+struct StoreReplies {
+    /// Names of the stores that have answered, with their replies.
+    replies: Vec<(String, CacheReply)>,
+    /// Names of the other stores.
+    silent: Vec<String>,
+}
+
+impl StoreReplies {
+    fn new(cx: &Context<'_>, all: Vec<CacheReply>) -> Result<Self, Problem> {
+        let node = cx.facts.connection.node;
+        if all.is_empty() {
+            return Err(no_cache(format!("{node} runs no store")));
+        }
+        let named = (1..).map(|number| store_name(node, number)).zip(all);
+        let (silent, replies): (Vec<_>, Vec<_>) =
+            named.partition(|(_, reply)| *reply == CacheReply::Unavailable);
+        if replies.is_empty() {
+            return Err(no_answer());
+        }
+        Ok(Self { replies, silent: silent.into_iter().map(|(name, _)| name).collect() })
+    }
+}
+
+/// Responses of the nodes that run stores. There is at least one.
+struct NodeResponses {
+    responses: Vec<(NodeId, NodeResponse)>,
+    /// Names of the nodes that did not answer.
+    silent: Vec<String>,
+}
+
+impl NodeResponses {
+    fn new(
+        cx: &Context<'_>,
+        mut responses: Vec<(NodeId, NodeResponse)>,
+        silent: &[NodeId],
+    ) -> Result<Self, Problem> {
+        responses.retain(|(_, response)| problem_code(response).as_deref() != Some("no-cache"));
+        let names: Vec<String> = silent.iter().map(ToString::to_string).collect();
+        if !responses.is_empty() {
+            Ok(Self { responses, silent: names })
+        } else if silent.contains(&cx.facts.connection.node) {
+            Err(no_answer())
+        } else if silent.is_empty() {
+            Err(no_cache("no node runs a store".to_owned()))
+        } else {
+            Err(no_cache(format!("no node runs a store, but {} did not answer", names.join(", "))))
+        }
+    }
+
+    /// Bodies of the successful responses, and the names of all other nodes. If there is no such body, returns a problem
+    /// that a node has sent.
+    fn parts<T: DeserializeOwned>(self) -> Result<(Vec<T>, Vec<String>), NodeResponse> {
+        let Self { mut responses, mut silent } = self;
+        let mut parts = Vec::new();
+        for (node, response) in &responses {
+            match serde_json::from_str(&response.body) {
+                Ok(part) if response.status == 200 => parts.push(part),
+                Ok(_) | Err(_) => silent.push(node.to_string()),
+            }
+        }
+        if parts.is_empty() { Err(responses.swap_remove(0).1) } else { Ok((parts, silent)) }
+    }
+}
+
+fn problem_code(response: &NodeResponse) -> Option<String> {
+    serde_json::from_str(&response.body).ok().map(|problem: api::Problem| problem.code)
+}
+
+/// The node that runs the cache with `cluster = "single"`.
+fn single_owner(cx: &Context<'_>) -> Option<NodeId> {
+    cx.views.cluster()?.cache
+}
+
+fn store_name(node: NodeId, number: usize) -> String {
+    format!("{node}/{number}")
+}
+
+fn ask_stores(request: CacheRequest) -> Next {
+    Next::Request(HostRequest::Cache(request).into())
+}
+
+fn ask_all_nodes(cx: &Context<'_>, uri: Arc<str>) -> Next {
+    Next::Request(all_nodes::request(cx.principal, cx.requester(), uri))
+}
+
+fn read_at(cx: &Context<'_>, node: NodeId, uri: Arc<str>) -> ReadElsewhere {
+    ReadElsewhere {
+        node,
+        read: NodeRead { uri, principal: cx.principal.clone(), seen: LogIndex(0) },
+    }
+}
+
+fn all_keys() -> Right {
+    Right::To(Action::Read, Resource::Cache("*".into()))
+}
+
+fn no_cache(why: String) -> Problem {
+    let next =
+        "start a node with `--cache-cluster single`, or several with `--cache-cluster manual`";
+    Problem::new(404, "no-cache", "there is no cache", why, next)
+}
+
+fn no_answer() -> Problem {
+    Problem::new(
+        503,
+        "overloaded",
+        "the cache did not answer",
+        "it is starting, or busy with a long command",
+        "try again in a moment; read a key before you write it again",
+    )
+}
+
+/// Panics, because a reply of another kind is a bug of the store.
+fn unexpected_store_reply(reply: &CacheReply) -> ! {
+    panic!("a store sent a reply of the wrong kind: {reply:?}");
+}

@@ -1,0 +1,115 @@
+//! GET /v1/cache: numbers of the cache, and its stores.
+
+use super::{CacheRead, NodeResponses, StoreReplies, stores, unexpected_store_reply};
+use crate::{
+    api::CacheStatus,
+    operation::{Context, HttpRequest, HttpResponse, Next, Plan, Right},
+    problem::Problem,
+};
+use access::{Action, Resource};
+use edge::{CacheDisk, CacheReply, CacheRequest, NodeResponse, StoreState};
+
+pub(super) const PATH: &str = "/v1/cache";
+
+/// States of the disk. The cache has the first one that any store has.
+const DISK_STATES: [CacheDisk; 4] =
+    [CacheDisk::Failing, CacheDisk::Loading, CacheDisk::Ok, CacheDisk::Off];
+
+pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    Ok(super::read(request, Right::To(Action::Read, Resource::Server), ReadStatus))
+}
+
+#[derive(Debug)]
+struct ReadStatus;
+
+impl CacheRead for ReadStatus {
+    fn request(&self) -> CacheRequest {
+        CacheRequest::Status
+    }
+
+    fn of_node(&self, cx: &Context<'_>, replies: StoreReplies) -> Result<Next, Problem> {
+        Ok(HttpResponse::json(&of_node(cx, replies)))
+    }
+
+    fn merge(&self, cx: &Context<'_>, responses: NodeResponses) -> Next {
+        of_cluster(cx, responses).map_or_else(Next::Relay, |status| HttpResponse::json(&status))
+    }
+}
+
+pub(super) fn of_node(
+    cx: &Context<'_>,
+    StoreReplies { replies, silent }: StoreReplies,
+) -> CacheStatus {
+    let parts = replies.into_iter().map(|(name, reply)| match reply {
+        CacheReply::Status(state) => of_store(cx, name, *state),
+        other => unexpected_store_reply(&other),
+    });
+    sum(cx, parts, silent)
+}
+
+pub(super) fn of_cluster(
+    cx: &Context<'_>,
+    responses: NodeResponses,
+) -> Result<CacheStatus, NodeResponse> {
+    responses.parts().map(|(parts, silent)| sum(cx, parts, silent))
+}
+
+fn of_store(cx: &Context<'_>, name: String, state: StoreState) -> CacheStatus {
+    let status = state.status;
+    CacheStatus {
+        node: cx.facts.connection.node.to_string(),
+        keys: if state.myself.is_replica { 0 } else { status.keys },
+        memory_bytes: status.memory_bytes,
+        memory_bytes_max: status.memory_bytes_max,
+        eviction: status.eviction.to_owned(),
+        disk: status.disk.name().to_owned(),
+        disk_bytes: status.disk_bytes,
+        hits: status.hits,
+        misses: status.misses,
+        expired: status.expired,
+        evicted: status.evicted,
+        commands: status.commands,
+        connections: status.connections,
+        stores: stores::known_to(cx, name, state),
+        silent: Vec::new(),
+    }
+}
+
+fn sum(
+    cx: &Context<'_>,
+    parts: impl IntoIterator<Item = CacheStatus>,
+    silent: Vec<String>,
+) -> CacheStatus {
+    let mut total = parts.into_iter().reduce(add).expect("a store has answered");
+    total.node = cx.facts.connection.node.to_string();
+    total.stores = stores::merge(total.stores);
+    total.silent.extend(silent);
+    total
+}
+
+fn add(one: CacheStatus, other: CacheStatus) -> CacheStatus {
+    let limits = [one.memory_bytes_max, other.memory_bytes_max];
+    let mut disks = DISK_STATES.into_iter().map(CacheDisk::name);
+    let disk = disks.find(|name| one.disk == *name || other.disk == *name);
+    let mut policies: Vec<&str> =
+        one.eviction.split(", ").chain(other.eviction.split(", ")).collect();
+    policies.sort_unstable();
+    policies.dedup();
+    CacheStatus {
+        node: one.node,
+        keys: one.keys + other.keys,
+        memory_bytes: one.memory_bytes + other.memory_bytes,
+        memory_bytes_max: if limits.contains(&0) { 0 } else { limits[0].saturating_add(limits[1]) },
+        eviction: policies.join(", "),
+        disk: disk.map_or(one.disk, str::to_owned),
+        disk_bytes: one.disk_bytes + other.disk_bytes,
+        hits: one.hits + other.hits,
+        misses: one.misses + other.misses,
+        expired: one.expired + other.expired,
+        evicted: one.evicted + other.evicted,
+        commands: one.commands + other.commands,
+        connections: one.connections + other.connections,
+        stores: one.stores.into_iter().chain(other.stores).collect(),
+        silent: [one.silent, other.silent].concat(),
+    }
+}

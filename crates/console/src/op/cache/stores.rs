@@ -1,0 +1,94 @@
+//! Merges what several stores know about the members of their Redis Cluster.
+
+use crate::{
+    api::{CacheStore, StoreHealth, StoreNumbers, StoreRole},
+    operation::Context,
+};
+use edge::{StoreDescription, StoreState};
+use std::collections::{BTreeMap, btree_map::Entry};
+
+/// Number of hash slots.
+pub(super) const SLOTS: u16 = 16384;
+
+/// A store of this node, and then the other stores that it knows.
+pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreState) -> Vec<CacheStore> {
+    let StoreState { status, myself, others } = state;
+    let lease = status.lease_end.filter(|_| status.slots > 0);
+    let numbers = StoreNumbers {
+        keys: status.keys,
+        memory_bytes: status.memory_bytes,
+        offset: status.offset,
+        cluster_down: status.is_cluster_down,
+        lease_ms: lease.map(|end| end.since(cx.now.instant).as_millis() as u64),
+        link_up: status.is_link_up,
+    };
+    let node = Some(cx.facts.connection.node.to_string());
+    let myself = CacheStore { name, node, numbers: Some(numbers), ..describe(myself) };
+    std::iter::once(myself).chain(others.into_iter().map(describe)).collect()
+}
+
+fn describe(store: StoreDescription) -> CacheStore {
+    CacheStore {
+        name: store.address.clone(),
+        node: None,
+        id: store.id,
+        address: store.address,
+        role: if store.is_replica { StoreRole::Replica } else { StoreRole::Primary },
+        primary: store.primary,
+        epoch: store.epoch,
+        health: match store.health {
+            edge::StoreHealth::Ok => StoreHealth::Ok,
+            edge::StoreHealth::Suspect => StoreHealth::Suspect,
+            edge::StoreHealth::Failed => StoreHealth::Failed,
+        },
+        slots: store.slots.into_iter().map(Into::into).collect(),
+        numbers: None,
+    }
+}
+
+/// Keeps one description of each store: its own, or else the one with the highest epoch. Stores of nodes come first.
+pub(super) fn merge(descriptions: impl IntoIterator<Item = CacheStore>) -> Vec<CacheStore> {
+    let mut by_id = BTreeMap::new();
+    for store in descriptions {
+        match by_id.entry(store.id.clone().unwrap_or_else(|| store.name.clone())) {
+            Entry::Vacant(entry) => drop(entry.insert(store)),
+            Entry::Occupied(entry) => update(entry.into_mut(), store),
+        }
+    }
+    let mut stores: Vec<CacheStore> = by_id.into_values().collect();
+    stores.sort_by_cached_key(|store| (store.node.is_none(), store.name.len(), store.name.clone()));
+    resolve_claims(&mut stores);
+    stores
+}
+
+fn update(known: &mut CacheStore, other: CacheStore) {
+    let health = known.health.max(other.health);
+    if (other.node.is_some(), other.epoch) > (known.node.is_some(), known.epoch) {
+        *known = other;
+    }
+    // A store that is cut off suspects all others, so its suspicion does not count against a store that has answered.
+    let is_refuted = health == StoreHealth::Suspect && known.node.is_some();
+    known.health = if is_refuted { StoreHealth::Ok } else { health };
+}
+
+/// Gives each slot to the claim with the highest epoch, because a store that is cut off still claims its former slots.
+fn resolve_claims(stores: &mut [CacheStore]) {
+    let mut order: Vec<usize> = (0..stores.len()).collect();
+    order.sort_by_key(|position| (stores[*position].epoch, stores[*position].node.is_some()));
+    let mut owners = vec![None; usize::from(SLOTS)];
+    for position in order {
+        for [first, last] in std::mem::take(&mut stores[position].slots) {
+            if let Some(range) = owners.get_mut(usize::from(first)..=usize::from(last)) {
+                range.fill(Some(position));
+            }
+        }
+    }
+    let mut first = 0;
+    for range in owners.chunk_by(|one, next| one == next) {
+        let end = first + range.len() as u16;
+        if let Some(owner) = range[0] {
+            stores[owner].slots.push([first, end - 1]);
+        }
+        first = end;
+    }
+}

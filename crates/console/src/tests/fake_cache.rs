@@ -1,0 +1,184 @@
+//! Replies of the stores of the cache.
+
+use super::scripts::{Conversation, call_id};
+use crate::{Input, Output};
+use base::NodeId;
+use edge::{
+    CacheDisk, CacheKey, CacheReply, CacheStatus, HostReply, HotCacheKey, KeyRedirect, Login,
+    NodeRead, NodeResponse, OwnerCause, OwnerChange, Session as _, SessionEvent, SlotState,
+    StoreDescription, StoreHealth, StoreState, WriteObstacle,
+};
+
+/// Reply of the host for a text such as `cache moved, key`, with one name for each store.
+pub(super) fn answer(text: &str) -> edge::Reply {
+    let names = text.trim_start_matches("cache ").split(", ").filter(|name| *name != "absent");
+    HostReply::Cache(names.map(reply).collect()).into()
+}
+
+/// Responses of nodes for a text such as `stores n1: status | n2: status then keys | n3`. A node without replies of its
+/// stores is silent.
+pub(super) fn answer_of_nodes(read: &NodeRead, text: &str) -> edge::Reply {
+    let (mut responses, mut silent) = (Vec::new(), Vec::new());
+    let id = |name: &str| NodeId(name[1..].parse().expect("a node"));
+    for part in text.trim_start_matches("stores ").split(" | ") {
+        match part.split_once(": ") {
+            Some((node, answers)) => responses.push((id(node), respond(id(node), read, answers))),
+            None => silent.push(id(part)),
+        }
+    }
+    edge::Reply::Responses { responses, silent }
+}
+
+fn respond(node: NodeId, read: &NodeRead, answers: &str) -> NodeResponse {
+    let mut conversation = Conversation::new(Login::Required);
+    conversation.session.facts.connection.node = node;
+    conversation.step(Input::NodeRead { call: call_id("1"), read: read.clone() });
+    let mut answers = answers.split(" then ");
+    loop {
+        match conversation.session.poll() {
+            Some(Output::Request { id, .. }) => {
+                let reply = answer(answers.next().expect("an answer for each request"));
+                conversation.step(SessionEvent::Reply { id, reply });
+            }
+            Some(Output::Http { response, .. }) => {
+                let body = String::from_utf8(response.body().to_vec()).expect("JSON");
+                let header = |name: &str| {
+                    Some((name.to_owned(), response.headers().get(name)?.to_str().ok()?.to_owned()))
+                };
+                let headers = edge::FRESHNESS_HEADERS.into_iter().filter_map(header).collect();
+                return NodeResponse { status: response.status().as_u16(), headers, body };
+            }
+            other => panic!("neither a response nor a request: {other:?}"),
+        }
+    }
+}
+
+fn reply(name: &str) -> CacheReply {
+    let key = || CacheKey {
+        kind: "string",
+        ttl_ms: Some(9_000),
+        slot: 12_182,
+        len: 4,
+        bytes: 4,
+        value: Some("blue".to_owned()),
+    };
+    match name.split(' ').collect::<Vec<_>>()[..] {
+        ["status"] => CacheReply::Status(single()),
+        ["status", "of", store] => CacheReply::Status(member(store)),
+        ["slots"] => CacheReply::Slots(single(), vec![(12_182, 2), (7, 1)]),
+        ["slots", "of", store] => CacheReply::Slots(member(store), vec![(7, 1)]),
+        ["keys"] => CacheReply::Keys(vec!["user:1".to_owned()], Some(77)),
+        ["last", "keys"] => CacheReply::Keys(vec!["user:2".to_owned()], None),
+        ["key"] => CacheReply::Key(Some(key())),
+        ["without", "key"] => CacheReply::Key(None),
+        ["set"] => CacheReply::Set(Ok(())),
+        ["full"] => CacheReply::Set(Err("OOM command not allowed".to_owned())),
+        ["hot", "keys"] => CacheReply::HotKeys(
+            10,
+            vec![HotCacheKey { key: "user:1".to_owned(), slot: 12_182, samples: 7 }],
+        ),
+        ["moved", "to", owner] => CacheReply::Redirect(KeyRedirect::Moved(12_182, store(owner))),
+        ["migrating"] => CacheReply::Redirect(KeyRedirect::Migrating(12_182, store("redis"))),
+        ["down"] => CacheReply::Redirect(KeyRedirect::ClusterDown(12_182)),
+        ["slot", ref words @ ..] => CacheReply::Slot(Box::new(slot(words))),
+        ["silent"] => CacheReply::Unavailable,
+        _ => panic!("unknown reply of a store: {name}"),
+    }
+}
+
+fn single() -> Box<StoreState> {
+    let status = CacheStatus {
+        keys: 3,
+        memory_bytes: 1_000_000,
+        memory_bytes_max: 536_870_912,
+        eviction: "volatile-lru",
+        disk: CacheDisk::Ok,
+        disk_bytes: 2_000_000,
+        hits: 90,
+        misses: 10,
+        expired: 4,
+        evicted: 5,
+        commands: 120,
+        connections: 2,
+        slots: 16_384,
+        ..CacheStatus::default()
+    };
+    let (address, slots) = (":6379".to_owned(), vec![(0, 16_383)]);
+    let myself = StoreDescription { address, slots, ..StoreDescription::default() };
+    Box::new(StoreState { status, myself, others: Vec::new() })
+}
+
+/// Members of a Redis Cluster. `new` has replaced `old`, which is cut off and still claims its slots.
+fn store(name: &str) -> StoreDescription {
+    let (port, epoch, slots) = match name {
+        "old" => (6379, 1, vec![(0, 9_999)]),
+        "new" => (6380, 3, vec![(0, 9_999)]),
+        "replica" => (6381, 2, Vec::new()),
+        "redis" => (7000, 2, vec![(10_000, 16_383)]),
+        _ => panic!("unknown store {name}"),
+    };
+    StoreDescription {
+        id: Some(name.to_owned()),
+        address: format!("10.0.0.1:{port}"),
+        is_replica: name == "replica",
+        primary: (name == "replica").then(|| "redis".to_owned()),
+        epoch,
+        health: StoreHealth::Ok,
+        slots,
+    }
+}
+
+fn member(name: &str) -> Box<StoreState> {
+    let myself = store(name);
+    let status = CacheStatus {
+        slots: if myself.is_replica { 0 } else { 10_000 },
+        is_cluster_down: name == "old",
+        lease_end: Some(base::Instant::default()),
+        is_link_up: myself.is_replica.then_some(true),
+        ..single().status
+    };
+    let other = match name {
+        "old" => StoreDescription { health: StoreHealth::Suspect, ..store("replica") },
+        _ => StoreDescription { health: StoreHealth::Failed, slots: Vec::new(), ..store("old") },
+    };
+    Box::new(StoreState { status, myself, others: vec![other, store("redis")] })
+}
+
+fn slot(words: &[&str]) -> SlotState {
+    let started_unix_ms = base::Now::START.unix_ms;
+    let mut state = SlotState { slot: 12_182, started_unix_ms, ..SlotState::default() };
+    let previous = Some(store("old").address);
+    let change =
+        |cause| Some(OwnerChange { unix_ms: started_unix_ms, previous: previous.clone(), cause });
+    match words {
+        [] => (state.owner, state.is_mine) = (Some(single().myself), true),
+        ["unassigned"] => {}
+        ["of", owner, words @ ..] => {
+            let mut owner = store(owner);
+            for word in words {
+                match *word {
+                    "itself" => state.is_mine = true,
+                    "failed" => owner.health = StoreHealth::Failed,
+                    "failover" => state.change = change(OwnerCause::Failover),
+                    "migration" => state.change = change(OwnerCause::Migration),
+                    "claim" => state.change = change(OwnerCause::Claim),
+                    "migrating" => state.migrating_to = Some(store("redis").address),
+                    word => state.obstacles.push(obstacle(word)),
+                }
+            }
+            state.owner = Some(owner);
+        }
+        _ => panic!("unknown slot {words:?}"),
+    }
+    state
+}
+
+fn obstacle(word: &str) -> WriteObstacle {
+    match word {
+        "down" => WriteObstacle::ClusterDown { unassigned: 0, unreachable: 10_000 },
+        "lease" => WriteObstacle::NoLease,
+        "disk" => WriteObstacle::Disk("no space left".to_owned()),
+        "memory" => WriteObstacle::Memory { bytes_max: 1 << 20, eviction: "noeviction" },
+        _ => panic!("unknown obstacle {word}"),
+    }
+}

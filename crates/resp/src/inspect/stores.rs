@@ -1,0 +1,152 @@
+//! Describes the store, the other members of its Redis Cluster, and their hash slots for operators.
+
+use crate::{clients::Clients, cluster::Member, server::Server};
+use edge::{
+    CacheRequest, KeyOrSlot, KeyRedirect, OwnerCause, OwnerChange, SlotState, StoreDescription,
+    StoreHealth, StoreState, WriteObstacle,
+};
+use slots::{Bus, KeyAccess, KeysPresent, NodeDescription, NodeFlags, Route, SLOTS, StoreId};
+
+impl Clients {
+    pub(super) fn store_state(&self) -> StoreState {
+        let status = self.status();
+        let Some(member) = &self.server.cluster else {
+            return StoreState {
+                status,
+                myself: self.server.describe_single(),
+                others: Vec::new(),
+            };
+        };
+        let (me, nodes) = member.bus.read(|bus| (bus.id(), bus.nodes()));
+        let others =
+            nodes.iter().filter(|node| node.id != me && !node.flags.any(NodeFlags::HANDSHAKE));
+        StoreState { status, myself: find(&nodes, me), others: others.map(describe).collect() }
+    }
+
+    pub(super) fn slot_state(&self, subject: &KeyOrSlot) -> SlotState {
+        let slot = match subject {
+            KeyOrSlot::Key(key) => slots::slot(key.as_bytes()),
+            KeyOrSlot::Slot(slot) => *slot,
+        };
+        let server = &self.server;
+        let mut state = match &server.cluster {
+            Some(member) => member.bus.read(|bus| slot_in_cluster(bus, slot)),
+            None => {
+                let owner = Some(server.describe_single());
+                SlotState { slot, owner, is_mine: true, ..SlotState::default() }
+            }
+        };
+        state.started_unix_ms = server.started.unix_ms;
+        if state.is_mine {
+            state.obstacles.extend(self.write_obstacles());
+        }
+        state
+    }
+
+    /// Reasons why this store refuses writes to its slots, besides the state of the cluster.
+    fn write_obstacles(&self) -> impl Iterator<Item = WriteObstacle> {
+        let (server, status) = (&self.server, self.status());
+        let link = server.replication.link.as_ref();
+        let obstacles = [
+            (!status.has_lease(server.store.now().instant)).then_some(WriteObstacle::NoLease),
+            server.store.is_loading.then_some(WriteObstacle::Loading),
+            link.map(|link| WriteObstacle::Replica(format!("{}:{}", link.host, link.port))),
+            server.persistence.status.error.as_ref().map(|it| WriteObstacle::Disk(it.to_string())),
+            server.store.is_out_of_memory().then_some(WriteObstacle::Memory {
+                bytes_max: status.memory_bytes_max,
+                eviction: status.eviction,
+            }),
+            server.pause.is_some().then_some(WriteObstacle::Paused),
+        ];
+        obstacles.into_iter().flatten()
+    }
+}
+
+impl Server {
+    /// Checks the slot of a request with a key, by the rules for clients.
+    pub(super) fn redirect_operator(&mut self, request: &CacheRequest) -> Option<KeyRedirect> {
+        let Member { bus, view, .. } = self.cluster.as_ref()?;
+        let (key, writes) = match request {
+            CacheRequest::Key(key) => (key.as_bytes(), false),
+            CacheRequest::Set { key, .. } => (key.as_bytes(), true),
+            _ => return None,
+        };
+        let (slot, is_here) = (slots::slot(key), self.store.contains(key));
+        // All stores receive the request. One that imports the slot answers only for the keys that have arrived.
+        let access = KeyAccess { slot, writes, asking: is_here && !writes, ..KeyAccess::default() };
+        let present = || if is_here { KeysPresent::All } else { KeysPresent::None };
+        let other = |id| find(&bus.read(Bus::nodes), id);
+        match view.map.route(access, present) {
+            Route::Local => None,
+            Route::Moved(owner) => Some(KeyRedirect::Moved(slot, other(owner.id))),
+            Route::Ask(target) => Some(KeyRedirect::Migrating(slot, other(target.id))),
+            Route::SlotUnassigned => Some(KeyRedirect::Unassigned(slot)),
+            Route::ClusterDown => Some(KeyRedirect::ClusterDown(slot)),
+            Route::TryAgain => unreachable!("the request has one key"),
+        }
+    }
+
+    fn describe_single(&self) -> StoreDescription {
+        let (address, slots) = (format!(":{}", self.facts.port), vec![(0, SLOTS as u16 - 1)]);
+        StoreDescription { address, slots, ..StoreDescription::default() }
+    }
+}
+
+fn slot_in_cluster(bus: &Bus, slot: u16) -> SlotState {
+    let (nodes, info) = (bus.nodes(), bus.info());
+    let owner = nodes.iter().find(|node| node.slots.contains(slot));
+    let cluster_down = (!info.cluster_ok).then(|| WriteObstacle::ClusterDown {
+        unassigned: SLOTS - info.slots_assigned,
+        unreachable: info.slots_pfail + info.slots_fail,
+    });
+    let target = owner.and_then(|owner| owner.migrating.get(&slot));
+    SlotState {
+        slot,
+        owner: owner.map(describe),
+        is_mine: owner.is_some_and(|owner| owner.id == bus.id()),
+        change: bus.owner_change(slot).map(|change| OwnerChange {
+            unix_ms: change.unix_ms,
+            previous: change.previous.map(|id| find(&nodes, id).address),
+            cause: match change.cause {
+                slots::OwnerCause::Assignment => OwnerCause::Assignment,
+                slots::OwnerCause::Failover => OwnerCause::Failover,
+                slots::OwnerCause::ManualFailover => OwnerCause::ManualFailover,
+                slots::OwnerCause::Migration => OwnerCause::Migration,
+                slots::OwnerCause::Claim => OwnerCause::Claim,
+            },
+        }),
+        migrating_to: target.map(|id| find(&nodes, *id).address),
+        obstacles: cluster_down.into_iter().collect(),
+        ..SlotState::default()
+    }
+}
+
+/// Describes a store. If the bus has forgotten it, its id replaces its address.
+fn find(nodes: &[NodeDescription], id: StoreId) -> StoreDescription {
+    let forgotten = || {
+        let id = id.to_string();
+        StoreDescription { address: id.clone(), id: Some(id), ..StoreDescription::default() }
+    };
+    nodes.iter().find(|node| node.id == id).map_or_else(forgotten, describe)
+}
+
+fn describe(node: &NodeDescription) -> StoreDescription {
+    let (ip, port) = (node.address.ip, node.address.port);
+    let address = ip.map(|ip| std::net::SocketAddr::new(ip, port).to_string());
+    let health = if node.flags.any(NodeFlags::FAIL) {
+        StoreHealth::Failed
+    } else if node.flags.any(NodeFlags::PFAIL) {
+        StoreHealth::Suspect
+    } else {
+        StoreHealth::Ok
+    };
+    StoreDescription {
+        id: Some(node.id.to_string()),
+        address: address.unwrap_or_else(|| format!(":{port}")),
+        is_replica: node.flags.any(NodeFlags::REPLICA),
+        primary: node.primary.map(|id| id.to_string()),
+        epoch: node.config_epoch,
+        health,
+        slots: node.slots.ranges().collect(),
+    }
+}

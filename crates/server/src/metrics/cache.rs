@@ -1,0 +1,89 @@
+//! Metrics of the cache. Each series has the number of its store as label.
+
+use super::page::{Family, Page};
+use crate::resp::CacheMetrics;
+use base::Instant;
+use edge::{CacheDisk, CacheStatus};
+use std::sync::Arc;
+
+/// Label and numbers of each store.
+struct Stores(Vec<(String, CacheStatus)>);
+
+impl Stores {
+    fn add(&self, family: &mut Family, value: impl Fn(&CacheStatus) -> u64) {
+        for (store, status) in &self.0 {
+            family.add(&[("store", store)], value(status));
+        }
+    }
+}
+
+pub(super) fn write(page: &mut Page, metrics: &[Arc<CacheMetrics>], now: Instant) {
+    if metrics.is_empty() {
+        return;
+    }
+    let numbered = || (1..).map(|number: usize| number.to_string()).zip(metrics);
+    let stores = Stores(numbered().map(|(store, metrics)| (store, metrics.status())).collect());
+    write_keys(page, &stores);
+    let turns = page.histogram(
+        "trine_cache_turn_duration_seconds",
+        "Time in which the cache answers all clients that have sent commands; others wait meanwhile",
+    );
+    numbered().for_each(|(store, it)| turns.add_histogram(&[("store", &store)], &it.turns()));
+    let restarts = page.counter("trine_cache_restarts", "Restarts of the cache because of a bug");
+    numbered().for_each(|(store, it)| restarts.add(&[("store", &store)], it.restarts()));
+    write_slots(page, &stores, now);
+}
+
+fn write_keys(page: &mut Page, stores: &Stores) {
+    stores.add(page.gauge("trine_cache_keys", "Keys of the cache"), |it| it.keys);
+    let memory = page.gauge("trine_cache_memory_bytes", "Memory of keys and values");
+    stores.add(memory, |it| it.memory_bytes);
+    let limit = page.gauge("trine_cache_memory_limit_bytes", "Limit of this memory; 0 means none");
+    stores.add(limit, |it| it.memory_bytes_max);
+    let disk = page.gauge("trine_cache_disk_bytes", "Size of the files with the keys");
+    stores.add(disk, |it| it.disk_bytes);
+    let failing = page.gauge(
+        "trine_cache_disk_failing",
+        "1 while changes cannot be written to disk, so that commands that change keys are refused",
+    );
+    stores.add(failing, |it| (it.disk == CacheDisk::Failing).into());
+    let lookups = page.counter("trine_cache_lookups", "Keys that commands have read, by result");
+    for (store, status) in &stores.0 {
+        lookups.add(&[("store", store), ("result", "hit")], status.hits);
+        lookups.add(&[("store", store), ("result", "miss")], status.misses);
+    }
+    let removed = page.counter("trine_cache_removed_keys", "Keys removed by the cache, by reason");
+    for (store, status) in &stores.0 {
+        removed.add(&[("store", store), ("reason", "expired")], status.expired);
+        removed.add(&[("store", store), ("reason", "evicted")], status.evicted);
+    }
+    stores.add(page.counter("trine_cache_commands", "Commands of Redis clients"), |it| it.commands);
+    let connections = page.gauge("trine_cache_connections", "Open connections of Redis clients");
+    stores.add(connections, |it| it.connections);
+}
+
+fn write_slots(page: &mut Page, stores: &Stores, now: Instant) {
+    stores.add(page.gauge("trine_cache_slots", "Hash slots that the store owns"), |it| it.slots);
+    let down = page.gauge(
+        "trine_cache_cluster_down",
+        "1 while the store considers its Redis Cluster down, so that commands with keys are refused",
+    );
+    stores.add(down, |it| it.is_cluster_down.into());
+    let lease = page.gauge(
+        "trine_cache_lease_missing",
+        "1 while the store owns slots but has no write lease, so that commands that change keys are refused",
+    );
+    stores.add(lease, |it| (it.slots > 0 && !it.has_lease(now)).into());
+    let replica = page.gauge("trine_cache_replica", "1 if the store follows a primary");
+    stores.add(replica, |it| it.is_link_up.is_some().into());
+    let link = page.gauge(
+        "trine_cache_primary_link_down",
+        "1 while a replica does not receive the changes of its primary",
+    );
+    stores.add(link, |it| (it.is_link_up == Some(false)).into());
+    let offset = page.gauge(
+        "trine_cache_replication_offset_bytes",
+        "Offset up to which a primary has written the replication stream, or a replica has applied it",
+    );
+    stores.add(offset, |it| it.offset);
+}

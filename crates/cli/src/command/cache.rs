@@ -253,8 +253,10 @@ fn push_unassigned(rows: &mut Rows, slots: Range<u16>) {
 }
 
 fn largest_rows(slots: &CacheSlots) -> Rows {
-    let mut rows = Rows::new(&["SLOT", "KEYS"]);
-    slots.largest.iter().for_each(|slot| rows.push([slot.slot.to_string(), slot.keys.to_string()]));
+    let mut rows = Rows::new(&["SLOT", "KEYS", "STORE"]);
+    for slot in &slots.largest {
+        rows.push([slot.slot.to_string(), slot.keys.to_string(), slot.store.clone()]);
+    }
     rows
 }
 

@@ -163,4 +163,6 @@ pub struct SlotKeys {
     pub slot: u16,
     /// Number of its keys.
     pub keys: usize,
+    /// Name of the store with these keys. While a slot moves, two stores have some.
+    pub store: String,
 }

@@ -113,8 +113,9 @@ fn store(name: &str) -> StoreDescription {
     let (port, epoch, slots) = match name {
         "old" => (6379, 1, vec![(0, 9_999)]),
         "new" => (6380, 3, vec![(0, 9_999)]),
+        "third" => (6382, 4, vec![(16_383, 16_383)]),
         "replica" => (6381, 2, Vec::new()),
-        "redis" => (7000, 2, vec![(10_000, 16_383)]),
+        "redis" => (7000, 2, vec![(10_000, 16_382)]),
         _ => panic!("unknown store {name}"),
     };
     StoreDescription {
@@ -145,7 +146,7 @@ fn member(name: &str) -> Box<StoreState> {
 }
 
 fn slot(words: &[&str]) -> SlotState {
-    let started_unix_ms = base::Now::START.unix_ms;
+    let started_unix_ms = Conversation::new(Login::Required).now.unix_ms - 60_000;
     let mut state = SlotState { slot: 12_182, started_unix_ms, ..SlotState::default() };
     let previous = Some(store("old").address);
     let change =

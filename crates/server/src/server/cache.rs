@@ -53,7 +53,7 @@ impl RunningServer {
             mailboxes.push(task.mailbox());
             let span = match settings.cache.stores {
                 1 => self.span.clone(),
-                _ => tracing::error_span!(parent: None, "store", node = %self.host.id(), store = %number),
+                _ => tracing::error_span!(parent: &self.span, "store", store = %number),
             };
             let task = tokio::spawn(task.run(phase.clone()).instrument(span));
             self.stores.push(StoreHandle { address, state, task, metrics });

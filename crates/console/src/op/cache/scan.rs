@@ -2,10 +2,10 @@
 
 use super::{
     NodeResponses, StoreReplies, all_keys, ask_all_nodes, ask_stores, no_answer, read_at,
-    single_owner, status, store_name, unexpected_store_reply,
+    single_owner, status, store_name, stores, unexpected_store_reply,
 };
 use crate::{
-    api::{CacheKeys, CacheStatus, StoreRole},
+    api::{CacheKeys, CacheStatus},
     op::node_read::ReadElsewhere,
     operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
     problem::Problem,
@@ -97,7 +97,7 @@ impl Operation for Scan {
 impl Scan {
     fn list_primaries(&mut self, cx: &Context<'_>, status: CacheStatus) -> Result<Next, Problem> {
         let (mut names, mut missing) = (Vec::new(), status.silent);
-        for store in status.stores.into_iter().filter(|store| store.role == StoreRole::Primary) {
+        for store in status.stores.into_iter().filter(stores::has_own_keys) {
             if store.node.is_some() {
                 names.push(store.name);
             } else if !store.slots.is_empty() {

@@ -29,9 +29,11 @@ impl CacheRead for ReadSlots {
         let (mut known, mut largest) = (Vec::new(), Vec::new());
         for (name, reply) in replies.replies {
             let CacheReply::Slots(state, slots) = reply else { unexpected_store_reply(&reply) };
-            if !state.myself.is_replica {
-                largest.extend(slots.into_iter().map(|(slot, keys)| SlotKeys { slot, keys }));
-            }
+            largest.extend(slots.into_iter().map(|(slot, keys)| SlotKeys {
+                slot,
+                keys,
+                store: name.clone(),
+            }));
             known.extend(stores::known_to(cx, name, *state));
         }
         Ok(self.respond(known, largest, replies.silent))
@@ -60,6 +62,8 @@ impl ReadSlots {
         let stores = stores::merge(known);
         let mut ranges: Vec<SlotRange> = stores.iter().flat_map(ranges).collect();
         ranges.sort_by_key(|range| range.from);
+        let owners: Vec<_> = stores.iter().filter(|store| stores::has_own_keys(store)).collect();
+        largest.retain(|slot| owners.iter().any(|owner| owner.name == slot.store));
         largest.sort_by_key(|slot| (Reverse(slot.keys), slot.slot));
         largest.truncate(self.limit);
         HttpResponse::json(&CacheSlots { ranges, largest, stores, silent })

@@ -58,7 +58,7 @@ fn of_store(cx: &Context<'_>, name: String, state: StoreState) -> CacheStatus {
     let status = state.status;
     CacheStatus {
         node: cx.facts.connection.node.to_string(),
-        keys: if state.myself.is_replica { 0 } else { status.keys },
+        keys: status.keys,
         memory_bytes: status.memory_bytes,
         memory_bytes_max: status.memory_bytes_max,
         eviction: status.eviction.to_owned(),
@@ -83,6 +83,8 @@ fn sum(
     let mut total = parts.into_iter().reduce(add).expect("a store has answered");
     total.node = cx.facts.connection.node.to_string();
     total.stores = stores::merge(total.stores);
+    let owners = total.stores.iter().filter(|store| stores::has_own_keys(store));
+    total.keys = owners.filter_map(|store| store.numbers.as_ref()).map(|it| it.keys).sum();
     total.silent.extend(silent);
     total
 }

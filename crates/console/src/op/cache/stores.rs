@@ -46,6 +46,13 @@ fn describe(store: StoreDescription) -> CacheStore {
     }
 }
 
+/// Whether the keys of a merged store count. A replica has only copies. So has a primary that another store has
+/// replaced, although it still considers itself an owner and so reports a lease.
+pub(super) fn has_own_keys(store: &CacheStore) -> bool {
+    let claims_slots = store.numbers.as_ref().is_some_and(|numbers| numbers.lease_ms.is_some());
+    store.role == StoreRole::Primary && !(claims_slots && store.slots.is_empty())
+}
+
 /// Keeps one description of each store: its own, or else the one with the highest epoch. Stores of nodes come first.
 pub(super) fn merge(descriptions: impl IntoIterator<Item = CacheStore>) -> Vec<CacheStore> {
     let mut by_id = BTreeMap::new();

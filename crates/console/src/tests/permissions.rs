@@ -69,7 +69,9 @@ fn success(request: &Request) -> &'static str {
         Request::Host(HostRequest::Pack(_)) => "packed",
         Request::Host(HostRequest::Inspect(_)) => "archive",
         Request::Host(HostRequest::Compare(_)) => "compared",
-        Request::Host(_) | Request::Read { .. } => panic!("`success` has no reply to {request:?}"),
+        Request::Lock(_) | Request::Host(_) | Request::Read { .. } => {
+            panic!("`success` has no reply to {request:?}")
+        }
     }
 }
 

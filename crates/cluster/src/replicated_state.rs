@@ -246,7 +246,7 @@ mod tests {
         assert_eq!(owner_after(&mut replicated, Command::Remove(NodeId(7))), None);
     }
 
-    /// The state consists of one row: a token, a removed node, a protocol version, or the node with the cache.
+    /// Each sample is a state with a single row: a token, a removed node, a protocol version, or the cache's node.
     #[test]
     fn rows_keep_their_encoding() {
         let format: Format<ReplicatedState> = Format {

@@ -177,8 +177,8 @@ pub struct Distro<K, V> {
     generation: HybridTime,
     entries: BTreeMap<K, Entry<V>>,
     tombstones: Tombstones<K>,
-    /// Times at which to check an orphan again. The entry may be outdated; `Entry::last_seen`
-    /// decides.
+    /// Times at which to check an orphan again. A time may be outdated, so the check computes the real deadline from
+    /// `Entry::last_seen`.
     orphans: BTreeSet<(Instant, K)>,
     owners: BTreeMap<NodeId, Owner>,
     sweeps: VecDeque<Sweep<K>>,

@@ -4,7 +4,8 @@ use crate::{Zone, records};
 use naming::{ServiceKey, ServiceView};
 use std::{net::IpAddr, sync::Arc};
 
-/// Maximum number of spellings of a prefix that a search follows. With more, only the exact spelling is found.
+/// Maximum number of upper- and lowercase variants of a prefix that the case-insensitive search tracks. If more exist,
+/// a name is found only if its letter case matches exactly.
 const SPELLINGS_MAX: usize = 16;
 
 /// Read access to the registry.
@@ -22,7 +23,7 @@ pub(crate) enum Target {
     Service(Arc<ServiceView>),
     /// Target of an SRV record.
     Address(IpAddr),
-    /// A name that only has names below it.
+    /// The name of a group. It has no records itself; its services are subdomains of it.
     Group,
     Missing,
     /// A name outside of the zone.

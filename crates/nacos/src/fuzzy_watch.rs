@@ -89,7 +89,8 @@ struct Watch<N: Watchable> {
 #[derive(Debug)]
 struct InFlightMessage<N> {
     due: Instant,
-    /// Names in the message, each with whether it was announced as existing. Empty for the end of the initial names.
+    /// Names in the message, each with `true` if it exists and `false` if it was removed. Empty in the message that
+    /// reports that all initial names were sent.
     names: Vec<(N, bool)>,
 }
 

@@ -220,8 +220,8 @@ fn stale_reads(seed: u64, latency_max: Duration) -> usize {
     world.history().iter().filter(is_stale).count()
 }
 
-/// The simulator reported lost writes if a disk lost fsyncs until the faults ended: the power loss that followed in the
-/// calm phase was not recorded as a return to an earlier state.
+/// The simulator wrongly reported lost writes. A disk ignored fsyncs until the fault phase ended, and lost power in the
+/// calm phase. The history did not record that this power loss returned the disk to an earlier state.
 #[test]
 fn power_loss_after_the_faults_undoes_lost_fsyncs() {
     let report = run(24_886_006, None, false);

@@ -27,7 +27,7 @@ struct StepTimer {
     changed: Revision,
     ends: Instant,
     next_check: Instant,
-    /// Version of the newest instance list whose unhealthy instances are all counted.
+    /// Version of the last instance list in which the guard found no newly unhealthy instance.
     checked_version: Option<u64>,
 }
 

@@ -75,7 +75,7 @@ impl Events {
         self.silent.dedup();
     }
 
-    /// Requests the events of a subject up to a time, or all if there is none.
+    /// Requests the events of a subject up to `at_ms`, or up to now if `at_ms` is `None`.
     pub(super) fn request(
         cx: &Context<'_>,
         subject: &Subject,

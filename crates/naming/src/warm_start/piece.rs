@@ -66,9 +66,9 @@ impl PieceBuilder {
             || self.services_count >= SERVICES_PER_WAKE
     }
 
-    /// Appends a section with the listed registrations of a service, or those after `rest`. Returns the last
-    /// registration if the piece is full and more follow. With `only_listed`, a service without listed registrations is
-    /// left out.
+    /// Appends a section with the listed registrations of a service, starting after the key `rest` if it is given.
+    /// If the piece is full and more registrations follow, returns the key to pass as `rest` for the next piece.
+    /// With `only_listed`, a service without listed registrations is left out.
     pub(super) fn write_service(
         &mut self,
         registrations: &Distro<RegistrationKey, Arc<Instance>>,

@@ -6,7 +6,10 @@ use std::sync::Arc;
 
 /// Default minimum length of a new password, in characters.
 pub const PASSWORD_CHARS_MIN: usize = 8;
-/// Maximum length of a password in bytes. Bcrypt uses only the first 72 of them, also in Nacos.
+/// Maximum length of a new password in bytes. Bcrypt ignores further bytes, so any ending would be accepted.
+const NEW_PASSWORD_BYTES_MAX: usize = 72;
+/// Maximum length of a password in a login, in bytes. Users that were copied from Nacos can have a longer password than
+/// new ones.
 pub const PASSWORD_BYTES_MAX: usize = 1_024;
 
 /// Checks a new password. Existing passwords are not checked again.
@@ -20,9 +23,9 @@ pub fn check_new_password(password: &str, chars_min: usize) -> Result<(), String
             "a password of {chars} characters is too short: use {chars_min} or more, or lower the setting min_password_length"
         ));
     }
-    if bytes > PASSWORD_BYTES_MAX {
+    if bytes > NEW_PASSWORD_BYTES_MAX {
         return Err(format!(
-            "a password of {bytes} bytes is too long: use {PASSWORD_BYTES_MAX} or less"
+            "a password of {bytes} bytes is too long: use {NEW_PASSWORD_BYTES_MAX} or less"
         ));
     }
     Ok(())
@@ -45,8 +48,13 @@ mod tests {
         assert_eq!(check_new_password("密码密码密码密码", PASSWORD_CHARS_MIN), Ok(()));
         let error = check_new_password("nacos", PASSWORD_CHARS_MIN).expect_err("too short");
         assert!(error.contains("min_password_length") && !error.contains("nacos"), "{error}");
-        // Longer than the part that bcrypt uses, but accepted, as in Nacos.
-        assert_eq!(check_new_password(&"a".repeat(100), PASSWORD_CHARS_MIN), Ok(()));
-        assert!(check_new_password(&"a".repeat(PASSWORD_BYTES_MAX + 1), 1).is_err());
+    }
+
+    #[test]
+    fn new_password_longer_than_bcrypt_reads_is_refused() {
+        assert_eq!(check_new_password(&"a".repeat(72), 1), Ok(()));
+        assert!(check_new_password(&"a".repeat(73), 1).is_err());
+        let error = check_new_password(&"密".repeat(25), 1).expect_err("bytes count");
+        assert_eq!(error, "a password of 75 bytes is too long: use 72 or less");
     }
 }

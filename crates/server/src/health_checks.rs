@@ -48,13 +48,22 @@ async fn is_healthy(check: &Check) -> bool {
 }
 
 /// HTTP request of a check; `None` if the configured path or headers are invalid.
+///
+/// Everyone who can register a service can configure its check. So the request cannot name another host, which a proxy
+/// would contact, and cannot announce a body.
 fn request(check: &Check, path: &str, headers: &str) -> Option<Request<Empty<Bytes>>> {
     let path = if path.is_empty() { "/" } else { path };
+    if !path.starts_with('/') {
+        return None;
+    }
     let host = format_address(&check.ip, check.port);
     let mut request = Request::get(path).header(header::HOST, host).body(Empty::new()).ok()?;
     for pair in headers.split('|').filter(|pair| !pair.trim().is_empty()) {
         let (name, value) = pair.split_once(':')?;
         let name: HeaderName = name.trim().parse().ok()?;
+        if [header::CONTENT_LENGTH, header::TRANSFER_ENCODING].contains(&name) {
+            return None;
+        }
         request.headers_mut().insert(name, HeaderValue::from_str(value.trim()).ok()?);
     }
     Some(request)
@@ -128,6 +137,24 @@ mod tests {
         let check = Check { ip: "fd00::1".into(), ..check(80, Checker::Tcp) };
         let request = request(&check, "", "").expect("a request");
         assert_eq!(request.headers()[header::HOST], "[fd00::1]:80");
+    }
+
+    #[tokio::test]
+    async fn http_check_reaches_no_other_host() {
+        let instance = check(80, Checker::Tcp);
+        for (path, headers) in [
+            ("http://10.6.6.6/", ""),
+            ("10.6.6.6:80", ""),
+            ("/ HTTP/1.1\r\n\r\nGET /admin", ""),
+            ("/", "a:b\r\n\r\nGET /admin HTTP/1.1"),
+            ("/", "Content-Length:5"),
+            ("/", "a:b|transfer-encoding:chunked"),
+        ] {
+            assert!(request(&instance, path, headers).is_none(), "{path} {headers}");
+        }
+        // A redirect is the result of the check, and is not followed.
+        let (port, _) = serve("HTTP/1.1 302 Found\r\nlocation: http://127.0.0.1:1/\r\n\r\n").await;
+        assert!(is_healthy(&check(port, http("/", 302))).await);
     }
 
     #[tokio::test]

@@ -53,7 +53,12 @@ impl Config {
                 let content = StampedContent { content, md5, details };
                 let by = Publication { revision: index.into(), at_ms, author };
                 let entry = by.entry(self.entry(&key).map(AsRef::as_ref), key, content);
-                self.apply_publish(entry, cas_md5.as_deref())
+                self.apply_publish(entry, cas_md5.as_deref(), Arc::default())
+            }
+            Command::PublishWithMessage { key, content, cas_md5, author, at_ms, message } => {
+                let by = Publication { revision: index.into(), at_ms, author };
+                let entry = by.entry(self.entry(&key).map(AsRef::as_ref), key, content);
+                self.apply_publish(entry, cas_md5.as_deref(), message)
             }
             Command::Remove { key, author, at_ms } => {
                 self.apply_remove(index.into(), &key, author, at_ms)
@@ -79,7 +84,7 @@ impl Config {
         }
     }
 
-    fn apply_publish(&mut self, entry: Entry, cas_md5: Option<&str>) -> Applied {
+    fn apply_publish(&mut self, entry: Entry, cas_md5: Option<&str>, message: Arc<str>) -> Applied {
         let replaced = self.entries.get(&entry.key).map(|entry| &**entry);
         let weights = (replaced.map_or(0, weight_of), weight_of(&entry));
         if let Some((outcome, why)) = self.refusal(replaced, weights, cas_md5) {
@@ -88,11 +93,15 @@ impl Config {
         }
         let revision = entry.revision;
         let mut rows = Vec::new();
-        self.set(entry, &mut rows);
+        self.set_with_message(entry, message, &mut rows);
         Applied { outcome: Outcome::Published(revision), rows }
     }
 
     pub(crate) fn set(&mut self, entry: Entry, rows: &mut Vec<Row>) {
+        self.set_with_message(entry, Arc::default(), rows);
+    }
+
+    fn set_with_message(&mut self, entry: Entry, message: Arc<str>, rows: &mut Vec<Row>) {
         let replaced = self.entries.get(&entry.key).cloned();
         let operation = match (&replaced, self.running_rollout(&entry.key)) {
             (None, _) => Operation::Insert,
@@ -109,7 +118,8 @@ impl Config {
         }
         rows.push(rows::entry(&entry));
         self.formal_version_changed(replaced.as_deref(), &entry, rows);
-        let row = HistoryRow { revision, operation, entry: Entry::clone(&entry), gray: None };
+        let row =
+            HistoryRow { revision, operation, entry: Entry::clone(&entry), gray: None, message };
         self.record_history(&row, rows);
     }
 
@@ -154,7 +164,7 @@ impl Config {
         self.retire_rollout(key, RolloutState::Replaced, &by, &mut rows);
         let entry = Entry { author, modified_ms: at_ms, ..Entry::clone(&entry) };
         let operation = Operation::Delete;
-        self.record_history(&HistoryRow { revision, operation, entry, gray: None }, &mut rows);
+        self.record_history(&HistoryRow::new(revision, operation, entry, None), &mut rows);
         Applied { outcome: Outcome::Removed { existed: true }, rows }
     }
 

@@ -2,7 +2,7 @@
 
 use crate::{
     Author, ConfigKey, Content, Details, GrayName, GrayRule, Refusal, RolloutGuard, RolloutPlan,
-    rollout,
+    labels, rollout,
 };
 use std::{sync::Arc, time::Duration};
 
@@ -34,6 +34,8 @@ pub const GRAY_TAG_CHARS_MAX: usize = 16;
 /// Maximum length of the address list of a beta version, in characters.
 pub const BETA_ADDRESSES_CHARS_MAX: usize = 32_768;
 
+/// Maximum length of the message of a change, in characters, as in Nacos.
+const MESSAGE_CHARS_MAX: usize = 512;
 const TAGS_MAX: usize = 5;
 const TAG_CHARS_MAX: usize = 64;
 /// Maximum length of an encrypted data key, in characters: eight times the limit of Nacos.
@@ -62,11 +64,16 @@ pub(crate) fn author(author: &Author) -> Result<(), Refusal> {
     no_longer_than("src_ip", address, 128)
 }
 
+pub(crate) fn message(message: &str) -> Result<(), Refusal> {
+    no_longer_than("changeMessage", message, MESSAGE_CHARS_MAX)
+}
+
 pub(crate) fn gray_rule(rule: &GrayRule) -> Result<(), Refusal> {
     match rule {
         GrayRule::Beta(addresses) if addresses.trim().is_empty() => Err(Refusal::AddressesBlank),
         GrayRule::Beta(addresses) => no_longer_than("betaIps", addresses, BETA_ADDRESSES_CHARS_MAX),
         GrayRule::Tag(_) | GrayRule::Rollout { .. } => gray_name(&rule.name()),
+        GrayRule::Labels(rule) => rule.check().map_err(Refusal::InvalidLabelRule),
     }
 }
 
@@ -74,9 +81,12 @@ pub(crate) fn gray_name(name: &GrayName) -> Result<(), Refusal> {
     let tag = match name {
         GrayName::Beta => return Ok(()),
         GrayName::Rollout => return Err(Refusal::RolloutVersion),
+        GrayName::Labels(name) => {
+            return labels::check_name(name).map_err(Refusal::InvalidLabelRule);
+        }
         GrayName::Tag(tag) => tag,
     };
-    if tag.is_empty() || !tag.chars().all(|c| c.is_alphanumeric() || "_-.:".contains(c)) {
+    if !labels::is_word(tag) {
         return Err(Refusal::TagIllegal);
     }
     no_longer_than("tag", tag, GRAY_TAG_CHARS_MAX)

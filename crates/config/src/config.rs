@@ -2,7 +2,7 @@
 
 use crate::{
     Audience, Command, ConfigKey, Content, Effect, Entry, Grays, HistoryRow, Input, LoadedRows,
-    Output, Refusal, Reply, Request, Rollout, StampedChange, ViewUpdate,
+    Output, Refusal, Reply, Request, Rollout, StampedChange, StampedContent, ViewUpdate,
     check::{self, CONTENT_BYTES_MAX},
     history::{HISTORY_REPLY_BYTES_MAX, HISTORY_ROWS_MAX, History, Retention},
     listeners::{LISTENERS_MAX, Listeners},
@@ -165,19 +165,34 @@ impl Config {
 
     fn request(&mut self, now: Now, to: ConnectionId, id: RequestId, request: Request) {
         let propose = |command| Output::Propose { to, id, command };
+        let reply = |reply| Output::Reply { to, id, reply };
+        let at_ms = now.unix_ms;
         let answer = match request {
             Request::Publish { key, content, cas_md5, details, author } => self
                 .check(&key, &content)
                 .and_then(|()| Self::publish(now, key, content, cas_md5, details, author))
                 .map(propose),
-            Request::Remove { key, author } => Self::remove(now, key, author).map(propose),
-            Request::PublishGray { key, rule, content, cas_md5, details, author } => {
-                let now_ms = now.unix_ms;
-                let command = self.check(&key, &content).and_then(|()| {
-                    Self::publish_gray(now_ms, key, rule, content, cas_md5, *details, author)
-                });
-                command.map(propose)
+            Request::PublishWithMessage { key, content, cas_md5, details, author, message } => {
+                let checked = self.check(&key, &content).and_then(|()| check::message(&message));
+                let content = checked.and_then(|()| stamp(content, *details, &author));
+                content.map(|content| {
+                    propose(Command::PublishWithMessage {
+                        key,
+                        content,
+                        cas_md5,
+                        author,
+                        at_ms,
+                        message,
+                    })
+                })
             }
+            Request::Remove { key, author } => Self::remove(now, key, author).map(propose),
+            Request::PublishGray { key, rule, content, cas_md5, details, author } => self
+                .check(&key, &content)
+                .and_then(|()| {
+                    Self::publish_gray(at_ms, key, rule, content, cas_md5, *details, author)
+                })
+                .map(propose),
             Request::RemoveGray { key, name, author } => {
                 Self::remove_gray(now, key, name, author).map(propose)
             }
@@ -186,20 +201,19 @@ impl Config {
             }
             Request::Rollout(request) => self.rollout_request(now, to, id, request),
             Request::RecordPast { versions } => self.record_past(now, versions).map(propose),
-            Request::CheckMany { changes } => self
-                .check_many(changes)
-                .map(|refusal| Output::Reply { to, id, reply: Reply::Checked(refusal) }),
+            Request::CheckMany { changes } => {
+                self.check_many(changes).map(Reply::Checked).map(reply)
+            }
             Request::Listen { listener, items, audience } => {
-                let reply = self.listen((to, listener), items, audience);
-                reply.map(|reply| Output::Reply { to, id, reply })
+                self.listen((to, listener), items, audience).map(reply)
             }
             Request::Received { listener, key, md5 } => {
                 self.listeners.set_held_md5((to, listener), &key, md5);
-                Ok(Output::Reply { to, id, reply: Reply::Listening(Vec::new()) })
+                Ok(reply(Reply::Listening(Vec::new())))
             }
             Request::Unlisten { listener, keys } => {
                 self.listeners.unlisten((to, listener), &keys);
-                Ok(Output::Reply { to, id, reply: Reply::Listening(Vec::new()) })
+                Ok(reply(Reply::Listening(Vec::new())))
             }
             Request::History { key, before, limit } => {
                 self.load(HistoryReader { to, id, count: None }, &key, before, 0, limit)
@@ -208,30 +222,24 @@ impl Config {
                 let count = Some(self.history.count(&key));
                 self.load(HistoryReader { to, id, count }, &key, None, offset, limit)
             }
-            Request::Watch { pattern } => {
-                let watching = self.watchers.watch(to, pattern);
-                let reply = Reply::Watching;
-                let answer = watching.map(|()| Output::Reply { to, id, reply });
-                answer.map_err(|limit| Refusal::TooManyPatterns { limit })
-            }
-            Request::Unwatch { pattern } => {
-                self.watchers.unwatch(to, &pattern);
-                Ok(Output::Reply { to, id, reply: Reply::Watching })
-            }
+            Request::Watch { pattern } => self.watch(to, pattern).map(reply),
+            Request::Unwatch { pattern } => Ok(reply(self.unwatch(to, &pattern))),
             Request::ListenersAt { address } => {
-                let reply = Reply::ListenersAt(self.listeners.at(&address));
-                Ok(Output::Reply { to, id, reply })
+                Ok(reply(Reply::ListenersAt(self.listeners.at(&address))))
             }
-            Request::Listeners { key } => {
-                let reply = Reply::Listeners(self.listeners.to(&key));
-                Ok(Output::Reply { to, id, reply })
-            }
+            Request::Listeners { key } => Ok(reply(Reply::Listeners(self.listeners.to(&key)))),
         };
-        self.outputs.push_back(answer.unwrap_or_else(|refusal| Output::Reply {
-            to,
-            id,
-            reply: Reply::Refused(refusal),
-        }));
+        self.outputs.push_back(answer.unwrap_or_else(|refusal| reply(Reply::Refused(refusal))));
+    }
+
+    fn watch(&mut self, connection: ConnectionId, pattern: Pattern) -> Result<Reply, Refusal> {
+        let watching = self.watchers.watch(connection, pattern);
+        watching.map(|()| Reply::Watching).map_err(|limit| Refusal::TooManyPatterns { limit })
+    }
+
+    fn unwatch(&mut self, connection: ConnectionId, pattern: &Pattern) -> Reply {
+        self.watchers.unwatch(connection, pattern);
+        Reply::Watching
     }
 
     /// Checks that apply to every publish.
@@ -248,9 +256,7 @@ impl Config {
         details: crate::Details,
         author: crate::Author,
     ) -> Result<Command, Refusal> {
-        check::author(&author)?;
-        let details = Box::new(check::details(details)?);
-        let (content, md5) = content.into_parts();
+        let StampedContent { content, md5, details } = stamp(content, details, &author)?;
         Ok(Command::Publish { key, content, md5, cas_md5, details, author, at_ms: now.unix_ms })
     }
 
@@ -456,6 +462,18 @@ impl Config {
             self.outputs.push_back(Output::Effect(Effect::Notify { to, listener, key, md5 }));
         }
     }
+}
+
+/// Checks the details and the author of a publish, and converts its content for the log.
+pub(crate) fn stamp(
+    content: Content,
+    details: crate::Details,
+    author: &crate::Author,
+) -> Result<StampedContent, Refusal> {
+    check::author(author)?;
+    let details = Box::new(check::details(details)?);
+    let (content, md5) = content.into_parts();
+    Ok(StampedContent { content, md5, details })
 }
 
 pub(crate) fn subject(key: &ConfigKey) -> journal::Subject {

@@ -5,8 +5,9 @@
 
 use crate::{
     Applied, Audience, Author, Command, Config, ConfigKey, Content, Details, Entry, Gray, GrayName,
-    GrayRule, Grays, HistoryRow, Operation, Outcome, Output, Refusal, ViewUpdate, check,
-    config::{subject, weight_of},
+    GrayRule, Grays, HistoryRow, Operation, Outcome, Output, Refusal, StampedContent, ViewUpdate,
+    check,
+    config::{stamp, subject, weight_of},
     rows,
 };
 use base::Revision;
@@ -31,9 +32,7 @@ impl Config {
         author: Author,
     ) -> Result<Command, Refusal> {
         check::gray_rule(&rule)?;
-        check::author(&author)?;
-        let details = Box::new(check::details(details)?);
-        let (content, md5) = content.into_parts();
+        let StampedContent { content, md5, details } = stamp(content, details, &author)?;
         Ok(Command::PublishGray { key, rule, content, md5, cas_md5, details, author, at_ms })
     }
 
@@ -68,10 +67,7 @@ impl Config {
         let (entry, rule) = (gray.entry.clone(), gray.rule.clone());
         self.put_gray(gray);
         self.publish_grays(&key);
-        self.record_history(
-            &HistoryRow { revision, operation, entry, gray: Some(rule) },
-            &mut rows,
-        );
+        self.record_history(&HistoryRow::new(revision, operation, entry, Some(rule)), &mut rows);
         Applied { outcome: Outcome::Published(revision), rows }
     }
 
@@ -97,7 +93,7 @@ impl Config {
         let Gray { rule, entry } = Gray::clone(&gray);
         let entry = Entry { author, modified_ms: at_ms, ..entry };
         let (operation, gray) = (Operation::Delete, Some(rule));
-        self.record_history(&HistoryRow { revision, operation, entry, gray }, &mut rows);
+        self.record_history(&HistoryRow::new(revision, operation, entry, gray), &mut rows);
         Applied { outcome: Outcome::Removed { existed: true }, rows }
     }
 

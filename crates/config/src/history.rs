@@ -142,5 +142,5 @@ impl History {
 
 fn bytes_of(row: &HistoryRow) -> u64 {
     let details = &row.entry.details;
-    ROW_BYTES + (row.entry.content.len() + details.schema.len()) as u64
+    ROW_BYTES + (row.entry.content.len() + details.schema.len() + row.message.len()) as u64
 }

@@ -37,9 +37,10 @@
 //!
 //! # Gray versions
 //!
-//! A config has at most one version for a list of addresses (beta), one per tag, and `GRAY_VERSIONS_MAX` in total. The
-//! formal version need not exist. A client sees the first version whose rule matches it, beta before tags, and
-//! otherwise the formal one. Listeners and readers use the same rule, so a client is notified exactly when the content
+//! A config has at most one version for a list of addresses (beta), one per tag, named versions for clients with
+//! certain labels, and `GRAY_VERSIONS_MAX` in total. The formal version need not exist. A client sees the matching
+//! version with the highest priority, and otherwise the formal one.
+//! Listeners and readers use the same rule, so a client is notified exactly when the content
 //! that *it* sees has changed.
 //!
 //! # Rollouts
@@ -92,6 +93,7 @@ mod config;
 mod content;
 mod gray;
 mod history;
+mod labels;
 mod listeners;
 mod many;
 mod model;
@@ -113,6 +115,7 @@ pub use history::{
     HISTORY_AGE_MAX, HISTORY_BYTES_MAX, HISTORY_PRUNED_MAX, HISTORY_REPLY_BYTES_MAX,
     HISTORY_ROWS_MAX,
 };
+pub use labels::{LabelRule, LabelRuleError, Labels};
 pub use listeners::{LISTENERS_MAX, LISTENERS_SHOWN_MAX};
 pub use many::{
     CHANGES_DETAILS_BYTES_MAX, CHANGES_MAX, Change, Conflict, StampedChange, StampedContent,

@@ -1,9 +1,9 @@
 //! Data types of the config center.
 
-use crate::rollout::bucket_of;
+use crate::{LabelRule, Labels, rollout::bucket_of};
 use base::{Revision, matches_pattern};
 use serde::{Deserialize, Serialize};
-use std::{borrow::Cow, collections::BTreeMap, fmt, sync::Arc};
+use std::{borrow::Cow, cmp::Reverse, collections::BTreeMap, fmt, sync::Arc};
 
 /// Full name of a config. The namespace is canonical, for example `public` instead of an empty one. Edges reply with
 /// the spelling that the client sent.
@@ -100,6 +100,22 @@ pub struct HistoryRow {
     pub entry: Entry,
     /// Rule of the changed gray version. `None` for the formal version.
     pub gray: Option<GrayRule>,
+    /// Reason that the author gave for the change; can be empty. `rows` encodes it after the other fields.
+    #[serde(skip)]
+    pub message: Arc<str>,
+}
+
+impl HistoryRow {
+    /// Creates a row without a message.
+    #[must_use]
+    pub fn new(
+        revision: Revision,
+        operation: Operation,
+        entry: Entry,
+        gray: Option<GrayRule>,
+    ) -> Self {
+        Self { revision, operation, entry, gray, message: Arc::default() }
+    }
 }
 
 /// Clients that see a gray version.
@@ -111,23 +127,40 @@ pub enum GrayRule {
     Tag(Arc<str>),
     /// Clients that a rollout has reached: those with a bucket below this limit ([`Audience::bucket`]).
     Rollout { percent: u8, below: u64 },
+    /// Clients whose labels match an expression.
+    Labels(Arc<LabelRule>),
 }
 
-/// Name of a gray version within its config. If several versions match a client, the smallest name has priority.
+/// Name of a gray version within its config. Of matching versions with equal priority, a client sees the smallest.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum GrayName {
     Beta,
     Tag(Arc<str>),
     Rollout,
+    Labels(Arc<str>),
 }
 
-/// Properties of a client. Its addresses and tag select the version of a config. The other fields are only displayed in
-/// lists of listeners.
+impl GrayName {
+    /// Reads a name as `Display` writes it. The result can still be invalid.
+    #[must_use]
+    pub fn of(text: &str) -> Self {
+        match (text, text.strip_prefix("tag_")) {
+            ("beta", _) => Self::Beta,
+            ("rollout", _) => Self::Rollout,
+            (_, Some(tag)) => Self::Tag(tag.into()),
+            (name, None) => Self::Labels(name.into()),
+        }
+    }
+}
+
+/// Properties of a client. Its addresses, tag and labels select the version of a config. The other fields are only
+/// displayed in lists of listeners.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Audience {
     /// Addresses of the client without port: the remote address, and those that the client reports.
     pub addresses: Vec<Arc<str>>,
     pub tag: Option<Arc<str>>,
+    pub labels: Labels,
     /// Name and version of the SDK.
     pub agent: Arc<str>,
     /// Name of the application. Empty if the client did not send it.
@@ -142,14 +175,27 @@ impl GrayRule {
             Self::Beta(_) => GrayName::Beta,
             Self::Tag(tag) => GrayName::Tag(Arc::clone(tag)),
             Self::Rollout { .. } => GrayName::Rollout,
+            Self::Labels(rule) => GrayName::Labels(Arc::clone(&rule.name)),
         }
     }
 
-    /// The addresses or the tag, as published, or the share of the clients.
+    /// Priority as in Nacos. A rollout has none, so it ranks below all other versions, like the formal one.
+    #[must_use]
+    pub fn priority(&self) -> Option<i32> {
+        match self {
+            Self::Beta(_) => Some(i32::MAX),
+            Self::Tag(_) => Some(i32::MAX - 1),
+            Self::Labels(rule) => Some(rule.priority),
+            Self::Rollout { .. } => None,
+        }
+    }
+
+    /// The addresses, the tag or the expression, as published, or the share of the clients.
     #[must_use]
     pub fn text(&self) -> Cow<'_, str> {
         match self {
             Self::Beta(text) | Self::Tag(text) => Cow::Borrowed(text),
+            Self::Labels(rule) => Cow::Borrowed(&rule.expression),
             Self::Rollout { percent, .. } => Cow::Owned(format!("{percent}%")),
         }
     }
@@ -162,6 +208,7 @@ impl GrayRule {
                 .split(',')
                 .any(|listed| audience.addresses.iter().any(|own| **own == *listed.trim())),
             Self::Tag(tag) => audience.tag.as_ref() == Some(tag),
+            Self::Labels(rule) => rule.takes(audience),
             Self::Rollout { below, .. } => {
                 audience.bucket(key).is_some_and(|bucket| bucket < *below)
             }
@@ -182,11 +229,12 @@ impl Audience {
 }
 
 impl fmt::Display for GrayName {
-    /// `beta` or `tag_…`, as in Nacos, or `rollout`.
+    /// `beta`, `tag_…` or the name of a label rule, as in Nacos, or `rollout`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Beta => f.write_str("beta"),
             Self::Tag(tag) => write!(f, "tag_{tag}"),
+            Self::Labels(name) => f.write_str(name),
             Self::Rollout => f.write_str("rollout"),
         }
     }
@@ -204,7 +252,7 @@ pub struct Gray {
 pub struct Grays {
     /// The config need not have a formal version.
     pub key: ConfigKey,
-    /// Ordered by priority. Empty after the last version was removed.
+    /// Empty after the last version was removed.
     pub versions: BTreeMap<GrayName, Arc<Gray>>,
 }
 
@@ -212,7 +260,9 @@ impl Grays {
     /// Gray version that this client sees instead of the formal one.
     #[must_use]
     pub fn of(&self, audience: &Audience) -> Option<&Arc<Gray>> {
-        self.versions.values().find(|gray| gray.rule.takes(&self.key, audience))
+        let matching = self.versions.values().filter(|gray| gray.rule.takes(&self.key, audience));
+        // Of equal elements, `min_by_key` returns the first.
+        matching.min_by_key(|gray| Reverse(gray.rule.priority()))
     }
 }
 

@@ -74,7 +74,7 @@ impl Config {
                 continue;
             }
             let entry = Publication { revision, at_ms, author }.entry(None, key, content);
-            self.record_history(&HistoryRow { revision, operation, entry, gray: None }, &mut rows);
+            self.record_history(&HistoryRow::new(revision, operation, entry, None), &mut rows);
         }
         Applied { outcome: Outcome::Published(revision), rows }
     }

@@ -2,8 +2,8 @@
 
 use crate::{
     Audience, Author, Change, ConfigKey, Conflict, Content, Details, GrayName, GrayRule,
-    HistoryRow, PastVersion, Pattern, Rollout, RolloutCommand, RolloutRefusal, RolloutRequest,
-    StampedChange, StampedPastVersion,
+    HistoryRow, LabelRuleError, PastVersion, Pattern, Rollout, RolloutCommand, RolloutRefusal,
+    RolloutRequest, StampedChange, StampedContent, StampedPastVersion,
 };
 use base::{Limit, Revision};
 use serde::{Deserialize, Serialize};
@@ -19,6 +19,16 @@ pub enum Request {
         cas_md5: Option<Arc<str>>,
         details: Details,
         author: Author,
+    },
+    /// Like `Publish`, and record the reason for the change in the history.
+    PublishWithMessage {
+        key: ConfigKey,
+        content: Content,
+        cas_md5: Option<Arc<str>>,
+        details: Box<Details>,
+        author: Author,
+        /// At most 512 characters.
+        message: Arc<str>,
     },
     /// Remove a config. Succeeds even if it does not exist.
     Remove {
@@ -182,6 +192,16 @@ pub enum Command {
     RecordPast {
         versions: Vec<StampedPastVersion>,
     },
+    /// Replicated form of `Request::PublishWithMessage`.
+    PublishWithMessage {
+        key: ConfigKey,
+        content: StampedContent,
+        cas_md5: Option<Arc<str>>,
+        author: Author,
+        /// Wall clock, as in `Publish`.
+        at_ms: u64,
+        message: Arc<str>,
+    },
 }
 
 /// Result of a committed command, the same on every node.
@@ -280,6 +300,8 @@ pub enum Refusal {
     TagIllegal,
     #[error("invalid betaIps: blank")]
     AddressesBlank,
+    #[error(transparent)]
+    InvalidLabelRule(LabelRuleError),
     #[error("the gray version of a rollout changes only with the rollout")]
     RolloutVersion,
     #[error("invalid rollout: {0}")]
@@ -337,6 +359,7 @@ impl Refusal {
             | Self::FutureVersion { .. }
             | Self::TagIllegal
             | Self::AddressesBlank
+            | Self::InvalidLabelRule(_)
             | Self::RolloutVersion
             | Self::InvalidRollout(_)
             | Self::Unreadable(_) => None,

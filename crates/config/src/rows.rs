@@ -13,6 +13,8 @@ pub(crate) const ROLLOUTS: u8 = 3;
 
 /// Format version, the first byte of every value.
 const VERSION: u8 = 2;
+/// Format version of history rows with a message, which follows the other fields.
+const VERSION_WITH_MESSAGE: u8 = 3;
 
 pub(crate) fn entry_key(key: &ConfigKey) -> Vec<u8> {
     let ConfigKey { namespace, group, data_id } = key;
@@ -39,7 +41,12 @@ pub(crate) fn no_entry(key: &ConfigKey) -> Row {
 
 pub(crate) fn history(row: &HistoryRow) -> Row {
     let key = history_key(&row.entry.key, row.revision);
-    Row { table: HISTORY, key, value: Some(encoded(row)) }
+    let value = if row.message.is_empty() {
+        encoded(row)
+    } else {
+        encoded_as(VERSION_WITH_MESSAGE, &(row, &row.message))
+    };
+    Row { table: HISTORY, key, value: Some(value) }
 }
 
 pub(crate) fn no_history(key: &ConfigKey, revision: Revision) -> Row {
@@ -95,7 +102,13 @@ pub(crate) fn read_entry(key: &[u8], value: &[u8]) -> Result<Entry, String> {
 }
 
 pub(crate) fn read_history(key: &[u8], value: &[u8]) -> Result<HistoryRow, String> {
-    let row: HistoryRow = decoded(value).map_err(|why| unreadable(HISTORY, key, &why))?;
+    let row = match value.split_first() {
+        Some((&VERSION_WITH_MESSAGE, fields)) => {
+            decoded_fields(fields).map(|(row, message)| HistoryRow { message, ..row })
+        }
+        Some(_) | None => decoded(value),
+    };
+    let row = row.map_err(|why| unreadable(HISTORY, key, &why))?;
     if history_key(&row.entry.key, row.revision) != key {
         let holds = format!("it holds config {} {}", row.entry.key, row.revision);
         return Err(unreadable(HISTORY, key, &holds));
@@ -104,7 +117,11 @@ pub(crate) fn read_history(key: &[u8], value: &[u8]) -> Result<HistoryRow, Strin
 }
 
 fn encoded(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_extend(value, vec![VERSION]).expect("a Vec takes any number of bytes")
+    encoded_as(VERSION, value)
+}
+
+fn encoded_as(version: u8, value: &impl Serialize) -> Vec<u8> {
+    postcard::to_extend(value, vec![version]).expect("a Vec takes any number of bytes")
 }
 
 fn decoded<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
@@ -114,6 +131,10 @@ fn decoded<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     if version != VERSION {
         return Err(format!("its format is version {version}, this program reads {VERSION}"));
     }
+    decoded_fields(bytes)
+}
+
+fn decoded_fields<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     match postcard::take_from_bytes(bytes) {
         Ok((value, [])) => Ok(value),
         Ok((_, rest)) => Err(format!("{} bytes follow the value", rest.len())),

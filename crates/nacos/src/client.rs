@@ -25,6 +25,8 @@ pub(crate) struct Client {
     pub(crate) address: Arc<str>,
     /// Tag from the labels of the setup.
     pub(crate) tag: Option<Arc<str>>,
+    /// Labels of the application from the setup, for gray versions of configs.
+    pub(crate) labels: config::Labels,
     pub(crate) subscriptions: Subscriptions,
     pub(crate) listening: ConfigListeners,
     pub(crate) watched_services: Watches<ServiceKey>,

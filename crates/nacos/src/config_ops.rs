@@ -2,10 +2,12 @@
 
 mod capacity;
 mod clone;
+mod describe;
 mod export;
 mod fields;
 mod fuzzy_watch;
 mod history;
+mod history_format;
 mod import;
 mod listen;
 mod listeners;
@@ -15,11 +17,14 @@ mod query;
 mod remove;
 mod remove_many;
 mod search;
+mod show_version;
 mod transfer;
+mod v3_format;
 mod version;
 
 pub(crate) use capacity::ShowCapacity;
 pub(crate) use clone::CloneConfigs;
+pub(crate) use describe::DescribeConfig;
 pub(crate) use export::ExportConfigs;
 pub(crate) use fields::config_error;
 pub(crate) use fuzzy_watch::WatchConfigs;
@@ -33,3 +38,4 @@ pub(crate) use query::QueryConfig;
 pub(crate) use remove::RemoveConfig;
 pub(crate) use remove_many::RemoveConfigs;
 pub(crate) use search::SearchConfigs;
+pub(crate) use show_version::ShowVersion;

@@ -33,6 +33,9 @@ pub(crate) enum ErrorCode {
     NotFound,
     Conflict,
     TooManyGrays,
+    GrayRuleInvalid,
+    GrayVersionInvalid,
+    GrayNameInvalid,
     Weight,
     InstanceNotFound,
     ServiceExists,
@@ -40,6 +43,7 @@ pub(crate) enum ErrorCode {
     ServiceNotEmpty,
     NamespaceIllegal,
     NamespaceUnknown,
+    NamespaceExists,
     StateIllegal,
     ServerError,
 }
@@ -53,6 +57,9 @@ impl ErrorCode {
             Self::NotFound => (20_004, "resource not found"),
             Self::Conflict => (20_005, "resource conflict"),
             Self::TooManyGrays => (20_010, "config gray version version over max count"),
+            Self::GrayRuleInvalid => (20_011, "config gray rule format invalid"),
+            Self::GrayVersionInvalid => (20_012, "config gray rule version invalid"),
+            Self::GrayNameInvalid => (20_013, "config gray name not recognized"),
             Self::Weight => (21_001, "weight error"),
             Self::InstanceNotFound => (21_003, "instance not found"),
             Self::ServiceExists => (21_007, "service already exist"),
@@ -60,6 +67,7 @@ impl ErrorCode {
             Self::ServiceNotEmpty => (21_009, "service delete failure"),
             Self::NamespaceIllegal => (22_000, "illegal namespace"),
             Self::NamespaceUnknown => (22_001, "namespace not exist"),
+            Self::NamespaceExists => (22_002, "namespace already exist"),
             Self::StateIllegal => (23_000, "illegal state"),
             Self::ServerError => (30_000, "server error"),
         }
@@ -134,6 +142,10 @@ impl ApiError {
         Self::new(ErrorFormat::Caused, StatusCode::BAD_REQUEST, 400, text)
     }
 
+    pub(crate) fn not_found(text: impl Into<Cow<'static, str>>) -> Self {
+        Self::new(ErrorFormat::Plain, StatusCode::NOT_FOUND, 404, text)
+    }
+
     /// A parameter is missing or empty, in the HTTP format of the registry.
     pub(crate) fn required(name: &str) -> Self {
         let missing = Some((name.to_owned(), "String".to_owned()));
@@ -168,7 +180,7 @@ impl ApiError {
         Self { denial: Some(denial), ..self }
     }
 
-    /// Nacos supports the request, but Trine does not yet. Never reported as a success.
+    /// Nacos supports the request, but Trine does not. Never reported as a success.
     pub(crate) fn unsupported(text: impl Into<Cow<'static, str>>) -> Self {
         Self::new(ErrorFormat::Framework, StatusCode::NOT_IMPLEMENTED, 501, text)
     }

@@ -1,6 +1,7 @@
 //! Parameters of an HTTP request. The query and the form body are one list, whatever the verb.
 
 use crate::{
+    api::Api,
     check,
     error::ApiError,
     json,
@@ -20,12 +21,15 @@ pub(crate) const DEFAULT_GROUP: &str = "DEFAULT_GROUP";
 pub(crate) const DEFAULT_CLUSTER: &str = "DEFAULT";
 /// Maximum number of parameters in one request.
 pub(crate) const PARAMETERS_MAX: usize = 1_000;
+/// Default number of entries per page in all lists of v3.
+const V3_PAGE_SIZE_DEFAULT: usize = 100;
 /// Part of a multipart form that contains the archive of an import.
 pub(crate) const ARCHIVE_PART: &str = "file";
 
 /// Parameters, headers and body of one request.
 #[derive(Debug)]
 pub(crate) struct Form {
+    pub(crate) api: Api,
     parameters: Vec<(String, String)>,
     pub(crate) headers: HeaderMap,
     /// Raw body, for operations that read another format.
@@ -48,7 +52,7 @@ impl Form {
             read_parts(&mut parameters, &content_type, request.body())?;
         }
         let (headers, body) = (request.headers().clone(), request.body().clone());
-        Ok(Self { parameters, headers, body })
+        Ok(Self { api: Api::of(request.uri().path()), parameters, headers, body })
     }
 
     /// First value of a parameter, as sent.
@@ -59,6 +63,11 @@ impl Form {
     /// First value of a parameter, trimmed; `None` if it is blank.
     pub(crate) fn non_blank(&self, name: &str) -> Option<&str> {
         self.get(name).map(str::trim).filter(|value| !value.is_empty())
+    }
+
+    /// Like `non_blank`, for a parameter without which the request is refused.
+    pub(crate) fn required(&self, name: &str) -> Result<&str, ApiError> {
+        self.non_blank(name).ok_or_else(|| ApiError::missing(name))
     }
 
     /// All values of a parameter that can be repeated, joined with commas as Spring does.
@@ -156,14 +165,19 @@ impl Form {
         Ok(name.into())
     }
 
-    /// Page from `pageNo` and `pageSize`.
+    /// Page from `pageNo` and `pageSize`. `size_default` applies before v3.
     pub(crate) fn paging(&self, size_default: usize, size_max: usize) -> Result<Paging, ApiError> {
-        let number = |name, default| {
-            let Some(text) = self.non_blank(name) else { return Ok(default) };
+        let size_default = if self.api.is_v3() { V3_PAGE_SIZE_DEFAULT } else { size_default };
+        let number = |name, default| match self.non_blank(name).map(str::parse::<i64>) {
+            None => Ok(default),
+            Some(Ok(number)) if number < 1 && self.api.is_v3() => Err(ApiError::plain(format!(
+                "Required parameter '{name}' should be positive integer, current is {number}"
+            ))),
             // Negative numbers count as zero.
-            text.parse().map(|number: i64| usize::try_from(number).unwrap_or(0)).map_err(|_| {
-                ApiError::plain(format!("Param '{name}' is illegal, the value should be a number."))
-            })
+            Some(Ok(number)) => Ok(usize::try_from(number).unwrap_or(0)),
+            Some(Err(_)) => Err(ApiError::plain(format!(
+                "Param '{name}' is illegal, the value should be a number."
+            ))),
         };
         Ok(Paging::new(number("pageNo", 1)?, number("pageSize", size_default)?.min(size_max)))
     }

@@ -4,7 +4,7 @@
 //!
 //! Nacos clients exist in many languages and versions, and cannot be changed. They depend on error codes, error
 //! texts, fields that are absent instead of null, and the order of a handshake. So this crate answers like official
-//! Nacos 2.5.1, byte for byte where a client can see it.
+//! Nacos 2.5.1 (3.0.3 for HTTP v3), byte for byte where a client can see it.
 //!
 //! It deviates where the official answer does harm:
 //!
@@ -25,7 +25,8 @@
 //! ```
 //!
 //! Each operation has its own file, which parses, runs and answers it for both protocols. `routes` maps verbs and
-//! paths to operations, `grpc` maps message types. Access rights depend on the parsed operation, never on the path.
+//! paths to operations, `grpc` maps message types. Access rights depend on the parsed operation, never on the path;
+//! a route can wrap its operation in one for writers or administrators only (`restricted`).
 //!
 //! # Lost messages
 //!
@@ -55,12 +56,15 @@
 //!
 //! # Left out
 //!
-//! MySQL health checks, and most of the v3 admin and console APIs. They return typed errors; `apis.txt` lists them.
+//! MySQL health checks, and calls for parts of Nacos that Trine does not have, such as JRaft and SQL. They return typed
+//! errors with the reason; `apis.txt` lists them.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
 
 mod access_ops;
+mod all_nodes;
+mod api;
 mod call;
 mod check;
 mod client;
@@ -86,6 +90,7 @@ mod operation;
 mod paging;
 mod payload;
 mod response;
+mod restricted;
 mod routes;
 mod server_ops;
 mod service_info;

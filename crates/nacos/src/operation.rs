@@ -11,6 +11,7 @@ use crate::{
     lock_ops::*,
     naming_ops::*,
     response::{Response, Transport},
+    restricted::Restricted,
     server_ops::*,
 };
 use access::{Action, Principal, Resource};
@@ -83,6 +84,7 @@ impl Context<'_> {
         Audience {
             addresses,
             tag: self.tag.or(self.client.tag.as_ref()).cloned(),
+            labels: self.client.labels.clone(),
             agent: self.client.agent.clone(),
             application: self.client.application.clone(),
         }
@@ -193,6 +195,8 @@ operations!(
     ListServices,
     Subscribe,
     QueryConfig,
+    ShowVersion,
+    DescribeConfig,
     PublishConfig,
     RemoveConfig,
     RemoveConfigs,
@@ -235,11 +239,15 @@ operations!(
     CreateAdministrator,
     ChangeAccount,
     ListAccounts,
+    SearchAccounts,
     ListNamespaces,
     ChangeNamespace,
     Probe,
     ServerList,
     ServerState,
+    ConsoleNotice,
+    ShowPlugins,
+    Restricted,
     ClusterNodes,
     Loader,
     LockOperation,

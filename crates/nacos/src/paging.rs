@@ -1,5 +1,17 @@
 //! Paging of lists.
 
+use serde::Serialize;
+
+/// JSON format of a page, common to most lists.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Page<T> {
+    total_count: usize,
+    page_number: usize,
+    pages_available: usize,
+    page_items: Vec<T>,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Paging {
     /// Page number, starting at 1.
@@ -24,8 +36,17 @@ impl Paging {
         entries.into_iter().skip(self.offset()).take(self.size)
     }
 
-    /// Number of pages in a list with this many entries.
-    pub(crate) fn pages(self, entries: usize) -> usize {
-        if self.size == 0 { 0 } else { entries.div_ceil(self.size) }
+    /// Creates the page from its entries. `total_count` is the length of the whole list.
+    pub(crate) fn page<T>(
+        self,
+        total_count: usize,
+        entries: impl IntoIterator<Item = T>,
+    ) -> Page<T> {
+        Page {
+            total_count,
+            page_number: self.number,
+            pages_available: if self.size == 0 { 0 } else { total_count.div_ceil(self.size) },
+            page_items: entries.into_iter().collect(),
+        }
     }
 }

@@ -1,7 +1,9 @@
 //! Encoding of responses: HTTP responses, JSON payloads, and the error formats of both protocols.
 
 use crate::{
-    Any, Metadata, Payload, dates,
+    Any, Metadata, Payload,
+    api::Api,
+    dates,
     error::{ApiError, ErrorCode, ErrorFormat},
 };
 use base::Freshness;
@@ -49,20 +51,35 @@ pub(crate) enum Envelope {
         /// Whether Nacos reads the parameters as a form. Then the error for a missing one has another text.
         form: bool,
     },
-    /// Envelope for errors only, because some responses of v2 have the format of v1.
+    /// Envelope for errors only, because the operation chooses another format or its own code.
     Errors {
         /// As in `Result`.
         form: bool,
     },
 }
 
+/// Paths whose operations create the whole body of a successful response.
+const OWN_FORMAT_PATHS: [&str; 10] = [
+    "/nacos/v2/ns/instance/beat",
+    "/nacos/v2/cs/config/searchDetail",
+    "/nacos/v3/admin/cs/config/clone",
+    "/nacos/v3/admin/cs/config/export",
+    "/nacos/v3/admin/cs/config/import",
+    "/nacos/v3/auth/user/admin",
+    "/nacos/v3/console/cs/config/clone",
+    "/nacos/v3/console/cs/config/export2",
+    "/nacos/v3/console/cs/config/import",
+    "/nacos/v3/console/server/state",
+];
+
 impl Envelope {
-    /// Envelope for a path. As in Nacos, a few responses of v2 have none; config queries of v3 create their own.
+    /// Envelope for a path. As in Nacos, a few responses of v2 and v3 have none; config queries of v3 create their own.
     pub(crate) fn of(method: &http::Method, path: &str) -> Self {
         let path = path.strip_suffix('/').unwrap_or(path);
         let wrapped = path.starts_with("/nacos/v2/")
             || path.starts_with("/nacos/v3/client/ns/")
             || path.starts_with("/nacos/v3/admin/")
+            || (path.starts_with("/nacos/v3/auth/") && path != "/nacos/v3/auth/user/login")
             || path.starts_with("/nacos/v3/console/");
         if !wrapped || path.starts_with("/nacos/v2/core/loader/") {
             return Self::Bare;
@@ -70,8 +87,7 @@ impl Envelope {
         // The client API of v3 reads all parameters as a form, even those of a `GET`.
         let v3 = path.starts_with("/nacos/v3/");
         let form = v3 || [http::Method::POST, http::Method::PUT].contains(method);
-        let bare = ["/nacos/v2/ns/instance/beat", "/nacos/v2/cs/config/searchDetail"]
-            .contains(&path)
+        let bare = OWN_FORMAT_PATHS.contains(&path)
             || path.starts_with("/nacos/v2/ns/instance/statuses/")
             || (path == "/nacos/v2/ns/instance" && method == http::Method::PATCH);
         if bare { Self::Errors { form } } else { Self::Result { form } }
@@ -79,9 +95,9 @@ impl Envelope {
 }
 
 /// Envelope of many responses in v1.
-#[derive(Serialize)]
+#[derive(Debug, Serialize)]
 pub(crate) struct RestResult<T> {
-    pub(crate) code: u16,
+    pub(crate) code: u32,
     pub(crate) message: Option<&'static str>,
     pub(crate) data: T,
 }
@@ -89,6 +105,11 @@ pub(crate) struct RestResult<T> {
 impl<T> RestResult<T> {
     pub(crate) fn ok(data: T) -> Self {
         Self { code: 200, message: None, data }
+    }
+
+    /// Envelope of v3, for operations that create it themselves.
+    pub(crate) fn success(data: T) -> Self {
+        Self { code: 0, message: Some("success"), data }
     }
 }
 
@@ -199,6 +220,22 @@ impl Transport {
         }
     }
 
+    pub(crate) fn api(&self) -> Api {
+        match self {
+            Self::Http { path, .. } => Api::of(path),
+            Self::Grpc { .. } => Api::BeforeV3,
+        }
+    }
+
+    /// Response with data in the envelope of v1. `wrap` adds the envelope of later versions.
+    pub(crate) fn data(&self, data: impl Serialize) -> Response {
+        match self {
+            _ if self.has_envelope() => Response::json(&data),
+            Self::Http { config: true, .. } => Response::json_utf8(&RestResult::ok(data)),
+            Self::Http { .. } | Self::Grpc { .. } => Response::json(&RestResult::ok(data)),
+        }
+    }
+
     /// Whether responses have the envelope of v2 and v3. For operations whose responses differ between v1 and later
     /// versions.
     pub(crate) fn has_envelope(&self) -> bool {
@@ -212,7 +249,7 @@ impl Transport {
     pub(crate) fn wrap(&self, response: Response) -> Response {
         match response {
             Response::Http(response) if self.has_envelope() => {
-                Response::Http(add_envelope(response))
+                Response::Http(add_envelope(response, self.api()))
             }
             response @ (Response::Http(_) | Response::Grpc(_)) => response,
         }
@@ -310,7 +347,7 @@ fn envelope_head(code: u32, message: &str) -> String {
     format!("{{\"code\":{code},\"message\":\"{message}\",\"data\":")
 }
 
-fn add_envelope(response: http::Response<Bytes>) -> http::Response<Bytes> {
+fn add_envelope(response: http::Response<Bytes>, api: Api) -> http::Response<Bytes> {
     let (mut parts, body) = response.into_parts();
     let kind = parts.headers.get(CONTENT_TYPE);
     let is_json = kind.is_some_and(|kind| kind.as_bytes().starts_with(JSON.as_bytes()));
@@ -321,7 +358,7 @@ fn add_envelope(response: http::Response<Bytes>) -> http::Response<Bytes> {
         let (code, message) = ErrorCode::of(parts.status).code_and_text();
         (envelope_head(code, message), text())
     };
-    if !is_json {
+    if !is_json || api.is_v3() {
         parts.headers.insert(CONTENT_TYPE, HeaderValue::from_static(JSON));
     }
     http::Response::from_parts(parts, splice(&head, &data, "}"))

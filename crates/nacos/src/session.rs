@@ -347,6 +347,7 @@ impl Session {
         self.client.application = setup.application;
         self.client.address = setup.address;
         self.client.tag = setup.tag;
+        self.client.labels = setup.labels;
         if first {
             self.liveness.record_activity(now.instant);
             self.outputs.push_back(Output::Opened { agent: setup.agent });

@@ -13,6 +13,9 @@ use std::{collections::BTreeMap, sync::Arc};
 
 /// Header and label that contain the tag of a client.
 pub(crate) const TAG_LABEL: &str = "Vipserver-Tag";
+const APPLICATION_LABEL: &str = "AppName";
+/// Prefix that SDKs add to the labels of the application.
+const APPLICATION_LABEL_PREFIX: &str = "app_";
 
 /// Setup that a client sends on its new stream.
 pub(crate) struct Setup {
@@ -22,6 +25,8 @@ pub(crate) struct Setup {
     pub(crate) address: Arc<str>,
     /// Tag for gray versions of configs.
     pub(crate) tag: Option<Arc<str>>,
+    /// Labels that gray rules can match: those of the application without their prefix, its name, and the SDK.
+    pub(crate) labels: config::Labels,
     /// Whether the client has opened this connection for locks.
     pub(crate) is_for_locks: bool,
     /// Whether the client sent its abilities and waits for those of the server. Other clients do not understand the
@@ -43,11 +48,18 @@ impl Setup {
     pub(crate) fn read(payload: &Payload) -> Result<Self, ApiError> {
         let body: Body = grpc::read(grpc::body(payload))?;
         let address = payload.metadata.as_ref().map_or("", |metadata| &metadata.client_ip);
+        let agent: Arc<str> = body.client_version.unwrap_or_default().into();
+        let labels = body.labels.iter().filter_map(|(key, value)| {
+            let name = Some(&**key).filter(|key| *key == APPLICATION_LABEL);
+            Some((name.or(key.strip_prefix(APPLICATION_LABEL_PREFIX))?.into(), Arc::clone(value)))
+        });
+        let labels = labels.chain([("ClientVersion".into(), Arc::clone(&agent))]).collect();
         Ok(Self {
-            agent: body.client_version.unwrap_or_default().into(),
-            application: body.labels.get("AppName").cloned().unwrap_or_default(),
+            agent,
+            application: body.labels.get(APPLICATION_LABEL).cloned().unwrap_or_default(),
             address: address.trim().into(),
             tag: body.labels.get(TAG_LABEL).filter(|tag| !tag.is_empty()).cloned(),
+            labels,
             is_for_locks: body.labels.get("module").is_some_and(|module| **module == *"lock"),
             wants_abilities: body.ability_table.is_some_and(|table| !table.is_null()),
         })

@@ -5,8 +5,8 @@
 //!
 //! Commands: `http METHOD TARGET [header=value …] [| body]`, `unary TYPE JSON`, `stream TYPE JSON`, `open`, `closed`,
 //! `drop CALL`, `answer ID WHAT`, `push …`, `notify …`, `exists KEY`, `gone KEY`, `wait MS` (followed by a wake),
-//! `drain`. Further commands set the content of the views: `service …`, `config …`, `gray beta:ADDRESSES|tag:TAG …`
-//! (then as `config`), `state …`, `user …`. A `#` starts a comment.
+//! `drain`. Further commands set the content of the views: `service …`, `config …`, `gray RULE …` (`beta:ADDRESSES`,
+//! `tag:TAG` or `labels:NAME/PRIORITY/EXPRESSION`, then as `config`), `state …`, `user …`, `namespace ID`. A `#` starts a comment.
 
 mod apis;
 mod auth;
@@ -21,6 +21,7 @@ mod details_naming;
 mod forms;
 mod freshness;
 mod http_v2;
+mod http_v3;
 mod locks;
 mod members;
 mod naming;
@@ -346,6 +347,10 @@ impl TestSession {
                 let (name, role) = rest.split_once(' ').unwrap();
                 self.views.user(name, role);
             }
+            "namespace" => {
+                let namespace = access::Namespace { name: rest.into(), description: "".into() };
+                self.views.access.namespaces.insert(rest.into(), namespace);
+            }
             "remember" => {
                 let (user, password) = rest.split_once(' ').unwrap();
                 self.views.verified_passwords.push((user.into(), password.into()));
@@ -390,6 +395,9 @@ fn format_output(output: &Output) -> String {
             let mut text = format!("http {} {} {kind}", call.0, response.status().as_u16());
             if let Some(level) = header("x-trine-consistency") {
                 write!(text, " {level}@{}", header("x-trine-index").unwrap()).unwrap();
+            }
+            if let Some(nodes) = header("x-trine-silent") {
+                write!(text, " silent={nodes}").unwrap();
             }
             if !body.is_empty() {
                 write!(text, " | {body}").unwrap();
@@ -564,12 +572,22 @@ fn entry(text: &str) -> Entry {
 fn gray_rule(text: &str) -> config::GrayRule {
     match text.split_once(':').unwrap() {
         ("beta", addresses) => config::GrayRule::Beta(addresses.into()),
+        ("labels", rule) => {
+            let [name, priority, expression] = rule.split('/').collect::<Vec<_>>()[..] else {
+                panic!("not NAME/PRIORITY/EXPRESSION: {rule}")
+            };
+            let (name, version, expression) = (name.into(), "1.1.0".into(), expression.into());
+            let priority = priority.parse().unwrap();
+            config::GrayRule::Labels(
+                config::LabelRule { name, version, expression, priority }.into(),
+            )
+        }
         (_, tag) => config::GrayRule::Tag(tag.into()),
     }
 }
 
 /// Parses history rows, separated by `;`. The fields of a row are separated by `|`: `I`, `U` or `D`, the revision, an
-/// optional gray rule, and the entry as in `config`.
+/// optional gray rule, the entry as in `config`, and an optional message.
 fn history(text: &str) -> Vec<config::HistoryRow> {
     let row = |text: &str| {
         let words: Vec<&str> = text.split('|').collect();
@@ -582,6 +600,7 @@ fn history(text: &str) -> Vec<config::HistoryRow> {
             },
             entry: entry(words[3]),
             gray: Some(words[2]).filter(|rule| !rule.is_empty()).map(gray_rule),
+            message: words.get(4).copied().unwrap_or_default().into(),
         }
     };
     text.split(';').filter(|text| !text.is_empty()).map(row).collect()
@@ -642,6 +661,21 @@ fn client_counts(text: &str) -> (Vec<cluster::ClientCount>, Vec<NodeId>) {
     };
     let silent: Vec<&str> = silent;
     (replied.into_iter().map(count).collect(), silent.into_iter().map(node).collect())
+}
+
+/// Parses the responses of nodes: `1=BODY` is the response of node 1, and `1` is a node that does not reply.
+fn node_responses(text: &str) -> edge::Reply {
+    let (mut responses, mut silent) = (Vec::new(), Vec::new());
+    for part in text.split(' ') {
+        let (node, body) = part.split_once('=').unwrap_or((part, ""));
+        let (node, body) = (NodeId(node.parse().unwrap()), body.to_owned());
+        if body.is_empty() {
+            silent.push(node);
+        } else {
+            responses.push((node, edge::NodeResponse { status: 200, headers: Vec::new(), body }));
+        }
+    }
+    edge::Reply::Responses { responses, silent }
 }
 
 fn parse_reply(text: &str) -> edge::Reply {
@@ -728,6 +762,14 @@ fn parse_reply(text: &str) -> edge::Reply {
         "conflict" => edge::Reply::Config(config::Reply::Outcome(config::Outcome::CasConflict {
             current_md5: "x".into(),
         })),
+        "conflicts" => {
+            edge::Reply::Config(config::Reply::Outcome(config::Outcome::Conflicts(Vec::new())))
+        }
+        "invalid-label-rule" => {
+            let error = config::LabelRuleError::Expression("no value");
+            edge::Reply::Config(config::Reply::Refused(config::Refusal::InvalidLabelRule(error)))
+        }
+        "responses" => node_responses(rest),
         "history" => edge::Reply::Config(config::Reply::History(history(rest))),
         "page" => {
             let (count, rest) = rest.split_once(' ').unwrap();

@@ -22,6 +22,9 @@ impl Command {
 fn of_config(command: &config::Command) -> u16 {
     use config::Command as C;
     match command {
+        C::PublishWithMessage { .. }
+        | C::PublishGray { rule: config::GrayRule::Labels(_), .. }
+        | C::RemoveGray { name: config::GrayName::Labels(_), .. } => 2,
         C::Publish { .. }
         | C::Remove { .. }
         | C::PublishGray { .. }

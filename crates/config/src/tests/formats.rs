@@ -29,7 +29,9 @@ fn rows_keep_their_encoding() {
         encode: |row| encode_row(rows::history(row)),
         decode: |bytes| read(bytes, rows::read_history),
     };
-    history.check(directory, &samples());
+    let mut changes: Vec<HistoryRow> = samples();
+    changes.push(HistoryRow { message: "why".into(), ..changes[0].clone() });
+    history.check(directory, &changes);
     let grays: Format<Gray> = Format {
         name: "grays",
         version_at: 0,

@@ -153,7 +153,7 @@ impl Model {
                 self.entries.retain(|other| other.key != entry.key);
                 self.entries.push(entry.clone());
                 let operation = if old.is_some() { Operation::Update } else { Operation::Insert };
-                self.remember(HistoryRow { revision, operation, entry, gray: None });
+                self.remember(HistoryRow::new(revision, operation, entry, None));
                 Outcome::Published(revision)
             }
             Command::PublishGray { key, rule, content, md5, cas_md5, details, author, at_ms } => {
@@ -181,7 +181,7 @@ impl Model {
                 self.grays.retain(|other| Some(other) != old.as_ref());
                 self.grays.push(gray);
                 let operation = if old.is_some() { Operation::Update } else { Operation::Insert };
-                self.remember(HistoryRow { revision, operation, entry, gray: Some(rule) });
+                self.remember(HistoryRow::new(revision, operation, entry, Some(rule)));
                 Outcome::Published(revision)
             }
             Command::PublishMany { changes, author, at_ms }
@@ -251,7 +251,7 @@ impl Model {
                 let Gray { rule, mut entry } = self.grays.remove(at);
                 (entry.author, entry.modified_ms) = (author, at_ms);
                 let (operation, gray) = (Operation::Delete, Some(rule));
-                self.remember(HistoryRow { revision, operation, entry, gray });
+                self.remember(HistoryRow::new(revision, operation, entry, gray));
                 Outcome::Removed { existed: true }
             }
             Command::Remove { key, author, at_ms } => {
@@ -261,11 +261,13 @@ impl Model {
                 let mut entry = self.entries.remove(at);
                 (entry.author, entry.modified_ms) = (author, at_ms);
                 let operation = Operation::Delete;
-                self.remember(HistoryRow { revision, operation, entry, gray: None });
+                self.remember(HistoryRow::new(revision, operation, entry, None));
                 Outcome::Removed { existed: true }
             }
             Command::Rollout(_) => unreachable!("`rollouts.rs` tests them"),
-            Command::RecordPast { .. } => unreachable!("a script tests it"),
+            Command::RecordPast { .. } | Command::PublishWithMessage { .. } => {
+                unreachable!("a script tests it")
+            }
         }
     }
 

@@ -23,6 +23,17 @@ fn malformed_request_is_refused_without_proposal() {
             publish_gray("a", GrayRule::Tag("a b".into()), "v", None),
             "invalid tag: only letters, digits and _-.: are taken",
         ),
+        (
+            Request::PublishWithMessage {
+                key: key("a"),
+                content: "v".into(),
+                cas_md5: None,
+                details: Box::default(),
+                author: Author::default(),
+                message: "ü".repeat(513).into(),
+            },
+            "invalid changeMessage: more than 512 characters",
+        ),
         (publish_gray("a", GrayRule::Beta(" ".into()), "v", None), "invalid betaIps: blank"),
         (publish_gray("a", GrayRule::Beta("1.2.3.4".into()), "", None), "content is blank"),
         (

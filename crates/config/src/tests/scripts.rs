@@ -1,11 +1,12 @@
 //! Runs the scripts in `tests/scripts`. Steps:
 //!
 //! * `publish CONN KEY CONTENT [cas=CONTENT]`, `remove CONN KEY`
-//! * `gray CONN KEY RULE CONTENT [cas=CONTENT]`, `ungray CONN KEY NAME`: a rule is `beta:ADDRESSES` or `tag:TAG`, a
-//!   name `beta` or `tag:TAG`
+//! * `gray CONN KEY RULE CONTENT [cas=CONTENT]`, `ungray CONN KEY NAME`: a rule is `beta:ADDRESSES`, `tag:TAG` or
+//!   `labels:NAME/PRIORITY/EXPRESSION`, a name `beta`, `tag:TAG` or that of a label rule
+//! * `explain CONN KEY CONTENT MESSAGE`: publishes with a message
 //! * `past CONN KEY CONTENT AT_MS`: records a past version from another server
 //! * `commit`: applies all proposed commands
-//! * `listen CONN.LISTENER [@ADDRESS] [#TAG] KEY=CONTENT…` (`-` for no content), `unlisten CONN.LISTENER [KEY…]`,
+//! * `listen CONN.LISTENER [@ADDRESS] [#TAG] [%LABEL=VALUE] KEY=CONTENT…` (`-` for no content), `unlisten CONN.LISTENER [KEY…]`,
 //!   `close CONN`
 //! * `received CONN.LISTENER KEY CONTENT`
 //! * `watch CONN GROUP/DATAID`, `unwatch CONN GROUP/DATAID`: patterns
@@ -87,12 +88,20 @@ pub(super) fn start_rollout(
 fn gray_rule(text: &str) -> GrayRule {
     match text.split_once(':').expect("beta:ADDRESSES or tag:TAG") {
         ("beta", addresses) => GrayRule::Beta(addresses.into()),
+        ("labels", rule) => {
+            let [name, priority, expression] = rule.split('/').collect::<Vec<_>>()[..] else {
+                panic!("not NAME/PRIORITY/EXPRESSION: {rule}")
+            };
+            let (name, version, expression) = (name.into(), "1.1.0".into(), expression.into());
+            let priority = priority.parse().expect("a number");
+            GrayRule::Labels(crate::LabelRule { name, version, expression, priority }.into())
+        }
         (_, tag) => GrayRule::Tag(tag.into()),
     }
 }
 
 fn gray_name(text: &str) -> GrayName {
-    text.strip_prefix("tag:").map_or(GrayName::Beta, |tag| GrayName::Tag(tag.into()))
+    GrayName::of(&text.replacen("tag:", "tag_", 1))
 }
 
 /// Id, table, from, until, limit of an `Effect::Load`.
@@ -135,6 +144,14 @@ impl Subject for Conversation {
                 let cas = self.md5(cas.strip_prefix("cas=").expect("cas="));
                 self.ask(from, publish(data_id, content, Some(&cas)));
             }
+            ["explain", from, data_id, content, message] => {
+                let (key, content, message) = (key(data_id), content.into(), message.into());
+                let (cas_md5, details, author) = (None, Box::default(), Author::default());
+                self.ask(
+                    from,
+                    Request::PublishWithMessage { key, content, cas_md5, details, author, message },
+                );
+            }
             ["remove", from, data_id] => {
                 self.ask(from, Request::Remove { key: key(data_id), author: Author::default() });
             }
@@ -167,7 +184,7 @@ impl Subject for Conversation {
                     (key(data_id), self.md5(held).into())
                 };
                 let (marks, items): (Vec<&str>, Vec<&str>) =
-                    items.iter().partition(|word| word.starts_with(['@', '#']));
+                    items.iter().partition(|word| word.starts_with(['@', '#', '%']));
                 let marked = |mark| marks.iter().filter_map(move |word| word.strip_prefix(mark));
                 let request = Request::Listen {
                     listener: listener(who).1,
@@ -175,6 +192,10 @@ impl Subject for Conversation {
                     audience: Audience {
                         addresses: marked('@').map(Into::into).collect(),
                         tag: marked('#').next().map(Into::into),
+                        labels: marked('%')
+                            .filter_map(|label| label.split_once('='))
+                            .map(|(key, value)| (key.into(), value.into()))
+                            .collect(),
                         ..Audience::default()
                     },
                 };
@@ -462,7 +483,11 @@ impl Conversation {
                     let entry = &row.entry;
                     let gray =
                         row.gray.as_ref().map_or(String::new(), |r| format!(" {}", r.name()));
-                    format!("{operation} {} {}{gray}", row.revision, entry.content)
+                    let line = format!(
+                        "{operation} {} {}{gray} {}",
+                        row.revision, entry.content, row.message
+                    );
+                    line.trim_end().to_owned()
                 };
                 format!("history {:?}", rows.iter().map(line).collect::<Vec<_>>())
             }
@@ -500,6 +525,8 @@ impl Conversation {
 testkit::scripts! {
     Conversation::new() => {
         surplus_listeners_are_refused
+        label_rule_with_highest_priority_wins
+        message_of_publish_is_kept_in_history
         view_is_published_before_reply
         concurrent_cas_accepts_one_and_inserts_missing_key
         listeners_are_notified_once_per_changed_content

@@ -37,7 +37,7 @@ impl From<&config::Gray> for GrayVersion {
     fn from(gray: &config::Gray) -> Self {
         let ips = match &gray.rule {
             GrayRule::Beta(ips) => ips.split(',').map(|ip| ip.trim().into()).collect(),
-            GrayRule::Tag(_) | GrayRule::Rollout { .. } => Vec::new(),
+            GrayRule::Tag(_) | GrayRule::Rollout { .. } | GrayRule::Labels(_) => Vec::new(),
         };
         Self { name: gray.rule.name().to_string(), ips, config: Config::from(&gray.entry) }
     }

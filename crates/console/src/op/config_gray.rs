@@ -69,18 +69,19 @@ pub(crate) fn publish(request: &mut HttpRequest) -> Result<Plan, Problem> {
 fn parse_version(request: &mut HttpRequest) -> Result<(ConfigKey, GrayName), Problem> {
     let (data_id, name) = (request.segment(0).to_owned(), request.segment(1).to_owned());
     let key = request.params.config(&data_id)?;
-    let name = match (&*name, name.strip_prefix("tag_")) {
-        ("beta", _) => GrayName::Beta,
-        (_, Some(tag)) if !tag.is_empty() => GrayName::Tag(tag.into()),
-        _ => {
-            return Err(Problem::invalid(
-                format!("`{name:.80}` is not the name of a gray version"),
-                "it must be `beta` for certain addresses, or `tag_` and a tag",
-                "correct the name",
-            ));
-        }
-    };
-    Ok((key, name))
+    match GrayName::of(&name) {
+        GrayName::Rollout => Err(invalid_name(&name)),
+        GrayName::Tag(tag) if tag.is_empty() => Err(invalid_name(&name)),
+        version => Ok((key, version)),
+    }
+}
+
+fn invalid_name(name: &str) -> Problem {
+    Problem::invalid(
+        format!("`{name:.80}` is not the name of a gray version"),
+        "it must be `beta` for certain addresses, `tag_` and a tag, or the name of an existing version for labels",
+        "correct the name",
+    )
 }
 
 fn find(cx: &Context<'_>, key: &ConfigKey, name: &GrayName) -> Option<Arc<Gray>> {
@@ -130,7 +131,11 @@ impl GrayPut {
         let rule = match (&self.name, &self.ips, &current) {
             (GrayName::Tag(tag), _, _) => GrayRule::Tag(Arc::clone(tag)),
             (GrayName::Beta, Some(ips), _) => GrayRule::Beta(ips.join(",").into()),
-            (GrayName::Beta, None, Some(current)) => current.rule.clone(),
+            (GrayName::Beta, None, Some(current)) | (GrayName::Labels(_), _, Some(current)) => {
+                current.rule.clone()
+            }
+            // Only the Nacos API can define a rule for labels.
+            (GrayName::Labels(name), _, None) => return Err(invalid_name(name)),
             (GrayName::Rollout, _, _) => unreachable!("`parse_version` returns no such name"),
             (GrayName::Beta, None, None) => {
                 return Err(Problem::invalid(

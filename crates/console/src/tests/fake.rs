@@ -160,6 +160,7 @@ pub(super) fn listeners() -> Vec<config::KeyListener> {
         let audience = config::Audience {
             addresses: Some(address.into()).filter(|_| !address.is_empty()).into_iter().collect(),
             tag: tag.map(Into::into),
+            labels: config::Labels::default(),
             agent: "Go:2".into(),
             application: "shop".into(),
         };
@@ -235,6 +236,7 @@ pub(super) fn rows() -> Vec<HistoryRow> {
         operation,
         entry: entry(revision, content),
         gray: None,
+        message: "".into(),
     };
     vec![row(12, Operation::Update, "b"), row(7, Operation::Insert, "a")]
 }

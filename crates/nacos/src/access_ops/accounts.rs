@@ -1,6 +1,8 @@
-//! Users, roles and permissions: `/v1/auth/users`, `/v1/auth/roles`, `/v1/auth/permissions`.
+//! Users, roles and permissions: `/v1/auth/users`, `/v1/auth/roles`, `/v1/auth/permissions`, and the same under
+//! `/v3/auth`.
 
 use super::{
+    SearchAccounts,
     administrator::{hash, password},
     outcome::{change_error, outcome},
 };
@@ -10,7 +12,7 @@ use crate::{
     form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
     paging::Paging,
-    response::{Response, RestResult},
+    response::Response,
 };
 use access::{Change, Outcome, Permission, Resource};
 use base::Consistency;
@@ -42,10 +44,10 @@ enum PendingChange {
 }
 
 fn required(form: &Form, name: &str) -> Result<Arc<str>, ApiError> {
-    form.non_blank(name).map(Arc::from).ok_or_else(|| ApiError::missing(name))
+    form.required(name).map(Arc::from)
 }
 
-fn permission(form: &Form) -> Result<(Arc<str>, Permission), ApiError> {
+pub(super) fn permission(form: &Form) -> Result<(Arc<str>, Permission), ApiError> {
     let (role, resource) = (required(form, "role")?, required(form, "resource")?);
     let action = required(form, "action")?;
     if !["r", "w", "rw"].contains(&&*action) {
@@ -122,7 +124,7 @@ impl Operate for ChangeAccount {
         }
     }
 
-    fn resume(&mut self, _: &mut Context<'_>, event: Event) -> Step {
+    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
         if let Event::Reply(edge::Reply::Host(edge::HostReply::Hashed(password_hash))) = event {
             let change = match &self.change {
                 PendingChange::Create { name, .. } => {
@@ -141,7 +143,7 @@ impl Operate for ChangeAccount {
                 Change::RemoveUser { .. } | Change::Revoke { .. } | Change::Forbid { .. }
             )
         );
-        let success = || Response::json(&RestResult::ok(self.success_text));
+        let success = || context.transport.data(self.success_text);
         match outcome(event) {
             Ok(Outcome::Changed | Outcome::Unchanged) => Step::Respond(success()),
             Ok(Outcome::Unknown(_)) if removal => Step::Respond(success()),
@@ -181,9 +183,10 @@ enum Table {
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Row<'a> {
-    /// Without the password hash, which Nacos includes.
     User {
         username: &'a str,
+        /// Always empty. Nacos sends the hash, and its consoles show no user if the field is absent.
+        password: &'a str,
     },
     Role {
         role: &'a str,
@@ -213,13 +216,20 @@ impl ListAccounts {
     }
 
     pub(crate) fn permissions(form: &Form) -> Result<Operation, ApiError> {
-        Self::read(form, Table::Permissions)
+        // Before the 2.x console creates a permission, it checks on this path whether the permission exists.
+        let is_check =
+            !form.api.is_v3() && form.get("resource").is_some() && form.get("pageNo").is_none();
+        if is_check {
+            SearchAccounts::permission(form)
+        } else {
+            Self::read(form, Table::Permissions)
+        }
     }
 
     fn rows<'a>(&'a self, view: &'a access::View) -> Vec<Row<'a>> {
         let users = view.users.keys().filter(|name| self.user.matches(name));
         match self.table {
-            Table::Users => users.map(|name| Row::User { username: name }).collect(),
+            Table::Users => users.map(|name| Row::User { username: name, password: "" }).collect(),
             Table::Roles => view
                 .roles
                 .iter()
@@ -249,22 +259,8 @@ impl Operate for ListAccounts {
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
-        #[derive(Serialize)]
-        #[serde(rename_all = "camelCase")]
-        struct Page<'a> {
-            total_count: usize,
-            page_number: usize,
-            pages_available: usize,
-            page_items: Vec<Row<'a>>,
-        }
         let access = context.views.access();
         let rows = self.rows(&access);
-        let total_count = rows.len();
-        Step::Respond(Response::json(&Page {
-            total_count,
-            page_number: self.paging.number,
-            pages_available: self.paging.pages(total_count),
-            page_items: self.paging.of(rows).collect(),
-        }))
+        Step::Respond(Response::json(&self.paging.page(rows.len(), self.paging.of(rows))))
     }
 }

@@ -1,7 +1,11 @@
-//! Creates the first administrator: `POST /v1/auth/users/admin`. Open to everyone until there is an administrator.
+//! Creates the first administrator: `POST /v1/auth/users/admin`, `/v3/auth/user/admin`. Open to everyone until there
+//! is an administrator. A node creates one at the first start of its cluster, before it accepts this call.
+//!
+//! Nacos generates a password if the request has none. Trine refuses such a request.
 
 use super::outcome::outcome;
 use crate::{
+    api::Api,
     error::ApiError,
     form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
@@ -38,8 +42,8 @@ impl CreateAdministrator {
 
 /// Response if there is an administrator already. The status is 200, because scripts that create the administrator at
 /// every start interpret this as success.
-fn conflict() -> Step {
-    let message = Some("have admin user cannot use it");
+fn conflict(api: Api) -> Step {
+    let message = Some(api.name("have admin user cannot use it", "have admin user cannot use it."));
     Step::Respond(Response::json(&RestResult { code: 409, message, data: None::<()> }))
 }
 
@@ -51,10 +55,10 @@ impl Operate for CreateAdministrator {
     fn run(&mut self, context: &mut Context<'_>) -> Step {
         let exists = context.views.access().administrators().next().is_some();
         // Check this before hashing the password, because hashing is expensive and this path is open to everyone.
-        if exists { conflict() } else { hash(&self.password, context) }
+        if exists { conflict(context.transport.api()) } else { hash(&self.password, context) }
     }
 
-    fn resume(&mut self, _: &mut Context<'_>, event: Event) -> Step {
+    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
         #[derive(Serialize)]
         struct Administrator<'a> {
             username: &'a str,
@@ -64,18 +68,20 @@ impl Operate for CreateAdministrator {
             let change = Change::CreateAdministrator { password_hash };
             return Step::Request(edge::Request::Access(access::Request::Change(change)));
         }
+        let api = context.transport.api();
+        let created = Administrator { username: ADMINISTRATOR, password: &self.password.0 };
         match outcome(event) {
-            Ok(Outcome::Changed) => Step::Respond(Response::json(&Administrator {
-                username: ADMINISTRATOR,
-                password: &self.password.0,
-            })),
+            Ok(Outcome::Changed) if api.is_v3() => {
+                Step::Respond(Response::json(&RestResult::success(created)))
+            }
+            Ok(Outcome::Changed) => Step::Respond(Response::json(&created)),
             Ok(
                 Outcome::Unchanged
                 | Outcome::Exists(_)
                 | Outcome::Unknown(_)
                 | Outcome::LastAdministrator
                 | Outcome::Full { .. },
-            ) => conflict(),
+            ) => conflict(api),
             Err(error) => Step::Fail(error),
         }
     }

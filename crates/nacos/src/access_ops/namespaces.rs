@@ -1,14 +1,16 @@
-//! Namespaces: `GET`, `POST`, `PUT` and `DELETE /v1/console/namespaces`, and the same on `/v2/console/namespace`.
+//! Namespaces: `GET`, `POST`, `PUT` and `DELETE /v1/console/namespaces`, and the same on `/v2/console/namespace`,
+//! `/v3/admin/core/namespace` and `/v3/console/core/namespace`.
 
 use super::outcome::{change_error, outcome};
 use crate::{
+    api::Api,
     check,
     error::{ApiError, ErrorCode},
     form::{Form, canonical},
     operation::{Context, Event, Operate, Operation, Requirement, Step},
-    response::{Response, RestResult},
+    response::Response,
 };
-use access::{Change, Namespace, Outcome, PUBLIC_NAMESPACE, Resource};
+use access::{Change, Namespace, Outcome, PUBLIC_NAMESPACE, Resource, means_public};
 use base::Consistency;
 use http::StatusCode;
 use serde::Serialize;
@@ -16,6 +18,8 @@ use std::sync::Arc;
 
 /// Quota that Nacos reports for every namespace.
 const QUOTA: u32 = 200;
+/// Characters that v3 refuses in the name of a namespace.
+const NAME_ILLEGAL_CHARS: &str = "@#$%^&*";
 
 #[derive(Debug)]
 pub(crate) enum ListNamespaces {
@@ -24,6 +28,8 @@ pub(crate) enum ListNamespaces {
     One(Arc<str>),
     /// Whether there is a namespace with this id.
     Exists(Arc<str>),
+    /// Like `Exists`, as 0 or 1.
+    Count(Arc<str>),
 }
 
 #[derive(Serialize)]
@@ -34,21 +40,30 @@ struct NamespaceInfo<'a> {
     namespace_desc: &'a str,
     quota: u32,
     config_count: usize,
-    /// 0 for the default namespace, 2 for created ones.
+    /// 0 for the default namespace, 2 for created ones (1 in v3).
     r#type: u8,
 }
 
 impl ListNamespaces {
     pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
         if form.flag("checkNamespaceIdExist", false)? {
-            let id = form.non_blank("customNamespaceId");
-            let id = id.ok_or_else(|| ApiError::required("customNamespaceId"))?;
-            return Ok(Self::Exists(canonical(Some(id))).into());
+            return Self::exists(form);
         }
         if form.non_blank("show") == Some("all") {
             return Ok(Self::One(canonical(form.get("namespaceId"))).into());
         }
         Self::all(form)
+    }
+
+    /// The consoles also send a blank id, for which the server will generate a new one. So it does not exist.
+    pub(crate) fn exists(form: &Form) -> Result<Operation, ApiError> {
+        let id =
+            form.get("customNamespaceId").ok_or_else(|| ApiError::required("customNamespaceId"))?;
+        Ok(Self::Exists(id.trim().into()).into())
+    }
+
+    pub(crate) fn count(form: &Form) -> Result<Operation, ApiError> {
+        Ok(Self::Count(form.required("namespaceId")?.into()).into())
     }
 
     pub(crate) fn all(_: &Form) -> Result<Operation, ApiError> {
@@ -68,8 +83,12 @@ impl Operate for ListNamespaces {
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
         let access = context.views.access();
+        let api = context.transport.api();
+        let public_id = api.name("", PUBLIC_NAMESPACE);
+        let exists =
+            |id: &str| !id.is_empty() && (means_public(id) || access.namespaces.contains_key(id));
         let mut all = vec![NamespaceInfo {
-            namespace: "",
+            namespace: public_id,
             namespace_show_name: PUBLIC_NAMESPACE,
             namespace_desc: "Default Namespace",
             quota: QUOTA,
@@ -82,20 +101,15 @@ impl Operate for ListNamespaces {
             namespace_desc: &namespace.description,
             quota: QUOTA,
             config_count: context.views.config_count(id),
-            r#type: 2,
+            r#type: if api.is_v3() { 1 } else { 2 },
         }));
         let id = match self {
-            Self::All if context.transport.has_envelope() => {
-                return Step::Respond(Response::json(&all));
-            }
-            Self::All => return Step::Respond(Response::json(&RestResult::ok(all))),
-            Self::Exists(id) => {
-                let exists = **id == *PUBLIC_NAMESPACE || access.namespaces.contains_key(id);
-                return Step::Respond(Response::json(&exists));
-            }
+            Self::All => return Step::Respond(context.transport.data(all)),
+            Self::Exists(id) => return Step::Respond(Response::json(&exists(id))),
+            Self::Count(id) => return Step::Respond(Response::json(&u8::from(exists(id)))),
             Self::One(id) => id,
         };
-        let id = if &**id == PUBLIC_NAMESPACE { "" } else { &**id };
+        let id = if &**id == PUBLIC_NAMESPACE { public_id } else { &**id };
         match all.into_iter().find(|info| info.namespace == id) {
             Some(info) => Step::Respond(Response::json(&info)),
             None => {
@@ -128,10 +142,25 @@ impl ChangeNamespace {
         Self::create_with_id(form, form.non_blank("namespaceId"), name)
     }
 
+    /// Request of the admin API. The id must be present; if it is blank, the server generates one.
+    pub(crate) fn create_v3(form: &Form) -> Result<Operation, ApiError> {
+        if form.get("namespaceId").is_none() {
+            let error = ApiError::plain("required parameter 'namespaceId' is missing");
+            return Err(error.with_code(ErrorCode::ParameterMissing));
+        }
+        Self::create_v2(form)
+    }
+
     fn create_with_id(form: &Form, id: Option<&str>, name: &str) -> Result<Operation, ApiError> {
-        check::namespace(id.unwrap_or_default())?;
+        let given = id.unwrap_or_default();
+        check::namespace(given).map_err(|error| match form.api {
+            Api::BeforeV3 => error,
+            Api::V3 | Api::V3Console => {
+                illegal(format!("namespaceId [{given:.200}] mismatch the pattern"))
+            }
+        })?;
         let id = id.map_or("".into(), |id| canonical(Some(id)));
-        let namespace = read_namespace(form, name);
+        let namespace = read_namespace(form, name)?;
         Ok(Self { change: Change::CreateNamespace { id, namespace } }.into())
     }
 
@@ -139,7 +168,7 @@ impl ChangeNamespace {
         let id = form.non_blank("namespaceId").ok_or_else(|| ApiError::required("namespaceId"))?;
         let name =
             form.non_blank("namespaceName").ok_or_else(|| ApiError::required("namespaceName"))?;
-        let namespace = read_namespace(form, name);
+        let namespace = read_namespace(form, name)?;
         Ok(Self { change: Change::UpdateNamespace { id: canonical(Some(id)), namespace } }.into())
     }
 
@@ -148,7 +177,7 @@ impl ChangeNamespace {
         let name = form.non_blank("namespaceShowName");
         let name = name.ok_or_else(|| ApiError::required("namespaceShowName"))?;
         check::namespace(id)?;
-        let namespace = read_namespace(form, name);
+        let namespace = read_namespace(form, name)?;
         Ok(Self { change: Change::UpdateNamespace { id: canonical(Some(id)), namespace } }.into())
     }
 
@@ -158,9 +187,16 @@ impl ChangeNamespace {
     }
 }
 
-fn read_namespace(form: &Form, name: &str) -> Namespace {
+fn read_namespace(form: &Form, name: &str) -> Result<Namespace, ApiError> {
+    if form.api.is_v3() && name.contains(|c| NAME_ILLEGAL_CHARS.contains(c)) {
+        return Err(illegal(format!("namespaceName [{name:.200}] contains illegal char")));
+    }
     let description = form.non_blank("namespaceDesc").unwrap_or_default().into();
-    Namespace { name: name.into(), description }
+    Ok(Namespace { name: name.into(), description })
+}
+
+fn illegal(text: String) -> ApiError {
+    change_error(text).with_code(ErrorCode::NamespaceIllegal)
 }
 
 impl Operate for ChangeNamespace {
@@ -195,8 +231,12 @@ impl Operate for ChangeNamespace {
                     Change::CreateNamespace { id, .. } => id,
                     change => unreachable!("only a new namespace can exist already: {change:?}"),
                 };
-                let text = format!("the namespaceId is existed, namespaceId: {id}");
-                Step::Fail(change_error(text).with_code(ErrorCode::NamespaceIllegal))
+                Step::Fail(if context.transport.api().is_v3() {
+                    let error = change_error(format!("namespaceId [{id}] already exist."));
+                    error.with_code(ErrorCode::NamespaceExists)
+                } else {
+                    illegal(format!("the namespaceId is existed, namespaceId: {id}"))
+                })
             }
             Ok(
                 Outcome::Exists(_)

@@ -1,19 +1,20 @@
-//! Number of configs in a group or namespace, in the format of Nacos's quotas: `GET /v1/cs/capacity`.
+//! Number of configs in a group or namespace, in the format of Nacos's quotas: `GET /v1/cs/capacity`,
+//! `/v3/admin/cs/capacity`.
 //!
 //! The response contains Nacos's default limits, which Nacos does not enforce either. Requests to change them are
 //! refused, because the change would have no effect.
 
 use super::fields::tenant_of_form;
 use crate::{
+    api::Api,
     error::ApiError,
     form::{self, Form},
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::{Response, RestResult},
 };
 use access::Resource;
 use base::Consistency;
 use serde::Serialize;
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 #[derive(Debug)]
 pub(crate) enum ShowCapacity {
@@ -38,22 +39,27 @@ struct Capacity<'a> {
     max_aggr_size: u32,
     gmt_create: Option<&'a str>,
     gmt_modified: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    group: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    tenant: Option<&'a str>,
+    /// The group or the namespace, under the name of its parameter.
+    #[serde(flatten)]
+    scope: BTreeMap<&'static str, &'a str>,
+}
+
+/// Names of the parameters for the group and the namespace.
+fn parameter_names(api: Api) -> (&'static str, &'static str) {
+    (api.name("group", "groupName"), api.name("tenant", "namespaceId"))
 }
 
 impl ShowCapacity {
     pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+        let (group, namespace) = parameter_names(form.api);
         let tenant = tenant_of_form(form).filter(|tenant| !tenant.trim().is_empty());
-        match (tenant, form.non_blank("group")) {
+        match (tenant, form.non_blank(group)) {
             (Some(tenant), _) => {
                 let (id, tenant) = (form::canonical(Some(tenant)), tenant.to_owned());
                 Ok(Self::Namespace { id, tenant }.into())
             }
             (None, Some(group)) => Ok(Self::Group(group.into()).into()),
-            (None, None) => Err(ApiError::caused("group or tenant is needed")),
+            (None, None) => Err(ApiError::caused(format!("{group} or {namespace} is needed"))),
         }
     }
 }
@@ -71,17 +77,18 @@ impl Operate for ShowCapacity {
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let (group, tenant, usage) = match self {
+        let (group_name, namespace_name) = parameter_names(context.transport.api());
+        let (scope, usage) = match self {
             Self::Group(group) => {
                 let in_group = |entry: &config::Entry| entry.key.group == *group;
                 let usage = context.views.configs(None, &in_group, 0, 0).count;
-                (Some(&**group), None, usage)
+                ((group_name, &**group), usage)
             }
             Self::Namespace { id, tenant } => {
-                (None, Some(&**tenant), context.views.config_count(id))
+                ((namespace_name, &**tenant), context.views.config_count(id))
             }
         };
-        Step::Respond(Response::json_utf8(&RestResult::ok(Capacity {
+        Step::Respond(context.transport.data(Capacity {
             id: "0",
             quota: 200,
             usage,
@@ -90,8 +97,7 @@ impl Operate for ShowCapacity {
             max_aggr_size: 1_024,
             gmt_create: None,
             gmt_modified: None,
-            group,
-            tenant,
-        })))
+            scope: BTreeMap::from([scope]),
+        }))
     }
 }

@@ -1,11 +1,13 @@
-//! Copies configs to another namespace: `POST /v1/cs/configs?clone=true` with a JSON list of the selected configs.
+//! Copies configs to another namespace: `POST /v1/cs/configs?clone=true` with a JSON list of the selected configs,
+//! and `cs/config/clone` of v3.
 
 use super::{
-    fields::{author, resource, tenant_of_form},
+    fields::{author, namespace_of_ids, resource, source_user, tenant_of_form},
     import::namespace_exists,
     transfer::{Failure, Transfer, read_policy},
 };
 use crate::{
+    api::Api,
     check,
     error::ApiError,
     form::{self, Form},
@@ -26,6 +28,9 @@ const SUCCESS_TEXT: &str = "Clone Completed Successfully";
 
 #[derive(Debug)]
 pub(crate) struct CloneConfigs {
+    /// Namespace of the originals. `None` means all namespaces.
+    source: Option<Arc<str>>,
+    /// Namespace of the copies.
     namespace: Arc<str>,
     policy: TransferPolicy,
     source_user: String,
@@ -41,20 +46,28 @@ struct NewNames {
     data_id: Option<Arc<str>>,
 }
 
+/// Element of the request. The aliases are the names in the admin API of v3.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct SelectedConfig {
-    #[serde(deserialize_with = "json::text")]
+    #[serde(deserialize_with = "json::text", alias = "configId")]
     cfg_id: Option<String>,
-    #[serde(deserialize_with = "json::text")]
+    #[serde(deserialize_with = "json::text", alias = "targetGroupName")]
     group: Option<String>,
-    #[serde(deserialize_with = "json::text")]
+    #[serde(deserialize_with = "json::text", alias = "targetDataId")]
     data_id: Option<String>,
 }
 
 impl CloneConfigs {
     pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let tenant = tenant_of_form(form).ok_or_else(|| ApiError::missing("tenant"))?;
+        let present = |name| form.get(name).ok_or_else(|| ApiError::missing(name));
+        let (source, target) = match form.api {
+            Api::BeforeV3 => {
+                (None, tenant_of_form(form).ok_or_else(|| ApiError::missing("tenant"))?)
+            }
+            Api::V3 => (form.get("sourceNamespaceId"), present("namespaceId")?),
+            Api::V3Console => (form.get("namespaceId"), present("targetNamespaceId")?),
+        };
         let list: Vec<Option<SelectedConfig>> = json::read(&form.body)
             .map_err(|error| ApiError::caused(format!("the list cannot be read: {error}")))?;
         if list.len() > CLONED_MAX {
@@ -75,9 +88,10 @@ impl CloneConfigs {
             selected.entry(id).or_insert(names);
         }
         Ok(Self {
-            namespace: form::canonical(Some(tenant)),
+            source: namespace_of_ids(source),
+            namespace: form::canonical(Some(target)),
             policy: read_policy(form.non_blank("policy"))?,
-            source_user: form.non_blank("src_user").unwrap_or_default().to_owned(),
+            source_user: source_user(form),
             selected,
             transfer: None,
         }
@@ -109,16 +123,17 @@ impl Operate for CloneConfigs {
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
+        let api = context.transport.api();
         if self.selected.is_empty() {
-            return Step::Respond(Failure::NothingSelected.response(None));
+            return Step::Respond(Failure::NothingSelected.response(api, None));
         }
         if !namespace_exists(context, &self.namespace) {
-            return Step::Respond(Failure::NamespaceUnknown.response(None));
+            return Step::Respond(Failure::NamespaceUnknown.response(api, None));
         }
         let is_selected = |entry: &Entry| self.selected.contains_key(&entry.created.0);
-        let found = context.views.configs(None, &is_selected, 0, CLONED_MAX);
+        let found = context.views.configs(self.source.as_deref(), &is_selected, 0, CLONED_MAX);
         if found.items.is_empty() {
-            return Step::Respond(Failure::Empty.response(None));
+            return Step::Respond(Failure::Empty.response(api, None));
         }
         let items: Vec<TransferItem> = found.items.iter().map(|entry| self.item(entry)).collect();
         let access = context.views.access();
@@ -131,7 +146,7 @@ impl Operate for CloneConfigs {
         }
         let author = author(context, &self.source_user);
         let transfer =
-            self.transfer.insert(Transfer::new(self.policy, author, items, SUCCESS_TEXT));
+            self.transfer.insert(Transfer::new(self.policy, author, items, api, SUCCESS_TEXT));
         transfer.next(|_| None)
     }
 

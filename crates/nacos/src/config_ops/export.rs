@@ -1,8 +1,9 @@
-//! Exports configs as an archive: `GET /v1/cs/configs?exportV2=true`, or `export=true` for the older format.
+//! Exports configs as an archive: `GET /v1/cs/configs?exportV2=true`, or `export=true` for the older format;
+//! `/v3/admin/cs/config/export`, `/v3/console/cs/config/export2`.
 
-use super::fields::{resource, tenant_of_form};
+use super::fields::{namespace_of_ids, resource, tenant_of_form};
 use crate::{
-    dates,
+    check, dates,
     error::{ApiError, ErrorFormat},
     filter::Filter,
     form::{self, Form},
@@ -18,11 +19,12 @@ use std::{collections::BTreeSet, sync::Arc};
 
 #[derive(Debug)]
 pub(crate) struct ExportConfigs {
-    namespace: Arc<str>,
+    /// `None` means all namespaces, which is only possible with `ids`.
+    namespace: Option<Arc<str>>,
     group: Filter,
     data_id: Filter,
     app_name: Filter,
-    /// Ids of the configs to export, in any namespace. If empty, the filters select the configs.
+    /// Ids of the configs to export. If empty, the filters select the configs.
     ids: BTreeSet<u64>,
     scope: Resource,
     old_format: bool,
@@ -36,21 +38,28 @@ impl ExportConfigs {
         let ids: Result<BTreeSet<u64>, _> =
             ids.filter(|id| !id.is_empty()).map(str::parse).collect();
         let ids = ids.map_err(|_| ApiError::caused("invalid ids : numbers are taken"))?;
-        let (group, data_id) = (form.non_blank("group"), form.non_blank("dataId"));
+        let (group, data_id) =
+            (form.non_blank(form.api.name("group", "groupName")), form.non_blank("dataId"));
         let or_all = |name: Option<&str>| name.unwrap_or("*").into();
         let namespace = form::canonical(tenant_of_form(form));
+        check::namespace(&namespace)?;
+        let filter = if form.api.is_v3() { Filter::blurred } else { Filter::accurate };
         Ok(Self {
             scope: Resource::Config {
                 namespace: namespace.clone(),
                 group: or_all(group),
                 data_id: or_all(data_id),
             },
-            namespace,
-            group: Filter::accurate(group.unwrap_or_default()),
-            data_id: Filter::accurate(data_id.unwrap_or_default()),
-            app_name: Filter::accurate(form.non_blank("appName").unwrap_or_default()),
+            namespace: if ids.is_empty() {
+                Some(namespace)
+            } else {
+                namespace_of_ids(tenant_of_form(form))
+            },
+            group: filter(group.unwrap_or_default()),
+            data_id: filter(data_id.unwrap_or_default()),
+            app_name: filter(form.non_blank("appName").unwrap_or_default()),
             ids,
-            old_format: !form.flag("exportV2", false)?,
+            old_format: !form.api.is_v3() && !form.flag("exportV2", false)?,
             unix_ms: 0,
         }
         .into())
@@ -67,7 +76,7 @@ impl ExportConfigs {
 }
 
 impl Operate for ExportConfigs {
-    /// Ids can belong to any namespace, so `run` checks the permission for each config.
+    /// The configs of the ids are not known yet, so `run` checks the permission for each config.
     fn requirement(&self) -> Requirement {
         let resources = if self.ids.is_empty() { vec![self.scope.clone()] } else { Vec::new() };
         let consistency = Consistency::Linearizable;
@@ -76,7 +85,7 @@ impl Operate for ExportConfigs {
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
         self.unix_ms = context.now.unix_ms;
-        let namespace = self.ids.is_empty().then_some(&*self.namespace);
+        let namespace = self.namespace.as_deref();
         let matches = |entry: &Entry| self.matches(entry);
         let found = context.views.configs(namespace, &matches, 0, EXPORT_CONFIGS_MAX);
         let (access, principal) = (context.views.access(), context.principal);

@@ -2,17 +2,18 @@
 
 use crate::{
     check,
-    error::{ApiError, ErrorFormat},
+    error::{ApiError, ErrorCode, ErrorFormat},
     form::{self, Form},
     operation::Context,
 };
 use access::{Principal, Resource};
-use config::{Author, ConfigKey, Refusal};
+use config::{Author, ConfigKey, LabelRuleError, Refusal};
 use http::StatusCode;
 use std::sync::Arc;
 
 /// Nacos's text for a config that does not exist.
 pub(crate) const NOT_FOUND: &str = "config data not exist";
+pub(crate) const NOT_FOUND_V3: &str = "Config not exist, please publish Config first.";
 /// Nacos's text for a compare-and-set that found another md5.
 pub(crate) const CAS_CONFLICT: &str = "Cas publish fail, server md5 may have changed.";
 
@@ -92,15 +93,30 @@ fn key(data_id: &str, group: &str, tenant: Option<&str>) -> Result<ConfigKey, Ap
 
 /// Reads a config key from HTTP parameters.
 pub(crate) fn key_of_form(form: &Form) -> Result<ConfigKey, ApiError> {
+    if form.api.is_v3() {
+        // Nacos reports a missing group first.
+        let group = form.required("groupName")?;
+        return key(form.required("dataId")?, group, form.get("namespaceId"));
+    }
     let data_id = form.get("dataId").ok_or_else(|| ApiError::missing("dataId"))?;
     let group = form.get("group").ok_or_else(|| ApiError::missing("group"))?;
     key(data_id.trim(), group.trim(), tenant_of_form(form))
 }
 
-/// Namespace parameter: `tenant` in v1, `namespaceId` in v2. Some clients send both, and one of them is blank.
+/// Namespace parameter: `tenant` in v1, `namespaceId` from v2 on. Some clients send both, and one of them is blank.
 pub(crate) fn tenant_of_form(form: &Form) -> Option<&str> {
     let [tenant, namespace] = ["tenant", "namespaceId"].map(|name| form.get(name));
     tenant.filter(|text| !text.trim().is_empty()).or(namespace).or(tenant)
+}
+
+/// Namespace to which a selection by ids is limited. Older clients name none; then the ids select in all namespaces.
+pub(crate) fn namespace_of_ids(name: Option<&str>) -> Option<Arc<str>> {
+    name.filter(|name| !name.trim().is_empty()).map(|name| form::canonical(Some(name)))
+}
+
+/// Author that the client names. The console API of v3 spells the parameter differently.
+pub(crate) fn source_user(form: &Form) -> String {
+    form.non_blank("src_user").or_else(|| form.non_blank("srcUser")).unwrap_or_default().to_owned()
 }
 
 pub(crate) fn resource(key: &ConfigKey) -> Resource {
@@ -124,6 +140,13 @@ pub(crate) fn author(context: &Context<'_>, source_user: &str) -> Author {
 pub(crate) fn config_error(refusal: &Refusal) -> ApiError {
     let (status, code) = match refusal {
         Refusal::ContentBlank => return ApiError::caused("content is blank : "),
+        Refusal::InvalidLabelRule(error) => {
+            return ApiError::caused(refusal.to_string()).with_code(match error {
+                LabelRuleError::Name => ErrorCode::GrayNameInvalid,
+                LabelRuleError::Version => ErrorCode::GrayVersionInvalid,
+                LabelRuleError::Expression(_) => ErrorCode::GrayRuleInvalid,
+            });
+        }
         Refusal::ContentTooLarge { .. } | Refusal::ChangesTooLarge { .. } => {
             (StatusCode::PAYLOAD_TOO_LARGE, 400)
         }

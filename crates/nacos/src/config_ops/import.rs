@@ -1,11 +1,11 @@
 //! Imports configs from an archive: `POST /v1/cs/configs?import=true` with a form that contains the archive as
-//! `file`.
+//! `file`, and `cs/config/import` of v3.
 //!
 //! The archive is never unpacked to disk. A worker thread inspects all of it (`Archive`) before the first config is
 //! published.
 
 use super::{
-    fields::{author, resource},
+    fields::{author, resource, source_user},
     transfer::{Failure, Transfer, read_policy, unrecognized_name},
 };
 use crate::{
@@ -44,9 +44,9 @@ impl ImportConfigs {
         Ok(Self {
             content_type: kind.unwrap_or_default().to_owned(),
             body: form.body.clone(),
-            namespace: owned("namespace"),
+            namespace: owned(form.api.name("namespace", "namespaceId")),
             policy: owned("policy"),
-            source_user: owned("src_user").unwrap_or_default(),
+            source_user: source_user(form),
             archive: None,
             transfer: None,
         }
@@ -64,15 +64,16 @@ impl ImportConfigs {
     }
 
     fn plan(&mut self, context: &Context<'_>, archive: Archive) -> Result<Transfer, Box<Step>> {
+        let api = context.transport.api();
         let namespace = form::canonical(self.namespace.as_deref());
         let (items, unrecognized) = archived_configs(&archive, &namespace)
-            .map_err(|_| Box::new(Step::Respond(Failure::MetadataIllegal.response(None))))?;
+            .map_err(|_| Box::new(Step::Respond(Failure::MetadataIllegal.response(api, None))))?;
         if items.is_empty() {
             let other = unrecognized.first().map(|other| {
                 let name = unrecognized_name(other);
                 format!("{name} is no config; configs are files GROUP/DATA_ID")
             });
-            return Err(Box::new(Step::Respond(Failure::Empty.response(other.as_deref()))));
+            return Err(Box::new(Step::Respond(Failure::Empty.response(api, other.as_deref()))));
         }
         let access = context.views.access();
         let denied = |item: &TransferItem| {
@@ -85,7 +86,7 @@ impl ImportConfigs {
             read_policy(self.policy.as_deref()).map_err(|error| Box::new(Step::Fail(error)))?;
         let author = author(context, &self.source_user);
         self.archive = Some(archive);
-        Ok(Transfer::new(policy, author, items, SUCCESS_TEXT).with_unrecognized(unrecognized))
+        Ok(Transfer::new(policy, author, items, api, SUCCESS_TEXT).with_unrecognized(unrecognized))
     }
 }
 
@@ -101,9 +102,10 @@ impl Operate for ImportConfigs {
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
+        let api = context.transport.api();
         let file = match self.file() {
             Ok(Some(file)) => file,
-            Ok(None) => return Step::Respond(Failure::Empty.response(None)),
+            Ok(None) => return Step::Respond(Failure::Empty.response(api, None)),
             Err(error) => return Step::Fail(error),
         };
         if let Err(error) = read_policy(self.policy.as_deref()) {
@@ -114,12 +116,13 @@ impl Operate for ImportConfigs {
             return Step::Fail(error);
         }
         if !namespace_exists(context, &namespace) {
-            return Step::Respond(Failure::NamespaceUnknown.response(None));
+            return Step::Respond(Failure::NamespaceUnknown.response(api, None));
         }
         Step::Request(edge::HostRequest::Inspect(file).into())
     }
 
     fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
+        let api = context.transport.api();
         match event {
             Event::Reply(edge::Reply::Host(edge::HostReply::Inspected(Ok(archive)))) => {
                 match self.plan(context, archive) {
@@ -129,7 +132,7 @@ impl Operate for ImportConfigs {
                 self.continue_transfer(None)
             }
             Event::Reply(edge::Reply::Host(edge::HostReply::Inspected(Err(error)))) => {
-                Step::Respond(Failure::Unreadable.response(Some(&error.to_string())))
+                Step::Respond(Failure::Unreadable.response(api, Some(&error.to_string())))
             }
             event => self.continue_transfer(Some(event)),
         }

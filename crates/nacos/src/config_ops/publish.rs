@@ -1,4 +1,5 @@
-//! Publishes a config, or a gray version of it: gRPC `ConfigPublishRequest`, `POST /v1/cs/configs`.
+//! Publishes a config, or a gray version of it: gRPC `ConfigPublishRequest`, `POST /v1/cs/configs`,
+//! `/v2/cs/config`, and `cs/config` and `cs/config/gray` of v3.
 
 use super::{
     clone::CloneConfigs,
@@ -13,7 +14,7 @@ use crate::{
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
     response::{self, Empty, Response, Transport},
 };
-use config::{CONTENT_TYPES, ConfigKey, Details, GrayRule, Outcome, Reply, Request};
+use config::{CONTENT_TYPES, ConfigKey, Details, GrayRule, LabelRule, Outcome, Reply, Request};
 use http::StatusCode;
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -27,6 +28,8 @@ pub(crate) struct PublishConfig {
     gray: Option<GrayRule>,
     /// Author named by the client.
     source_user: String,
+    /// Reason for the change, for the history; can be empty.
+    message: Arc<str>,
 }
 
 request_of_config! {
@@ -52,9 +55,8 @@ impl PublishConfig {
         let Some(content) = body.content else {
             return Err(ApiError::caused("content is blank : null"));
         };
-        Self::validate(key, &content, body.cas_md5.as_deref(), |name| {
-            body.addition_map.get(name).map(|text| &**text)
-        })
+        let get = |name: &str| body.addition_map.get(name).map(|text| &**text);
+        Ok(Self::validate(key, &content, body.cas_md5.as_deref(), get)?.into())
     }
 
     pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
@@ -70,8 +72,48 @@ impl PublishConfig {
     pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
         let key = key_of_form(form)?;
         let content = form.get("content").ok_or_else(|| ApiError::missing("content"))?;
+        // The editor of the 2.x console posts its whole form, with the addresses of a beta that has just ended. It is
+        // the only client that sends `md5`, and it marks a beta by the header.
+        let is_editor = form.get("md5").is_some();
+        let get = |name: &str| match name {
+            "betaIps" => form.header(name).or_else(|| form.get(name).filter(|_| !is_editor)),
+            _ => form.get(name),
+        };
+        Ok(Self::validate(key, content, form.header("casMd5"), get)?.into())
+    }
+
+    pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
+        let message = form.non_blank("changeMessage").unwrap_or_default().into();
+        Ok(Self { message, ..Self::read_v3(form)? }.into())
+    }
+
+    /// Publishes a gray version for clients with certain labels.
+    pub(crate) fn gray(form: &Form) -> Result<Operation, ApiError> {
+        let publish = Self::read_v3(form)?;
+        let (name, version) =
+            (form.required("grayName")?.into(), form.required("grayVersion")?.into());
+        if form.non_blank("grayType").is_some_and(|kind| kind != version::LABELS_TYPE) {
+            let text =
+                "invalid grayType: only tagv2 is taken; publish other versions with betaIps or tag";
+            return Err(ApiError::caused(text).with_code(ErrorCode::GrayRuleInvalid));
+        }
+        let expression =
+            form.non_blank("grayMatchRuleExp").map_or_else(|| form.required("grayRuleExp"), Ok)?;
+        let priority = form.non_blank("grayPriority").map_or(Ok(0), str::parse);
+        let priority = priority
+            .map_err(|_| ApiError::caused("invalid grayPriority: a number of 32 bits is taken"))?;
+        let rule = LabelRule { name, version, expression: expression.into(), priority };
+        Ok(Self { gray: Some(GrayRule::Labels(rule.into())), ..publish }.into())
+    }
+
+    fn read_v3(form: &Form) -> Result<Self, ApiError> {
+        let key = key_of_form(form)?;
+        let content = form.get("content").filter(|content| !content.trim().is_empty());
+        let content = content.ok_or_else(|| ApiError::missing("content"))?;
         Self::validate(key, content, form.header("casMd5"), |name| match name {
-            "betaIps" => form.header(name).or_else(|| form.get(name)),
+            "betaIps" => form.header(name),
+            "config_tags" => form.get("configTags"),
+            "src_user" => form.get("srcUser"),
             _ => form.get(name),
         })
     }
@@ -81,7 +123,7 @@ impl PublishConfig {
         content: &str,
         cas_md5: Option<&str>,
         get: impl Fn(&str) -> Option<&'a str>,
-    ) -> Result<Operation, ApiError> {
+    ) -> Result<Self, ApiError> {
         if content.trim().is_empty() {
             return Err(ApiError::caused("content is blank : "));
         }
@@ -123,8 +165,8 @@ impl PublishConfig {
             details,
             gray,
             source_user,
-        }
-        .into())
+            message: Arc::default(),
+        })
     }
 }
 
@@ -138,7 +180,13 @@ impl Operate for PublishConfig {
         let (cas_md5, details) = (self.cas_md5.clone(), self.details.clone());
         let author = author(context, &self.source_user);
         Step::Request(edge::Request::Config(match self.gray.clone() {
-            None => Request::Publish { key, content, cas_md5, details, author },
+            None if self.message.is_empty() => {
+                Request::Publish { key, content, cas_md5, details, author }
+            }
+            None => {
+                let (details, message) = (Box::new(details), self.message.clone());
+                Request::PublishWithMessage { key, content, cas_md5, details, author, message }
+            }
             Some(rule) => {
                 let details = Box::new(details);
                 Request::PublishGray { key, rule, content, cas_md5, details, author }
@@ -147,36 +195,37 @@ impl Operate for PublishConfig {
     }
 
     fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match event {
-            Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Published(_)))) => {
-                Step::Respond(success_response(context.transport))
-            }
-            Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::CasConflict { .. }))) => {
-                let status = StatusCode::INTERNAL_SERVER_ERROR;
-                let error = ApiError::new(ErrorFormat::Caused, status, 500, CAS_CONFLICT);
-                Step::Fail(error.with_code(ErrorCode::Conflict))
-            }
-            Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::QuotaExceeded {
-                bytes_max,
-            }))) => {
-                let text = format!(
-                    "all configs together would exceed {bytes_max} bytes: nothing was published; remove some or raise the quota"
-                );
-                Step::Fail(ApiError::new(
-                    ErrorFormat::Caused,
-                    StatusCode::INSUFFICIENT_STORAGE,
-                    500,
-                    text,
-                ))
-            }
-            Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::TooManyVersions {
-                limit,
-            }))) => {
-                let text = format!("gray config version is over max count :{limit}");
-                Step::Fail(ApiError::caused(text).with_code(ErrorCode::TooManyGrays))
-            }
-            event => fail(event),
+        outcome_step(context.transport, event)
+    }
+}
+
+/// Ends an operation with the outcome of its publish.
+pub(super) fn outcome_step(transport: &Transport, event: Event) -> Step {
+    match event {
+        Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Published(_)))) => {
+            Step::Respond(success_response(transport))
         }
+        Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::CasConflict { .. }))) => {
+            let status = StatusCode::INTERNAL_SERVER_ERROR;
+            let error = ApiError::new(ErrorFormat::Caused, status, 500, CAS_CONFLICT);
+            Step::Fail(error.with_code(ErrorCode::Conflict))
+        }
+        Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::QuotaExceeded { bytes_max }))) => {
+            let text = format!(
+                "all configs together would exceed {bytes_max} bytes: nothing was published; remove some or raise the quota"
+            );
+            Step::Fail(ApiError::new(
+                ErrorFormat::Caused,
+                StatusCode::INSUFFICIENT_STORAGE,
+                500,
+                text,
+            ))
+        }
+        Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::TooManyVersions { limit }))) => {
+            let text = format!("gray config version is over max count :{limit}");
+            Step::Fail(ApiError::caused(text).with_code(ErrorCode::TooManyGrays))
+        }
+        event => fail(event),
     }
 }
 

@@ -34,6 +34,8 @@ pub(crate) struct QueryConfig {
     tenant: String,
     /// Md5 of the content in the response, if the client listens to this config.
     received: Option<Arc<str>>,
+    /// Md5 of the copy that the client has. If it is current, the response omits the content.
+    local_md5: Option<String>,
 }
 
 /// Requested part of the config, and its format.
@@ -54,12 +56,14 @@ request_of_config! {
     struct Body {
         #[serde(deserialize_with = "json::text")]
         tag: Option<String>,
+        #[serde(deserialize_with = "json::text")]
+        local_md5: Option<String>,
     }
 }
 
 impl QueryConfig {
     fn new(key: Option<ConfigKey>, part: ConfigPart, tag: Option<Arc<str>>) -> Self {
-        Self { key, part, tag, tenant: String::new(), received: None }
+        Self { key, part, tag, tenant: String::new(), received: None, local_md5: None }
     }
 
     pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
@@ -67,7 +71,7 @@ impl QueryConfig {
         let fields = body.config();
         fields.filter()?;
         let (part, tag) = (ConfigPart::Content, version::tag(body.tag.as_deref())?);
-        Ok(Self::new(fields.key(), part, tag).into())
+        Ok(Self { local_md5: body.local_md5, ..Self::new(fields.key(), part, tag) }.into())
     }
 
     /// Request of a v3 client. Nacos checks the group first, and uses a special text for missing parameters.
@@ -151,15 +155,21 @@ impl Operate for QueryConfig {
                 if self.tag.is_none() && self.key.as_ref().is_some_and(listens) {
                     self.received = Some(Arc::clone(&entry.md5));
                 }
-                Step::Respond(context.transport.ok(QueryResponse {
-                    content: &entry.content,
+                let is_current = self.local_md5.as_deref() == Some(&entry.md5);
+                let fields = QueryResponse {
+                    content: Some(&*entry.content).filter(|_| !is_current),
                     encrypted_data_key: &entry.details.encrypted_data_key,
                     content_type: content_type(entry),
                     md5: &entry.md5,
                     last_modified: entry.modified_ms,
                     tag: version.tag(),
                     beta: version.is_beta(),
-                }))
+                };
+                Step::Respond(if is_current {
+                    context.transport.grpc_response(500, 304, Some("config not modified"), fields)
+                } else {
+                    context.transport.ok(fields)
+                })
             }
             (Some(version), Transport::Http { .. }) => {
                 Step::Respond(if self.part == ConfigPart::Details {
@@ -252,7 +262,8 @@ impl QueryConfig {
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct QueryResponse<'a> {
-    content: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    content: Option<&'a str>,
     encrypted_data_key: &'a str,
     content_type: &'a str,
     md5: &'a str,

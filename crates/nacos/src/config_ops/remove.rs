@@ -1,5 +1,5 @@
 //! Removes a config, or a gray version of it: gRPC `ConfigRemoveRequest`, `DELETE /v1/cs/configs` (also with
-//! `beta=true`).
+//! `beta=true`), `/v2/cs/config`, and `cs/config`, `cs/config/beta` and `cs/config/gray` of v3.
 
 use super::{
     fields::{author, key_of_form, request_of_config, resource},
@@ -50,6 +50,14 @@ impl RemoveConfig {
         Self::read(form, false)
     }
 
+    pub(crate) fn beta(form: &Form) -> Result<Operation, ApiError> {
+        Self::read(form, true)
+    }
+
+    pub(crate) fn gray(form: &Form) -> Result<Operation, ApiError> {
+        Ok(Self { key: key_of_form(form)?, gray: Some(version::gray_name(form)?) }.into())
+    }
+
     fn read(form: &Form, beta: bool) -> Result<Operation, ApiError> {
         let key = key_of_form(form)?;
         let tag = version::tag(form.get("tag"))?.map(GrayName::Tag);
@@ -75,13 +83,11 @@ impl Operate for RemoveConfig {
         match event {
             Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Removed { existed: _ }))) => {
                 Step::Respond(match self.gray {
-                    Some(GrayName::Beta) => {
+                    Some(GrayName::Beta) if !context.transport.has_envelope() => {
                         let message = Some("stop beta ok");
                         Response::json_utf8(&RestResult { message, ..RestResult::ok(true) })
                     }
-                    Some(GrayName::Tag(_) | GrayName::Rollout) | None => {
-                        success_response(context.transport)
-                    }
+                    Some(_) | None => success_response(context.transport),
                 })
             }
             event => fail(event),

@@ -1,19 +1,22 @@
-//! Removes configs by the ids that lists show: `DELETE /v1/cs/configs?delType=ids&ids=1,2`.
+//! Removes configs by the ids that lists show: `DELETE /v1/cs/configs?delType=ids&ids=1,2`,
+//! `/v3/admin/cs/config/batch`, `/v3/console/cs/config/batchDelete`.
 //!
 //! The configs are removed one after another, not atomically. If one removal fails, the response is an error, and the
 //! previous configs remain removed.
 
-use super::fields::{author, resource};
+use super::fields::{author, namespace_of_ids, resource, tenant_of_form};
 use crate::{
     error::ApiError,
     form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::{Response, RestResult},
 };
 use access::Action;
 use base::Consistency;
 use config::{Author, ConfigKey, Outcome, Reply, Request};
-use std::collections::{BTreeSet, VecDeque};
+use std::{
+    collections::{BTreeSet, VecDeque},
+    sync::Arc,
+};
 
 /// Maximum number of ids in one request.
 pub(crate) const IDS_MAX: usize = 1_000;
@@ -21,6 +24,8 @@ pub(crate) const IDS_MAX: usize = 1_000;
 #[derive(Debug)]
 pub(crate) struct RemoveConfigs {
     ids: BTreeSet<u64>,
+    /// Ids of other namespaces have no effect. `None` means all namespaces.
+    namespace: Option<Arc<str>>,
     remaining: VecDeque<ConfigKey>,
     author: Author,
 }
@@ -36,16 +41,17 @@ impl RemoveConfigs {
         if ids.len() > IDS_MAX {
             return Err(ApiError::caused(format!("more than {IDS_MAX} ids in one request")));
         }
-        Ok(Self { ids, remaining: VecDeque::new(), author: Author::default() }.into())
+        let namespace = namespace_of_ids(tenant_of_form(form));
+        Ok(Self { ids, namespace, remaining: VecDeque::new(), author: Author::default() }.into())
     }
 
-    fn remove_next(&mut self) -> Step {
+    fn remove_next(&mut self, context: &Context<'_>) -> Step {
         match self.remaining.pop_front() {
             Some(key) => {
                 let author = self.author.clone();
                 Step::Request(edge::Request::Config(Request::Remove { key, author }))
             }
-            None => Step::Respond(Response::json_utf8(&RestResult::ok(true))),
+            None => Step::Respond(context.transport.data(true)),
         }
     }
 }
@@ -62,7 +68,7 @@ impl Operate for RemoveConfigs {
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
         let is_selected = |entry: &config::Entry| self.ids.contains(&entry.created.0);
-        let found = context.views.configs(None, &is_selected, 0, IDS_MAX);
+        let found = context.views.configs(self.namespace.as_deref(), &is_selected, 0, IDS_MAX);
         let access = context.views.access();
         let denied = found.items.iter().any(|entry| {
             access.allows(context.principal, Action::Write, &resource(&entry.key)).is_err()
@@ -72,13 +78,13 @@ impl Operate for RemoveConfigs {
         }
         self.author = author(context, "");
         self.remaining = found.items.iter().map(|entry| entry.key.clone()).collect();
-        self.remove_next()
+        self.remove_next(context)
     }
 
-    fn resume(&mut self, _: &mut Context<'_>, event: Event) -> Step {
+    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
         match event {
             Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Removed { existed: _ }))) => {
-                self.remove_next()
+                self.remove_next(context)
             }
             event => fail(event),
         }

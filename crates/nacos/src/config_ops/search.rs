@@ -1,11 +1,12 @@
 //! Searches configs: `GET /v1/cs/configs?search=accurate|blur`. Also lists all configs of a namespace: `GET
-//! /v1/cs/history/configs`.
+//! /v1/cs/history/configs`. In v3 these are `cs/config/list`, `cs/config/searchDetail` and `cs/history/configs`.
 //!
 //! The search reads the views in several steps, so it never delays writers. Writes between the steps may be missing in
 //! the result.
 
-use super::fields::tenant_of_form;
+use super::{fields::tenant_of_form, v3_format::BasicInfo};
 use crate::{
+    check,
     error::{ApiError, ErrorFormat},
     filter::Filter,
     form::{self, Form},
@@ -50,7 +51,7 @@ pub(crate) struct SearchConfigs {
 /// Content of the result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ResultFormat {
-    /// One page, with contents.
+    /// One page. Before v3 it has the contents.
     Page { paging: Paging, blurred: bool },
     /// All configs, without contents.
     Names,
@@ -58,16 +59,19 @@ enum ResultFormat {
 
 impl SearchConfigs {
     pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let blurred = match form.non_blank("search") {
-            Some("blur") => true,
-            Some("accurate") | None => false,
-            Some(other) => {
-                let text = format!("invalid search : {other}: accurate or blur is taken");
-                return Err(ApiError::caused(text));
-            }
-        };
+        let blurred = is_blurred(form.non_blank("search").unwrap_or("accurate"))?;
         let required = |name| form.get(name).map(str::trim).ok_or_else(|| ApiError::missing(name));
-        let (data_id, group) = (required("dataId")?, required("group")?);
+        Self::read(form, blurred, required("dataId")?, required("group")?)
+    }
+
+    pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
+        check::namespace(tenant_of_form(form).unwrap_or_default().trim())?;
+        let blurred = is_blurred(form.non_blank("search").unwrap_or("blur"))?;
+        let text = |name| form.non_blank(name).unwrap_or_default();
+        Self::read(form, blurred, text("dataId"), text("groupName"))
+    }
+
+    fn read(form: &Form, blurred: bool, data_id: &str, group: &str) -> Result<Operation, ApiError> {
         let paging = form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
         let filter = if blurred { Filter::blurred } else { Filter::accurate };
         let filter_of = |name| filter(form.non_blank(name).unwrap_or_default());
@@ -89,16 +93,20 @@ impl SearchConfigs {
             group: filter(group),
             data_id: filter(data_id),
             app_name: filter_of("appName"),
-            content: filter_of("config_detail"),
-            tags: list("config_tags"),
-            types: list("types"),
+            content: match form.non_blank("configDetail") {
+                Some(part) if form.api.is_v3() => Filter::containing(part),
+                Some(_) | None => filter_of("config_detail"),
+            },
+            tags: list(form.api.name("config_tags", "configTags")),
+            types: list(form.api.name("types", "type")),
             format: ResultFormat::Page { paging, blurred },
         }
         .into())
     }
 
     pub(crate) fn of_namespace(form: &Form) -> Result<Operation, ApiError> {
-        let tenant = tenant_of_form(form).ok_or_else(|| ApiError::missing("tenant"))?;
+        let missing = || ApiError::missing(form.api.name("tenant", "namespaceId"));
+        let tenant = tenant_of_form(form).ok_or_else(missing)?;
         let namespace = form::canonical(Some(tenant));
         let all = || "*".into();
         Ok(Self {
@@ -125,6 +133,16 @@ impl SearchConfigs {
             && (self.types.is_empty() || self.types.iter().any(|t| **t == *details.content_type))
             && (self.tags.is_empty() || self.tags.iter().any(has_tag))
             && self.content.matches(content)
+    }
+}
+
+fn is_blurred(search: &str) -> Result<bool, ApiError> {
+    match search {
+        "blur" => Ok(true),
+        "accurate" => Ok(false),
+        other => {
+            Err(ApiError::caused(format!("invalid search : {other}: accurate or blur is taken")))
+        }
     }
 }
 
@@ -160,13 +178,21 @@ impl Operate for SearchConfigs {
         };
         let matches = |entry: &Entry| self.matches(entry);
         let found = context.views.configs(Some(&self.namespace), &matches, offset, limit);
+        let is_v3 = context.transport.api().is_v3();
+        let v3_items = found.items.iter().map(|entry| BasicInfo::of(entry));
         match self.format {
+            ResultFormat::Page { paging, .. } if is_v3 => {
+                Step::Respond(Response::json(&paging.page(found.count, v3_items)))
+            }
             ResultFormat::Page { paging, blurred } => self.page(&found, paging, blurred),
             ResultFormat::Names if found.count > found.items.len() => {
                 Step::Fail(result_too_large(format!(
                     "{} configs are more than the limit of {NAMESPACE_CONFIGS_MAX} in one answer: search page by page",
                     found.count
                 )))
+            }
+            ResultFormat::Names if is_v3 => {
+                Step::Respond(Response::json(&v3_items.collect::<Vec<_>>()))
             }
             ResultFormat::Names => {
                 let items: Vec<ConfigItem<'_>> = found.items.iter().map(|e| self.item(e)).collect();
@@ -190,12 +216,7 @@ impl SearchConfigs {
             let content = Some(&*entry.content);
             ConfigItem { content, encrypted_data_key, last_modified: None, ..self.item(entry) }
         });
-        Step::Respond(Response::json_utf8(&Page {
-            total_count: found.count,
-            page_number: paging.number,
-            pages_available: paging.pages(found.count),
-            page_items: items.collect(),
-        }))
+        Step::Respond(Response::json_utf8(&paging.page(found.count, items)))
     }
 
     fn item<'a>(&'a self, entry: &'a Entry) -> ConfigItem<'a> {
@@ -212,16 +233,6 @@ impl SearchConfigs {
             last_modified: Some(entry.modified_ms),
         }
     }
-}
-
-/// JSON format of a page, common to all lists of the config center.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Page<T> {
-    pub(crate) total_count: usize,
-    pub(crate) page_number: usize,
-    pub(crate) pages_available: usize,
-    pub(crate) page_items: Vec<T>,
 }
 
 fn result_too_large(text: String) -> ApiError {

@@ -4,6 +4,7 @@
 //! as published.
 
 use crate::{
+    api::Api,
     error::ApiError,
     operation::{Event, Step, fail},
     response::{Response, RestResult},
@@ -41,18 +42,23 @@ pub(crate) enum Failure {
 }
 
 impl Failure {
-    fn code_and_text(self) -> (u32, &'static str) {
+    fn code_and_text(self, api: Api) -> (u32, &'static str) {
         match self {
+            Self::NamespaceUnknown if api.is_v3() => (22_001, "namespace not exist"),
             Self::NamespaceUnknown => (100_001, "目标 namespace 不存在"),
-            Self::MetadataIllegal => (100_002, "导入的元数据非法"),
-            Self::Unreadable => (100_004, "解析数据失败"),
-            Self::Empty => (100_005, "导入的文件数据为空"),
-            Self::NothingSelected => (100_006, "没有选择任何配制"),
+            Self::MetadataIllegal => {
+                (100_002, api.name("导入的元数据非法", "Imported metadata is invalid"))
+            }
+            Self::Unreadable => (100_004, api.name("解析数据失败", "Failed to parse data")),
+            Self::Empty => (100_005, api.name("导入的文件数据为空", "Imported file data is empty")),
+            Self::NothingSelected => {
+                (100_006, api.name("没有选择任何配制", "No configuration selected"))
+            }
         }
     }
 
     /// Response for a failure, with further details if there are any.
-    pub(crate) fn response(self, details: Option<&str>) -> Response {
+    pub(crate) fn response(self, api: Api, details: Option<&str>) -> Response {
         #[derive(Serialize)]
         #[serde(rename_all = "camelCase")]
         struct Data {
@@ -64,7 +70,7 @@ impl Failure {
             message: String,
             data: Data,
         }
-        let (code, text) = self.code_and_text();
+        let (code, text) = self.code_and_text(api);
         let message =
             details.map_or_else(|| text.to_owned(), |details| format!("{text}: {details}"));
         Response::json_utf8(&Body { code, message, data: Data { succ_count: 0 } })
@@ -84,7 +90,8 @@ pub(crate) fn unrecognized_name(unrecognized: &Unrecognized) -> String {
 pub(crate) struct Transfer {
     configs: ConfigTransfer,
     unrecognized: Vec<Unrecognized>,
-    message: &'static str,
+    /// Code and message of the result, without its data.
+    success: RestResult<()>,
 }
 
 impl Transfer {
@@ -92,10 +99,16 @@ impl Transfer {
         policy: TransferPolicy,
         author: Author,
         items: Vec<TransferItem>,
-        message: &'static str,
+        api: Api,
+        v1_message: &'static str,
     ) -> Self {
         let configs = ConfigTransfer::new(policy, author, items);
-        Self { configs, unrecognized: Vec::new(), message }
+        let success = if api.is_v3() {
+            RestResult::success(())
+        } else {
+            RestResult { message: Some(v1_message), ..RestResult::ok(()) }
+        };
+        Self { configs, unrecognized: Vec::new(), success }
     }
 
     pub(crate) fn with_unrecognized(self, unrecognized: Vec<Unrecognized>) -> Self {
@@ -159,7 +172,8 @@ impl Transfer {
             unrecognized_count: (count > 0).then_some(count),
             unrecognized_data: self.unrecognized.iter().map(item).collect(),
         };
-        Response::json_utf8(&RestResult { message: Some(self.message), ..RestResult::ok(data) })
+        let RestResult { code, message, data: () } = self.success;
+        Response::json_utf8(&RestResult { code, message, data })
     }
 }
 

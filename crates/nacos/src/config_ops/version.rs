@@ -1,10 +1,11 @@
 //! Version of a config that a client sees: a gray version for this client, else the formal one.
 
-use crate::{error::ApiError, operation::Context, response};
-use config::{Audience, ConfigKey, Entry, GRAY_TAG_CHARS_MAX, Gray, GrayRule};
+use crate::{error::ApiError, form::Form, operation::Context, response};
+use config::{Audience, ConfigKey, Entry, GRAY_TAG_CHARS_MAX, Gray, GrayName, GrayRule};
 use edge::Views;
 use form_urlencoded::byte_serialize;
-use std::sync::Arc;
+use serde::Serialize;
+use std::{borrow::Cow, sync::Arc};
 
 /// Config as one client sees it.
 pub(crate) enum Version {
@@ -51,7 +52,7 @@ impl Version {
         match self {
             Self::Formal(_) => None,
             Self::Gray(gray) => match &gray.rule {
-                GrayRule::Beta(_) | GrayRule::Rollout { .. } => None,
+                GrayRule::Beta(_) | GrayRule::Rollout { .. } | GrayRule::Labels(_) => None,
                 GrayRule::Tag(tag) => Some(byte_serialize(tag.as_bytes()).collect()),
             },
         }
@@ -84,4 +85,33 @@ pub(crate) fn tag(text: Option<&str>) -> Result<Option<Arc<str>>, ApiError> {
         return Err(ApiError::caused(format!("too long tag, over {GRAY_TAG_CHARS_MAX}")));
     }
     Ok(Some(tag.into()))
+}
+
+/// Reads the parameter `grayName`.
+pub(crate) fn gray_name(form: &Form) -> Result<GrayName, ApiError> {
+    form.required("grayName").map(GrayName::of)
+}
+
+/// Nacos's name for the type of rules that match labels.
+pub(crate) const LABELS_TYPE: &str = "tagv2";
+
+/// JSON format of a gray rule.
+#[derive(Serialize)]
+pub(crate) struct RuleInfo<'a> {
+    pub(crate) r#type: &'static str,
+    pub(crate) version: &'a str,
+    pub(crate) expr: Cow<'a, str>,
+    pub(crate) priority: i32,
+}
+
+impl<'a> RuleInfo<'a> {
+    pub(crate) fn of(rule: &'a GrayRule) -> Self {
+        let (r#type, version) = match rule {
+            GrayRule::Beta(_) => ("beta", "1.0.0"),
+            GrayRule::Tag(_) => ("tag", "1.0.0"),
+            GrayRule::Rollout { .. } => ("rollout", "1.0.0"),
+            GrayRule::Labels(rule) => (LABELS_TYPE, &*rule.version),
+        };
+        Self { r#type, version, expr: rule.text(), priority: rule.priority().unwrap_or_default() }
+    }
 }

@@ -1,12 +1,14 @@
 //! Service catalog for the old console and scripts: `GET /v1/ns/catalog/services`, `/v1/ns/catalog/instances`,
-//! `/v2/ns/catalog/instances`. Also the similar `/v1/ns/service/names` and `/v1/ns/instance/statuses`.
+//! `/v2/ns/catalog/instances`, and `ns/service/list` and `ns/instance/list` of the admin and console APIs of v3.
+//! Also the similar `/v1/ns/service/names` and `/v1/ns/instance/statuses`.
 //!
 //! Unlike the lists for callers, the catalog includes disabled instances and shows the true health status. A name
 //! matches if it contains the search text, in which `*` stands for any characters.
 
 use super::{fields::resource, service_detail::not_found};
 use crate::{
-    error::{ApiError, ErrorFormat},
+    api::Api,
+    error::{ApiError, ErrorCode},
     filter::Filter,
     form::{self, Form},
     operation::{Context, Operate, Operation, Requirement, Step},
@@ -16,7 +18,6 @@ use crate::{
 };
 use access::Resource;
 use base::Consistency;
-use http::StatusCode;
 use naming::{ClusterNames, Instance, ServiceKey, ServiceView};
 use serde::Serialize;
 use std::{
@@ -71,9 +72,9 @@ impl CatalogServices {
             namespace: Some(form::canonical(form.get("namespaceId"))),
             group: filter_of("groupNameParam"),
             name: filter_of("serviceNameParam"),
-            non_empty: form.flag("hasIpCount", false)?,
+            non_empty: form.flag(form.api.name("hasIpCount", "ignoreEmptyService"), false)?,
         };
-        let with_instances = form.flag("withInstances", true)?;
+        let with_instances = form.flag("withInstances", !form.api.is_v3())?;
         let paging = form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
         Ok(Self { filter, with_instances, paging }.into())
     }
@@ -126,12 +127,17 @@ struct Cluster<'a> {
     hosts: Vec<Host<'a>>,
 }
 
+fn host<'a>(grouped_name: &'a str, instance: &'a Instance, api: Api) -> Host<'a> {
+    let create = if api.is_v3() { Host::with_client_id } else { Host::new };
+    create(grouped_name, instance, instance.healthy)
+}
+
 impl<'a> ServiceWithInstances<'a> {
-    fn of(view: &'a ServiceView, grouped_name: &'a str) -> Self {
+    fn of(view: &'a ServiceView, grouped_name: &'a str, api: Api) -> Self {
         let mut cluster_map: BTreeMap<&str, Cluster<'_>> = BTreeMap::new();
         for instance in &*view.instances {
             let cluster = cluster_map.entry(&instance.cluster_name).or_default();
-            cluster.hosts.push(Host::new(grouped_name, instance, instance.healthy));
+            cluster.hosts.push(host(grouped_name, instance, api));
         }
         Self {
             service_name: &view.key.name,
@@ -163,16 +169,27 @@ impl Operate for CatalogServices {
         let namespace = filter.namespace.as_deref();
         let matches = |view: &ServiceView| filter.matches(view);
         let page = context.views.services(namespace, &matches, paging.offset(), paging.size);
+        let api = context.transport.api();
         if !self.with_instances {
-            let service_list = page.items.iter().map(|view| ServiceSummary::of(view)).collect();
-            return Step::Respond(Response::json(&SummaryPage { count: page.count, service_list }));
+            let summaries = page.items.iter().map(|view| ServiceSummary::of(view));
+            return Step::Respond(if api.is_v3() {
+                Response::json(&paging.page(page.count, summaries))
+            } else {
+                Response::json(&SummaryPage {
+                    count: page.count,
+                    service_list: summaries.collect(),
+                })
+            });
         }
         let grouped_names: Vec<String> =
             page.items.iter().map(|view| view.key.grouped_name()).collect();
         let services = page.items.iter().zip(&grouped_names);
-        let services: Vec<ServiceWithInstances<'_>> =
-            services.map(|(view, name)| ServiceWithInstances::of(view, name)).collect();
-        Step::Respond(Response::json(&services))
+        let services = services.map(|(view, name)| ServiceWithInstances::of(view, name, api));
+        Step::Respond(if api.is_v3() {
+            Response::json(&paging.page(page.count, services))
+        } else {
+            Response::json(&services.collect::<Vec<_>>())
+        })
     }
 }
 
@@ -181,14 +198,24 @@ pub(crate) struct CatalogInstances {
     service: ServiceKey,
     /// Cluster names to include; empty means all.
     clusters: ClusterNames,
-    paging: Paging,
+    healthy_only: bool,
+    /// `None` for a plain list of all instances.
+    paging: Option<Paging>,
 }
 
 impl CatalogInstances {
     pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+        Self::read(form, Some(form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?))
+    }
+
+    pub(crate) fn all(form: &Form) -> Result<Operation, ApiError> {
+        Self::read(form, None)
+    }
+
+    fn read(form: &Form, paging: Option<Paging>) -> Result<Operation, ApiError> {
         let clusters = form::clusters(Some(&form.joined("clusterName")));
-        let paging = form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
-        Ok(Self { service: form.service()?, clusters, paging }.into())
+        let healthy_only = form.api.is_v3() && form.flag("healthyOnly", false)?;
+        Ok(Self { service: form.service()?, clusters, healthy_only, paging }.into())
     }
 }
 
@@ -208,25 +235,30 @@ impl Operate for CatalogInstances {
             instances: Vec<Host<'a>>,
             count: usize,
         }
+        let api = context.transport.api();
         let Some(view) = context.views.service(&self.service) else {
-            return Step::Fail(not_found(&self.service));
+            let code = api.is_v3().then_some(ErrorCode::ServerError);
+            return Step::Fail(ApiError { code, ..not_found(&self.service) });
         };
         let grouped_name = self.service.grouped_name();
-        let in_clusters = |instance: &&Arc<Instance>| {
-            self.clusters.is_empty() || self.clusters.contains(&instance.cluster_name)
-        };
-        let count = view.instances.iter().filter(in_clusters).count();
-        if count == 0 && !self.clusters.is_empty() {
+        let selected = view.instances.iter().filter(|instance| {
+            (self.clusters.is_empty() || self.clusters.contains(&instance.cluster_name))
+                && (instance.healthy || !self.healthy_only)
+        });
+        let count = selected.clone().count();
+        if count == 0 && !self.clusters.is_empty() && !api.is_v3() {
             let text = format!("cluster {} is not found!", self.clusters.join(","));
-            return Step::Fail(ApiError::new(ErrorFormat::Plain, StatusCode::NOT_FOUND, 404, text));
+            return Step::Fail(ApiError::not_found(text));
         }
-        let page = self.paging.of(view.instances.iter().filter(in_clusters));
-        let list =
-            page.map(|instance| Host::new(&grouped_name, instance, instance.healthy)).collect();
-        Step::Respond(if context.transport.has_envelope() {
-            Response::json(&V2Page { instances: list, count })
-        } else {
-            Response::json(&V1Page { list, count })
+        let page = self.paging.unwrap_or(Paging::new(1, count)).of(selected);
+        let list: Vec<_> = page.map(|instance| host(&grouped_name, instance, api)).collect();
+        Step::Respond(match self.paging {
+            None => Response::json(&list),
+            Some(paging) if api.is_v3() => Response::json(&paging.page(count, list)),
+            Some(_) if context.transport.has_envelope() => {
+                Response::json(&V2Page { instances: list, count })
+            }
+            Some(_) => Response::json(&V1Page { list, count }),
         })
     }
 }

@@ -1,17 +1,16 @@
 //! Clients of the registry, for operators: `GET /v2/ns/client/list`, `/v2/ns/client`, `/v2/ns/client/publish/list`,
-//! `/v2/ns/client/subscribe/list`.
+//! `/v2/ns/client/subscribe/list`, and the same under `/v3/admin`.
 //!
 //! The id of a client is its connection, `ip:port#true` (ephemeral, kept alive by beats) or `ip:port#false`
 //! (persistent). Clients can register instances in all namespaces, so only administrators have access.
 
 use crate::{
-    error::{ApiError, ErrorFormat},
+    error::ApiError,
     form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
     response::Response,
 };
 use access::Resource;
-use http::StatusCode;
 use naming::{ClientName, InstanceAddress, Refusal, Reply, Request, ServiceKey, Subscriber};
 use serde::Serialize;
 
@@ -120,7 +119,7 @@ impl ShowClient {
 
     fn not_found(&self) -> Step {
         let text = format!("clientId [ {} ] not exist", self.client_id);
-        Step::Fail(ApiError::new(ErrorFormat::Plain, StatusCode::NOT_FOUND, 404, text))
+        Step::Fail(ApiError::not_found(text))
     }
 
     /// Describes the client itself. The properties of a connection come from one of its subscriptions.
@@ -192,10 +191,10 @@ fn subscribed_response(subscriptions: &[(ServiceKey, Subscriber)]) -> Response {
         namespace: &'a str,
         group: &'a str,
         service_name: &'a str,
-        subscriber_info: SubscriberInfo<'a>,
+        subscriber_info: V2Subscriber<'a>,
     }
     #[derive(Serialize)]
-    struct SubscriberInfo<'a> {
+    struct V2Subscriber<'a> {
         app: &'a str,
         agent: &'a str,
         addr: &'a str,
@@ -204,13 +203,73 @@ fn subscribed_response(subscriptions: &[(ServiceKey, Subscriber)]) -> Response {
         namespace: &service.namespace,
         group: &service.group,
         service_name: &service.name,
-        subscriber_info: SubscriberInfo {
+        subscriber_info: V2Subscriber {
             app: &subscriber.application,
             agent: &subscriber.agent,
             addr: &subscriber.address,
         },
     });
     Response::json(&items.collect::<Vec<_>>())
+}
+
+/// Service that a client publishes or subscribes to, in the format of v3.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct ClientService<'a> {
+    namespace_id: &'a str,
+    group_name: &'a str,
+    service_name: &'a str,
+    publisher_info: Option<PublisherInfo<'a>>,
+    subscriber_info: Option<SubscriberInfo<'a>>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct PublisherInfo<'a> {
+    ip: &'a str,
+    port: u16,
+    cluster_name: &'a str,
+}
+
+impl<'a> ClientService<'a> {
+    fn of(service: &'a ServiceKey) -> Self {
+        let ServiceKey { namespace, group, name } = service;
+        Self {
+            namespace_id: namespace,
+            group_name: group,
+            service_name: name,
+            publisher_info: None,
+            subscriber_info: None,
+        }
+    }
+
+    fn published((service, address): &'a (ServiceKey, InstanceAddress)) -> Self {
+        let InstanceAddress { ip, port, cluster_name } = address;
+        Self {
+            publisher_info: Some(PublisherInfo { ip, port: *port, cluster_name }),
+            ..Self::of(service)
+        }
+    }
+
+    fn subscribed((service, subscriber): &'a (ServiceKey, Subscriber)) -> Self {
+        Self { subscriber_info: Some(SubscriberInfo::of(subscriber)), ..Self::of(service) }
+    }
+}
+
+/// Subscriber in the format of v3.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct SubscriberInfo<'a> {
+    app_name: &'a str,
+    agent: &'a str,
+    address: &'a str,
+}
+
+impl<'a> SubscriberInfo<'a> {
+    pub(super) fn of(subscriber: &'a Subscriber) -> Self {
+        let Subscriber { application, agent, address, .. } = subscriber;
+        Self { app_name: application, agent, address }
+    }
 }
 
 impl Operate for ShowClient {
@@ -222,12 +281,17 @@ impl Operate for ShowClient {
         self.request(None)
     }
 
-    fn resume(&mut self, _: &mut Context<'_>, event: Event) -> Step {
+    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
+        let is_v3 = context.transport.api().is_v3();
         match event {
             Event::Reply(edge::Reply::Naming(Reply::Published { registrations, last })) => {
                 self.registrations.extend(registrations);
                 match last {
                     Some(last) => self.request(Some(last)),
+                    None if is_v3 => {
+                        let services = self.registrations.iter().map(ClientService::published);
+                        Step::Respond(Response::json(&services.collect::<Vec<_>>()))
+                    }
                     None => Step::Respond(published_response(&self.registrations)),
                 }
             }
@@ -236,6 +300,9 @@ impl Operate for ShowClient {
                     ClientPage::Details => {
                         self.details_response(all.first().map(|(_, subscriber)| subscriber))
                     }
+                    ClientPage::Published | ClientPage::Subscribed if is_v3 => Response::json(
+                        &all.iter().map(ClientService::subscribed).collect::<Vec<_>>(),
+                    ),
                     ClientPage::Published | ClientPage::Subscribed => subscribed_response(&all),
                 })
             }

@@ -23,9 +23,23 @@ pub(crate) struct Deregister {
 
 impl Deregister {
     pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+        Self::read(form, form.flag("ephemeral", true)?)
+    }
+
+    /// Request of the console, which only removes persistent instances.
+    pub(crate) fn persistent(form: &Form) -> Result<Operation, ApiError> {
+        if form.flag("ephemeral", false)? {
+            return Err(ApiError::plain(
+                "an ephemeral instance cannot be removed here, because its client would register it again: disable it",
+            ));
+        }
+        Self::read(form, false)
+    }
+
+    fn read(form: &Form, ephemeral: bool) -> Result<Operation, ApiError> {
         let service = form.service()?;
         let (ip, port) = form.address()?;
-        let (cluster_name, ephemeral) = (form.cluster_name()?, form.flag("ephemeral", true)?);
+        let cluster_name = form.cluster_name()?;
         Ok(Self { service, ip, port, cluster_name, ephemeral }.into())
     }
 }

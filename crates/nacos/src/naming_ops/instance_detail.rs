@@ -1,16 +1,15 @@
-//! Shows one instance: `GET /v1/ns/instance`.
+//! Shows one instance: `GET /v1/ns/instance`, `/v2/ns/instance`, `/v3/admin/ns/instance`.
 
 use super::fields::resource;
 use crate::{
-    error::{ApiError, ErrorFormat},
+    error::ApiError,
     form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
     response::Response,
-    service_info,
+    service_info::{self, Host},
 };
 use base::Consistency;
 use edge::Views;
-use http::StatusCode;
 use naming::{Instance, InstanceAddress, ServiceKey};
 use serde::Serialize;
 use std::{collections::BTreeMap, sync::Arc};
@@ -61,6 +60,10 @@ impl Operate for ShowInstance {
             Err(error) => return Step::Fail(error),
         };
         let grouped_name = service.grouped_name();
+        if context.transport.api().is_v3() {
+            let host = Host::with_client_id(&grouped_name, &instance, instance.healthy);
+            return Step::Respond(Response::json(&host));
+        }
         Step::Respond(Response::json(&InstanceInfo {
             service: Some(&*grouped_name).filter(|_| !context.transport.has_envelope()),
             service_name: Some(&*grouped_name).filter(|_| context.transport.has_envelope()),
@@ -81,19 +84,17 @@ pub(crate) fn find_instance(
     service: &ServiceKey,
     address: &InstanceAddress,
 ) -> Result<Arc<Instance>, ApiError> {
-    let not_found =
-        |text: String| ApiError::new(ErrorFormat::Plain, StatusCode::NOT_FOUND, 404, text);
     let view = views.service(service);
     let in_cluster = view.iter().flat_map(|view| view.instances.iter());
     let mut in_cluster =
         in_cluster.filter(|instance| instance.cluster_name == address.cluster_name).peekable();
     if in_cluster.peek().is_none() {
         let (cluster, grouped_name) = (&address.cluster_name, service.grouped_name());
-        return Err(not_found(format!(
+        return Err(ApiError::not_found(format!(
             "no ips found for cluster {cluster} in service {grouped_name}"
         )));
     }
     let found =
         in_cluster.find(|instance| instance.ip == address.ip && instance.port == address.port);
-    found.cloned().ok_or_else(|| not_found("no matched ip found!".to_owned()))
+    found.cloned().ok_or_else(|| ApiError::not_found("no matched ip found!".to_owned()))
 }

@@ -5,7 +5,7 @@ use crate::{
     error::ApiError,
     form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::{Response, RestResult},
+    response::Response,
 };
 use access::Resource;
 use base::Consistency;
@@ -46,7 +46,7 @@ impl Operate for OperatorInfo {
                 let (ip, port) = (local.ip().to_canonical(), local.port());
                 Response::json(&Responsible { responsible_server: format!("{ip}:{port}") })
             }
-            Self::SelectorTypes => Response::json(&RestResult::ok(["label", "none"])),
+            Self::SelectorTypes => context.transport.data(["label", "none"]),
         })
     }
 }

@@ -1,7 +1,10 @@
 //! Clients that registered instances of a service, or subscribe to it: `GET /v2/ns/client/service/publisher/list` and
-//! `/v2/ns/client/service/subscriber/list`.
+//! `/v2/ns/client/service/subscriber/list`, and the same under `/v3/admin`.
 
-use super::{clients::format_client_id, fields::resource};
+use super::{
+    clients::{SubscriberInfo, format_client_id},
+    fields::resource,
+};
 use crate::{
     error::ApiError,
     form::Form,
@@ -46,12 +49,15 @@ impl ListServiceClients {
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct ServiceClient {
+struct ServiceClient<'a> {
     client_id: String,
     ip: String,
     port: u16,
     #[serde(skip_serializing_if = "Option::is_none")]
     cluster_name: Option<String>,
+    /// Only for subscribers in v3.
+    #[serde(flatten)]
+    subscriber: Option<SubscriberInfo<'a>>,
 }
 
 impl Operate for ListServiceClients {
@@ -68,33 +74,36 @@ impl Operate for ListServiceClients {
         }))
     }
 
-    fn resume(&mut self, _: &mut Context<'_>, event: Event) -> Step {
-        let clients: Vec<ServiceClient> = match event {
+    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
+        let is_v3 = context.transport.api().is_v3();
+        let clients: Vec<ServiceClient<'_>> = match &event {
             Event::Reply(edge::Reply::Naming(Reply::Publishers(all))) => all
-                .into_iter()
+                .iter()
                 .filter(|(_, address)| self.matches(&address.ip, Some(address.port)))
                 .map(|(client, address)| ServiceClient {
-                    client_id: format_client_id(&client),
+                    client_id: format_client_id(client),
                     ip: address.ip.to_string(),
                     port: address.port,
                     cluster_name: Some(address.cluster_name.to_string()),
+                    subscriber: None,
                 })
                 .collect(),
             Event::Reply(edge::Reply::Naming(Reply::SubscribingClients(all))) => all
                 .clients
-                .into_iter()
+                .iter()
                 .filter_map(|SubscribingClient { connection, subscriber, .. }| {
                     let (ip, port) = subscriber.address.rsplit_once(':').unwrap_or_default();
                     let port = port.parse().ok();
                     self.matches(ip, port).then(|| ServiceClient {
-                        client_id: format_client_id(&ClientName::Connection(connection)),
+                        client_id: format_client_id(&ClientName::Connection(*connection)),
                         ip: ip.to_owned(),
                         port: port.unwrap_or(0),
                         cluster_name: None,
+                        subscriber: is_v3.then(|| SubscriberInfo::of(subscriber)),
                     })
                 })
                 .collect(),
-            event => return fail(event),
+            _ => return fail(event),
         };
         Step::Respond(Response::json(&clients))
     }

@@ -1,14 +1,14 @@
-//! Shows the properties of a service: `GET /v1/ns/service`, `/v2/ns/service` and `/v1/ns/catalog/service`.
+//! Shows the properties of a service: `GET /v1/ns/service`, `/v2/ns/service`, `/v1/ns/catalog/service`, and
+//! `ns/service` of v3.
 
 use super::{cluster::CheckerInfo, fields::resource, service::SelectorInfo};
 use crate::{
-    error::{ApiError, ErrorCode, ErrorFormat},
+    error::{ApiError, ErrorCode},
     form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::Response,
+    response::{Response, Transport},
 };
 use base::Consistency;
-use http::StatusCode;
 use naming::{ClusterSettings, Reply, Request, ServiceKey, ServiceKind, ServiceView};
 use serde::Serialize;
 use std::{collections::BTreeMap, sync::Arc};
@@ -53,7 +53,7 @@ impl ShowService {
         &self,
         view: &ServiceView,
         clusters: &BTreeMap<Arc<str>, Arc<ClusterSettings>>,
-        has_envelope: bool,
+        transport: &Transport,
     ) -> Response {
         let service_metadata = view.metadata.as_deref().cloned().unwrap_or_default();
         let selector = SelectorInfo::of(&service_metadata.selector);
@@ -68,8 +68,12 @@ impl ShowService {
             all.insert(name, ClusterSettings::clone(settings));
         }
         match self.api {
-            Api::Service if has_envelope => Response::json(&V2 {
-                namespace,
+            Api::Service if transport.has_envelope() => Response::json(&V2 {
+                namespace: if transport.api().is_v3() {
+                    Namespace::V3(namespace)
+                } else {
+                    Namespace::V2(namespace)
+                },
                 service_name: name,
                 group_name: group,
                 cluster_map: all
@@ -112,8 +116,7 @@ impl ShowService {
 
 /// Error of the catalog for a service that does not exist.
 pub(crate) fn not_found(service: &ServiceKey) -> ApiError {
-    let text = format!("service {} is not found!", service.grouped_name());
-    ApiError::new(ErrorFormat::Plain, StatusCode::NOT_FOUND, 404, text)
+    ApiError::not_found(format!("service {} is not found!", service.grouped_name()))
 }
 
 fn is_ephemeral(view: &ServiceView) -> bool {
@@ -154,10 +157,20 @@ impl<'a> V1Cluster<'a> {
     }
 }
 
+/// The only field whose name differs between v2 and v3.
+#[derive(Serialize)]
+enum Namespace<'a> {
+    #[serde(rename = "namespace")]
+    V2(&'a str),
+    #[serde(rename = "namespaceId")]
+    V3(&'a str),
+}
+
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct V2<'a> {
-    namespace: &'a str,
+    #[serde(flatten)]
+    namespace: Namespace<'a>,
     service_name: &'a str,
     group_name: &'a str,
     cluster_map: BTreeMap<&'a str, V2Cluster<'a>>,
@@ -248,11 +261,7 @@ impl Operate for ShowService {
         match event {
             Event::Reply(edge::Reply::Naming(Reply::Clusters(clusters))) => {
                 match context.views.service(&self.service) {
-                    Some(view) => Step::Respond(self.response(
-                        &view,
-                        &clusters,
-                        context.transport.has_envelope(),
-                    )),
+                    Some(view) => Step::Respond(self.response(&view, &clusters, context.transport)),
                     None => Step::Fail(self.service_unknown()),
                 }
             }

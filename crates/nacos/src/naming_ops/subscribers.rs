@@ -1,7 +1,10 @@
-//! Lists the subscribers of a service on this node: `GET /v1/ns/service/subscribers`.
+//! Lists the subscribers of a service: `GET /v1/ns/service/subscribers`, and `ns/service/subscribers` of v3. With
+//! `aggregation=false`, only those of this node.
 
 use super::fields::resource;
 use crate::{
+    all_nodes,
+    api::Api,
     error::ApiError,
     form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
@@ -10,70 +13,134 @@ use crate::{
 };
 use base::Consistency;
 use naming::{PushTransport, Reply, Request, ServiceKey, Subscriber};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeSet,
     net::{IpAddr, SocketAddr},
+    sync::Arc,
 };
 
 #[derive(Debug)]
 pub(crate) struct ListSubscribers {
     service: ServiceKey,
     paging: Paging,
+    of_all_nodes: bool,
+}
+
+/// Subscriber as another node reports it.
+#[derive(Deserialize)]
+struct RemoteSubscriber {
+    application: Arc<str>,
+    address: Arc<str>,
+    sdk: Arc<str>,
+    by: String,
+}
+
+impl From<RemoteSubscriber> for Subscriber {
+    fn from(RemoteSubscriber { application, address, sdk, by }: RemoteSubscriber) -> Self {
+        let transport = if by == "udp" { PushTransport::Udp } else { PushTransport::Grpc };
+        Self { address, agent: sdk, application, transport }
+    }
+}
+
+/// Application on one machine. As in Nacos, its connections count once. Clients of 1.x are distinguished by their UDP
+/// port.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Application<'a> {
+    ip: IpAddr,
+    /// 0 for clients with a connection.
+    port: u16,
+    agent: &'a str,
+    name: &'a str,
+}
+
+impl<'a> Application<'a> {
+    fn of(subscriber: &'a Subscriber) -> Option<Self> {
+        let Subscriber { address, agent, application, transport } = subscriber;
+        let address: SocketAddr = address.parse().ok()?;
+        let port = if *transport == PushTransport::Udp { address.port() } else { 0 };
+        let name = if application.is_empty() { "unknown" } else { application };
+        Some(Self { ip: address.ip().to_canonical(), port, agent, name })
+    }
+
+    fn address(&self) -> String {
+        if self.port == 0 {
+            self.ip.to_string()
+        } else {
+            SocketAddr::new(self.ip, self.port).to_string()
+        }
+    }
+}
+
+#[derive(Serialize)]
+struct V1Page<'a> {
+    subscribers: Vec<V1Subscriber<'a>>,
+    count: usize,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct V1Subscriber<'a> {
+    addr_str: String,
+    agent: &'a str,
+    app: &'a str,
+    ip: IpAddr,
+    port: u16,
+    namespace_id: &'a str,
+    service_name: &'a str,
+    cluster: &'a str,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct V3Subscriber<'a> {
+    namespace_id: &'a str,
+    group_name: &'a str,
+    service_name: &'a str,
+    ip: IpAddr,
+    port: u16,
+    address: String,
+    agent: &'a str,
+    app_name: &'a str,
 }
 
 impl ListSubscribers {
     pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
         let paging = form.paging(1_000, usize::MAX)?;
-        Ok(Self { service: form.service()?, paging }.into())
+        let of_all_nodes = form.flag("aggregation", true)?;
+        Ok(Self { service: form.service()?, paging, of_all_nodes }.into())
     }
 
-    fn response(&self, all: &[Subscriber]) -> Response {
-        #[derive(Serialize)]
-        struct Page<'a> {
-            subscribers: Vec<SubscriberInfo<'a>>,
-            count: usize,
-        }
-        #[derive(Serialize)]
-        #[serde(rename_all = "camelCase")]
-        struct SubscriberInfo<'a> {
-            addr_str: String,
-            agent: &'a str,
-            app: &'a str,
-            ip: IpAddr,
-            port: u16,
-            namespace_id: &'a str,
-            service_name: &'a str,
-            cluster: &'a str,
-        }
-        let ServiceKey { namespace, .. } = &self.service;
-        let grouped_name = self.service.grouped_name();
-        // As in Nacos, several connections of one application on one machine count once. Clients of 1.x are
-        // distinguished by their UDP port.
-        let distinct: BTreeSet<(IpAddr, u16, &str, &str)> = all
-            .iter()
-            .filter_map(|Subscriber { address, agent, application, transport }| {
-                let address: SocketAddr = address.parse().ok()?;
-                let port = if *transport == PushTransport::Udp { address.port() } else { 0 };
-                Some((address.ip().to_canonical(), port, &**agent, &**application))
-            })
-            .collect();
-        let subscribers =
-            self.paging.of(&distinct).map(|(ip, port, agent, application)| SubscriberInfo {
-                addr_str: if *port == 0 {
-                    ip.to_string()
-                } else {
-                    SocketAddr::new(*ip, *port).to_string()
-                },
-                agent,
-                app: if application.is_empty() { "unknown" } else { application },
-                ip: *ip,
-                port: *port,
+    fn response(&self, all: &[Subscriber], api: Api) -> Response {
+        let ServiceKey { namespace, group, name } = &self.service;
+        let applications: BTreeSet<Application<'_>> =
+            all.iter().filter_map(Application::of).collect();
+        let (count, page) = (applications.len(), self.paging.of(&applications));
+        if api.is_v3() {
+            let subscribers = page.map(|application| V3Subscriber {
                 namespace_id: namespace,
-                service_name: &grouped_name,
-                cluster: "",
+                group_name: group,
+                service_name: name,
+                ip: application.ip,
+                port: application.port,
+                address: application.address(),
+                agent: application.agent,
+                app_name: application.name,
             });
-        Response::json(&Page { subscribers: subscribers.collect(), count: distinct.len() })
+            return Response::json(&self.paging.page(count, subscribers));
+        }
+        let grouped_name = self.service.grouped_name();
+        let subscribers = page.map(|application| V1Subscriber {
+            addr_str: application.address(),
+            agent: application.agent,
+            app: application.name,
+            ip: application.ip,
+            port: application.port,
+            namespace_id: namespace,
+            service_name: &grouped_name,
+            cluster: "",
+        });
+        Response::json(&V1Page { subscribers: subscribers.collect(), count })
     }
 }
 
@@ -82,14 +149,29 @@ impl Operate for ListSubscribers {
         Requirement::read(resource(&self.service), Consistency::Stale)
     }
 
-    fn run(&mut self, _: &mut Context<'_>) -> Step {
+    fn run(&mut self, context: &mut Context<'_>) -> Step {
+        if self.of_all_nodes && all_nodes::has_other_nodes(context) {
+            let ServiceKey { namespace, group, name } = &self.service;
+            return all_nodes::request(
+                context,
+                "services",
+                [namespace, group, name],
+                "subscribers",
+            );
+        }
         Step::Request(edge::Request::Naming(Request::Subscribers { service: self.service.clone() }))
     }
 
-    fn resume(&mut self, _: &mut Context<'_>, event: Event) -> Step {
+    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
+        let api = context.transport.api();
         match event {
             Event::Reply(edge::Reply::Naming(Reply::Subscribers(all))) => {
-                Step::Respond(self.response(&all))
+                Step::Respond(self.response(&all, api))
+            }
+            Event::Reply(edge::Reply::Responses { responses, silent }) => {
+                all_nodes::respond(responses, silent, |all: Vec<RemoteSubscriber>| {
+                    self.response(&all.into_iter().map(Subscriber::from).collect::<Vec<_>>(), api)
+                })
             }
             event => fail(event),
         }

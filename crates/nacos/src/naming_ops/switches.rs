@@ -1,11 +1,12 @@
 //! Switches of the registry: `GET` and `PUT /v1/ns/operator/switches`, `/v2/ns/operator/switches`,
-//! `/v2/ns/ops/switches`.
+//! `/v2/ns/ops/switches`, `/v3/admin/ns/ops/switches`.
 //!
 //! The response contains all switches of Nacos. Those without a counterpart in Trine have Nacos's default value, and
 //! requests to change them are refused.
 
 use super::fields::{outcome, success_response};
 use crate::{
+    api::Api,
     error::ApiError,
     form::{self, Form},
     operation::{Context, Event, Operate, Operation, Requirement, Step},
@@ -34,6 +35,15 @@ const UNSUPPORTED_SWITCHES: &[&str] = &[
     "serverStatusSynchronizationPeriodMillis",
     "serviceStatusSynchronizationPeriodMillis",
 ];
+
+const PUSH_VERSIONS: &str = concat!(
+    r#""pushGoVersion":"0.1.0","pushJavaVersion":"0.1.0","pushPythonVersion":"0.4.3","#,
+    r#""pushCVersion":"1.0.12","pushCSharpVersion":"0.9.0","#,
+);
+const PUSH_VERSIONS_V3: &str = concat!(
+    r#""pushVersionOfGo":"0.1.0","pushVersionOfJava":"0.1.0","pushVersionOfPython":"0.4.3","#,
+    r#""pushVersionOfC":"1.0.12","pushVersionOfCsharp":"0.9.0","#,
+);
 
 const STATUSES: &[(&str, ServerStatus)] = &[
     ("UP", ServerStatus::Up),
@@ -65,12 +75,12 @@ impl Operate for ShowSwitches {
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let json = encode_switches(context.views.switches());
+        let json = encode_switches(context.views.switches(), context.transport.api());
         Step::Respond(Response::Http(response::http(StatusCode::OK, Some(JSON), json)))
     }
 }
 
-fn encode_switches(switches: Switches) -> String {
+fn encode_switches(switches: Switches, api: Api) -> String {
     let Switches { push, health_check, auto_change_health_check, light_beat, .. } = switches;
     let interval = switches.beat_interval_ms.unwrap_or(5_000);
     let status = switches.status.map_or("null".to_owned(), |s| format!("\"{}\"", status_text(s)));
@@ -86,8 +96,8 @@ fn encode_switches(switches: Switches) -> String {
         r#""serverStatusSynchronizationPeriodMillis":2000,"#,
         r#""serviceStatusSynchronizationPeriodMillis":5000,"disableAddIP":false,"#,
         &format!(r#""sendBeatOnly":false,"lightBeatEnabled":{light_beat},"limitedUrlMap":{{}},"#),
-        r#""distroServerExpiredMillis":10000,"pushGoVersion":"0.1.0","pushJavaVersion":"0.1.0","#,
-        r#""pushPythonVersion":"0.4.3","pushCVersion":"1.0.12","pushCSharpVersion":"0.9.0","#,
+        r#""distroServerExpiredMillis":10000,"#,
+        api.name(PUSH_VERSIONS, PUSH_VERSIONS_V3),
         &format!(r#""enableAuthentication":false,"overriddenServerStatus":{status},"#),
         r#""defaultInstanceEphemeral":true,"healthCheckWhiteList":[],"#,
         r#""name":"00-00---000-NACOS_SWITCH_DOMAIN-000---00-00","checksum":null}"#,

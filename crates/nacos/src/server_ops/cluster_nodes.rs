@@ -10,7 +10,7 @@ use crate::{
     error::{ApiError, ErrorCode},
     form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::{Response, RestResult},
+    response::Response,
 };
 use access::Resource;
 use base::Consistency;
@@ -161,17 +161,15 @@ impl Operate for ClusterNodes {
         let node_info = |member: &Member| node_info(member, &raft_metadata, now_ms);
         let this_node =
             || members.iter().find(|member| member.is_self).expect("this node is listed");
-        let has_envelope = context.transport.has_envelope();
         Step::Respond(match self {
             Self::List(filter) => {
                 let selected = members.iter().filter(|member| filter.matches(member));
-                respond(has_envelope, selected.map(node_info).collect::<Vec<_>>())
+                context.transport.data(selected.map(node_info).collect::<Vec<_>>())
             }
-            Self::ThisNode => respond(has_envelope, node_info(this_node())),
-            Self::Health if has_envelope => Response::text(this_node().state),
-            Self::Health => respond(false, this_node().state),
+            Self::ThisNode => context.transport.data(node_info(this_node())),
+            Self::Health => context.transport.data(this_node().state),
             Self::Addresses => {
-                respond(has_envelope, members.iter().map(Member::address).collect::<Vec<_>>())
+                context.transport.data(members.iter().map(Member::address).collect::<Vec<_>>())
             }
             Self::Servers { healthy } => {
                 #[derive(Serialize)]
@@ -190,14 +188,6 @@ impl NodeFilter {
         member.address().starts_with(&self.prefix)
             && self.state.is_none_or(|state| state == member.state)
     }
-}
-
-/// Adds the envelope of v1. `Transport::wrap` adds the one of later versions.
-fn respond(has_envelope: bool, data: impl Serialize) -> Response {
-    if has_envelope {
-        return Response::json(&data);
-    }
-    Response::json(&RestResult::ok(data))
 }
 
 /// Leader and voters, as far as they are known.

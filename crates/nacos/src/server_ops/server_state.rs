@@ -1,4 +1,5 @@
-//! Server properties for consoles and Spring: `GET /v1/console/server/state`.
+//! Server properties for consoles and Spring: `GET /v1/console/server/state`, `/v3/console/server/state` and
+//! `/v3/admin/core/state`.
 
 use crate::{
     error::ApiError,
@@ -11,6 +12,10 @@ use serde::Serialize;
 
 /// Nacos version that this edge emulates. Clients choose their requests by it.
 pub(crate) const NACOS_VERSION: &str = "2.5.1";
+/// Version in the responses of v3, which Nacos 2 does not have.
+const NACOS_V3_VERSION: &str = "3.3.0";
+
+const SECONDS_PER_DAY: u64 = 24 * 3600;
 
 #[derive(Debug)]
 pub(crate) struct ServerState;
@@ -22,7 +27,7 @@ impl ServerState {
 }
 
 impl Operate for ServerState {
-    /// As in Nacos, this needs no login, because scripts use it as a health check.
+    /// As in Nacos, this needs no login, because consoles read it first, and scripts use it as a health check.
     fn requirement(&self) -> Requirement {
         Requirement::Ready
     }
@@ -32,12 +37,14 @@ impl Operate for ServerState {
         struct State {
             version: &'static str,
             startup_mode: &'static str,
-            function_mode: &'static str,
+            /// Null means both registry and config center.
+            function_mode: Option<&'static str>,
             auth_system_type: &'static str,
             auth_enabled: &'static str,
             login_page_enabled: &'static str,
             console_ui_enabled: &'static str,
             auth_admin_request: &'static str,
+            config_retention_days: String,
             #[serde(rename = "maxContent")]
             max_content: String,
             server_port: String,
@@ -46,15 +53,21 @@ impl Operate for ServerState {
             Login::Required | Login::Warn => "true",
             Login::Open => "false",
         };
+        // Consoles then offer to create the administrator. A node that is behind may not know the existing one yet.
+        let needs_administrator = context.facts.login != Login::Open
+            && context.views.is_caught_up()
+            && context.views.access().administrators().next().is_none();
         Step::Respond(Response::json(&State {
-            version: NACOS_VERSION,
+            version: context.transport.api().name(NACOS_VERSION, NACOS_V3_VERSION),
             startup_mode: "cluster",
-            function_mode: "All",
+            function_mode: None,
             auth_system_type: "nacos",
             auth_enabled,
             login_page_enabled: auth_enabled,
-            console_ui_enabled: "false",
-            auth_admin_request: "false",
+            console_ui_enabled: "true",
+            auth_admin_request: if needs_administrator { "true" } else { "false" },
+            config_retention_days: (config::HISTORY_AGE_MAX.as_secs() / SECONDS_PER_DAY)
+                .to_string(),
             max_content: crate::CONFIG_BODY_BYTES_MAX.to_string(),
             server_port: context.facts.local.port().to_string(),
         }))

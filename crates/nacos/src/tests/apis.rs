@@ -15,7 +15,8 @@ const SAMPLE: &str = "serviceName=G%40%40s&groupName=G&protectThreshold=0.1&ip=1
     &newPassword=password2&role=r&resource=*&action=rw&customNamespaceId=n1&namespaceId=n1&namespaceName=n&namespace=n1\
     &namespaceShowName=n&nid=1&id=1&healthy=true&instances=%5B%5D&metadata=a%3Db&Listening-Configs=a%02G%021%01\
     &tenant=n1&clusterName=c&beat=&key=a%40%40b&clientId=c&entry=pushEnabled&value=true&checkPort=1&useInstancePort4Check=true\
-    &healthChecker=%7B%22type%22%3A%22NONE%22%7D&count=1&connectionId=c";
+    &healthChecker=%7B%22type%22%3A%22NONE%22%7D&count=1&connectionId=c&targetNamespaceId=n1\
+    &grayName=g&grayVersion=1&grayRuleExp=a%3Db&pluginType=t&pluginName=p";
 
 /// Body with which every gRPC request can be parsed.
 const BODY: &str = r#"{"serviceName":"s","groupName":"G","namespace":"n1","type":"registerInstance","instance":{"ip":"1.1.1.1","port":1},
@@ -69,6 +70,9 @@ fn permitted_users(need: &Requirement) -> String {
         Action::Read => "read",
         Action::Write => "write",
     };
+    if resources.contains(&Resource::Accounts) {
+        return "administrator".into();
+    }
     match resources.first() {
         None => format!("{action} each"),
         Some(Resource::Service { .. }) => format!("{action} service"),
@@ -167,8 +171,8 @@ fn api_list_matches_router() {
 /// Web pages can make browsers send any `GET`, so those with side effects are marked in the routing table.
 #[test]
 fn get_with_write_permission_is_marked_as_side_effect() {
-    // These show clients of all namespaces, which only administrators may see.
-    const SHOWS: [&str; 8] = [
+    // These show clients of all namespaces, which only administrators may see. Or Nacos shows them only to writers.
+    const SHOWS: [&str; 14] = [
         "/nacos/v2/core/loader/cluster",
         "/nacos/v2/core/loader/current",
         "/nacos/v2/ns/client",
@@ -177,6 +181,12 @@ fn get_with_write_permission_is_marked_as_side_effect() {
         "/nacos/v2/ns/client/subscribe/list",
         "/nacos/v3/admin/core/loader/cluster",
         "/nacos/v3/admin/core/loader/current",
+        "/nacos/v3/admin/cs/config/listener",
+        "/nacos/v3/admin/ns/client",
+        "/nacos/v3/admin/ns/client/list",
+        "/nacos/v3/admin/ns/client/publish/list",
+        "/nacos/v3/admin/ns/client/subscribe/list",
+        "/nacos/v3/admin/ns/instance",
     ];
     let mut shows = BTreeSet::new();
     for (verb, path, _) in http_api().filter(|(verb, _, served)| *verb == "GET" && *served) {
@@ -342,7 +352,7 @@ fn request_as(test: &mut TestSession, line: &Line, user: &str) -> String {
         );
     }
     let query = line.target.split_once('?').map_or(String::new(), |(_, query)| format!("{query}&"));
-    let body = if line.target.contains("clone=") { " | []" } else { "" };
+    let body = if line.target.contains("clone") { " | []" } else { "" };
     let header = if header.is_empty() { header } else { format!(" {header}") };
     let (verb, path) = (&line.verb, path_of(&line.target));
     let answer = run_script(test, &format!("http {verb} {path}?{query}{SAMPLE}{header}{body}"));
@@ -393,7 +403,11 @@ fn compatibility_page_shows_counts_of_api_list() {
 fn unsupported_api_is_refused_by_name() {
     for line in lines().iter().filter(|line| line.verb != "gRPC" && line.status != "served") {
         let transcript = run(&format!("http {} {}", line.verb, line.target));
-        let expected = format!("not served yet: {} {}", line.verb, path_of(&line.target));
+        let (verb, path) = (&line.verb, path_of(&line.target));
+        let expected = match &*line.status {
+            "refused" => format!("not supported: {verb} {path}: "),
+            _ => format!("not served yet: {verb} {path}"),
+        };
         assert!(transcript.starts_with("http 1 501 "), "{transcript}");
         assert!(transcript.contains(&expected), "{expected}: {transcript}");
     }

@@ -167,7 +167,8 @@ fn unknown_path_responds_as_nacos() {
             framework(
                 501,
                 "Not Implemented",
-                "not served yet: GET /nacos/v1/cs/metrics/cluster",
+                "not supported: GET /nacos/v1/cs/metrics/cluster: the server does not query the caches of clients; \
+                 the listeners of a config show the md5 of each client",
                 "/nacos/v1/cs/metrics/cluster",
             ),
         ),

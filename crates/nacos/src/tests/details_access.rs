@@ -219,7 +219,7 @@ fn user_list_contains_no_password_hashes() {
         http GET /nacos/v1/auth/users?search=blur&username=a*&pageNo=1&pageSize=9
     ");
     assert_eq!(
-        transcript.matches(r#""pageItems":[{"username":"ann"}]"#).count(),
+        transcript.matches(r#""pageItems":[{"username":"ann","password":""}]"#).count(),
         2,
         "{transcript}"
     );

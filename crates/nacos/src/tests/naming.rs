@@ -166,7 +166,7 @@ fn http_instance_responses_match_recording() {
             "http 9 404 text/plain;charset=UTF-8 | no ips found for cluster DEFAULT in service DEFAULT_GROUP@@nope",
             r#"ask q4 Naming(Deregister { client: Address { ip: "10.1.1.2", port: 8080 }, service: ServiceKey { namespace: "public", group: "DEFAULT_GROUP", name: "fx1" }, ip: "10.1.1.2", port: 8080, cluster_name: "C2" })"#,
             "http 10 200 text/plain;charset=UTF-8 | ok",
-            r#"http 11 501 application/json | {"timestamp":"2026-11-21T03:44:53.996+00:00","status":501,"error":"Not Implemented","message":"not served yet: GET /nacos/v1/ns/operator/push/state","path":"/nacos/v1/ns/operator/push/state"}"#,
+            r#"http 11 501 application/json | {"timestamp":"2026-11-21T03:44:53.996+00:00","status":501,"error":"Not Implemented","message":"not supported: GET /nacos/v1/ns/operator/push/state: the counters of pushes are in `/metrics`","path":"/nacos/v1/ns/operator/push/state"}"#,
         ]
         .join("\n"),
     );

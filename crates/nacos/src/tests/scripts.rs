@@ -66,11 +66,26 @@ testkit::scripts! {
         operator_creates_and_updates_service
         config_search_responses_match_recording
         configs_are_removed_by_ids
+        encrypted_config_is_returned_as_published
+        list_of_plugins_is_empty
+        console_editor_ends_beta_despite_addresses_in_form
+        subscribers_and_listeners_are_merged_from_all_nodes
+        ids_of_other_namespaces_have_no_effect
+        metadata_change_keeps_current_content
+        equal_local_md5_returns_304_without_content
+        gray_version_is_selected_by_labels_and_priority
+        v3_account_responses_match_recording
+        v3_namespace_responses_match_recording
+        v3_history_shows_replaced_content_and_message
+        v3_admin_config_responses_match_recording
+        v3_service_responses_match_recording
+        v3_instance_responses_match_recording
     }
     TestSession::new(Login::Required) => {
         request_without_credential_is_refused
         request_password_is_checked_once_then_cached
         first_administrator_is_created_once
+        server_state_leads_console_to_first_administrator
     }
     TestUdpSession::new() => {
         changed_service_is_pushed_until_confirmed

@@ -24,6 +24,14 @@ const OPEN: &[&str] = &[
     "/nacos/v2/ns/ops/metrics",
     "/nacos/v1/ns/health/server",
     "/nacos/v1/console/server/state",
+    "/nacos/v1/console/server/announcement",
+    "/nacos/v1/console/server/guide",
+    "/nacos/v3/console/server/state",
+    "/nacos/v3/console/server/announcement",
+    "/nacos/v3/console/server/guide",
+    "/nacos/v3/admin/core/state",
+    "/nacos/v3/admin/core/state/liveness",
+    "/nacos/v3/admin/core/state/readiness",
     "/nacos/v1/core/cluster/health",
     "/nacos/v1/core/cluster/simple/nodes",
     "/nacos/v2/core/cluster/node/self/health",
@@ -35,7 +43,7 @@ const OPEN: &[&str] = &[
 ];
 
 /// Parameters that satisfy every route of both APIs.
-const QUERY: &str = "dataId=stolen&group=g&content=x&serviceName=stolen&ip=10.6.6.6&port=1&username=thief\
+const QUERY: &str = "dataId=stolen&group=g&groupName=g&content=x&serviceName=stolen&ip=10.6.6.6&port=1&username=thief\
     &password=thief&newPassword=thief&role=ROLE_ADMIN&resource=*&action=rw&pageNo=1&pageSize=9\
     &customNamespaceId=stolen&namespaceName=stolen&namespaceDesc=x&search=accurate\
     &Listening-Configs=stolen%02g%02x%01";
@@ -176,7 +184,7 @@ async fn no_path_spelling_bypasses_login() {
         let bare = path.trim_start_matches("http://other").trim_end_matches('/');
         let open = OPEN.contains(&bare) && ["GET", "HEAD"].contains(&verb.as_str())
             // Nacos reports in the body that an administrator already exists.
-            || verb == "POST" && bare == "/nacos/v1/auth/users/admin";
+            || verb == "POST" && ["/nacos/v1/auth/users/admin", "/nacos/v3/auth/user/admin"].contains(&bare);
         assert!(open || !(200..300).contains(&status), "{verb} {path}: {status}");
     }
     assert_eq!(target.config("stolen").await.status, 404);

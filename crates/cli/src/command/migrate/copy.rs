@@ -109,7 +109,7 @@ fn write(source: &Inventory, item: &Item) -> Call {
             let gray = &source.configs[key].grays[name];
             let ips = match &gray.rule {
                 GrayRule::Beta(ips) => Some(ips.split(',').map(|ip| ip.trim().into()).collect()),
-                GrayRule::Tag(_) | GrayRule::Rollout { .. } => None,
+                GrayRule::Tag(_) | GrayRule::Rollout { .. } | GrayRule::Labels(_) => None,
             };
             let update = GrayUpdate { content: Arc::clone(&gray.content), ips };
             config_call(Method::PUT, key, &["gray", &name.to_string()]).json(&update)

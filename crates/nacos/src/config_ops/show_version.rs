@@ -1,0 +1,69 @@
+//! Shows a version of a config to operators, whichever version clients see: `GET cs/config`, `cs/config/beta` and
+//! `cs/config/gray` of the admin and console APIs of v3.
+
+use super::{
+    fields::{NOT_FOUND_V3, key_of_form, resource},
+    v3_format::{DetailInfo, GrayInfo},
+    version,
+};
+use crate::{
+    api::Api,
+    error::ApiError,
+    form::Form,
+    operation::{Context, Operate, Operation, Requirement, Step},
+    response::Response,
+};
+use base::Consistency;
+use config::{ConfigKey, GrayName};
+
+#[derive(Debug)]
+pub(crate) struct ShowVersion {
+    key: ConfigKey,
+    /// `None` for the formal version.
+    gray: Option<GrayName>,
+}
+
+impl ShowVersion {
+    pub(crate) fn formal(form: &Form) -> Result<Operation, ApiError> {
+        Ok(Self { key: key_of_form(form)?, gray: None }.into())
+    }
+
+    pub(crate) fn beta(form: &Form) -> Result<Operation, ApiError> {
+        Ok(Self { key: key_of_form(form)?, gray: Some(GrayName::Beta) }.into())
+    }
+
+    pub(crate) fn gray(form: &Form) -> Result<Operation, ApiError> {
+        Ok(Self { key: key_of_form(form)?, gray: Some(version::gray_name(form)?) }.into())
+    }
+
+    fn not_found(&self) -> ApiError {
+        match &self.gray {
+            None => ApiError::not_found(NOT_FOUND_V3),
+            Some(GrayName::Beta) => ApiError::not_found("Config is not in beta."),
+            Some(name) => ApiError::not_found(format!("Config has no gray version {name}.")),
+        }
+    }
+}
+
+impl Operate for ShowVersion {
+    fn requirement(&self) -> Requirement {
+        Requirement::read(resource(&self.key), Consistency::Linearizable)
+    }
+
+    fn run(&mut self, context: &mut Context<'_>) -> Step {
+        let views = context.views;
+        let found = match &self.gray {
+            None => views.config(&self.key).map(|entry| Response::json(&DetailInfo::of(&entry))),
+            Some(name) => views.grays(&self.key).and_then(|grays| {
+                grays.versions.get(name).map(|gray| Response::json(&GrayInfo::of(gray)))
+            }),
+        };
+        match found {
+            Some(response) => Step::Respond(response),
+            // The version may exist on other nodes.
+            None if !views.is_caught_up() => Step::Fail(ApiError::starting()),
+            None if context.transport.api() == Api::V3Console => Step::Respond(Response::json(&())),
+            None => Step::Fail(self.not_found()),
+        }
+    }
+}

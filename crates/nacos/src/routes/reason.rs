@@ -1,0 +1,21 @@
+//! Reasons why calls of Nacos are refused, each with the alternative in Trine. Clients receive these texts.
+
+pub(super) const CLIENT_METRICS: &str = "the server does not query the caches of clients; the listeners of a config show the md5 of each client";
+pub(super) const COPILOT: &str = "Trine has no assistant, and sends no data to a language model";
+pub(super) const ID_GENERATORS: &str =
+    "ids are indexes of the Raft log, so there are no id generators";
+pub(super) const JRAFT: &str =
+    "Trine does not use JRaft; manage leader and members with `trine cluster`";
+pub(super) const LOCAL_CACHE: &str =
+    "each node reads its own replica of the configs, so there is no cache to refresh";
+pub(super) const LOG_LEVEL: &str =
+    "Trine has no Java loggers; set `log.level` and reload the settings";
+pub(super) const MEMBERS: &str =
+    "members change through the Raft log; add and remove them with `trine cluster`";
+pub(super) const PLUGINS: &str = "Trine has no plugins; its features are turned on by settings";
+pub(super) const PUSH_STATE: &str = "the counters of pushes are in `/metrics`";
+pub(super) const QUOTAS: &str =
+    "there are no quotas per group or namespace, so the change would have no effect";
+pub(super) const SQL: &str = "Trine has no SQL database; use export and import, or `trine backup`";
+pub(super) const VISIBILITY: &str =
+    "there are no private resources; grant access with roles and permissions";

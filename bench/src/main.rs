@@ -73,7 +73,7 @@ struct Cli {
     /// Number of nodes for the default workloads
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=3))]
     nodes: u8,
-    /// Workloads; default: all for this number of nodes
+    /// Workloads; default: all for this number of nodes, except v3-twins
     #[arg(value_enum)]
     workload: Vec<Workload>,
 }
@@ -131,6 +131,8 @@ fn main() -> ExitCode {
 async fn run(cli: &Cli) -> (Vec<Row>, bool) {
     let all =
         Workload::value_variants().iter().filter(|workload| workload.nodes() == cli.nodes).copied();
+    // It repeats other workloads, and r-nacos lacks its calls.
+    let all = all.filter(|workload| *workload != Workload::V3Twins);
     let works = if cli.workload.is_empty() { all.collect() } else { cli.workload.clone() };
     let (mut rows, mut failed) = (Vec::new(), false);
     for workload in works {
@@ -173,6 +175,7 @@ async fn measure(
         Workload::PublishGrpc => workload::publish_grpc::run(&source.server().await?, length).await,
         Workload::ReadHttp => workload::read_http::run(&source.server().await?, length).await,
         Workload::ReadGrpc => workload::read_grpc::run(&source.server().await?, length).await,
+        Workload::V3Twins => workload::v3_twins::run(&source.server().await?, length).await,
         Workload::Push => workload::push::run(&source.server().await?, length, subscribers).await,
         Workload::Listen => workload::listen::run(&source.server().await?, length).await,
         Workload::LongPolls => workload::long_polls::run(&source.server().await?, length).await,

@@ -18,6 +18,7 @@ pub(crate) mod register_grpc;
 pub(crate) mod register_http;
 pub(crate) mod startup;
 pub(crate) mod three;
+pub(crate) mod v3_twins;
 
 use clap::ValueEnum;
 
@@ -47,6 +48,8 @@ pub(crate) enum Workload {
     ReadHttp,
     /// Config read over gRPC, 8 in flight
     ReadGrpc,
+    /// List, register, config read and publish over HTTP v3, each after its twin of v1
+    V3Twins,
     /// Time from a changed instance until all subscribers have received it
     Push,
     /// Time from a config change until 500 listeners have read it
@@ -94,6 +97,7 @@ impl Workload {
             | Self::PublishGrpc
             | Self::ReadHttp
             | Self::ReadGrpc
+            | Self::V3Twins
             | Self::Push
             | Self::Listen
             | Self::Memory

@@ -18,6 +18,8 @@ use std::time::Duration;
 const PATH: &str =
     "/nacos/v1/ns/instance/list?serviceName=DEFAULT_GROUP%40%40listed&namespaceId=public";
 
+pub(crate) const GOAL: Goal = Goal::CpuMicros(10.0);
+
 pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
     let mut owner = Grpc::open(server.grpc, None).await?;
     naming::register_hosts(&mut owner, "listed", HOSTS).await?;
@@ -29,7 +31,7 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
         info.verify(HOSTS)
     })
     .await?;
-    Ok(vec![row.with_goal(&format!("HTTP v1 list of {HOSTS} hosts"), Goal::CpuMicros(10.0))])
+    Ok(vec![row.with_goal(&format!("HTTP v1 list of {HOSTS} hosts"), GOAL)])
 }
 
 pub(crate) async fn connections(server: &Server) -> Result<Vec<Http>, Problem> {

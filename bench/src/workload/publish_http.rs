@@ -11,11 +11,10 @@ use crate::{
 };
 use std::{cell::RefCell, rc::Rc, time::Duration};
 
+pub(crate) const GOAL: Goal = Goal::CpuMicros(80.0);
+
 pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
-    let mut workers = Vec::new();
-    for number in 0..PUBLISHERS {
-        workers.push((number, Http::open(server.api).await?));
-    }
+    let workers = publishers(server).await?;
     let taken = Rc::new(RefCell::new(vec![String::new(); PUBLISHERS]));
     let newest = taken.clone();
     let operation = async move |(own, client): &mut (usize, Http), number| {
@@ -34,5 +33,14 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
         }
     }
     let name = format!("config publish HTTP, {PUBLISHERS} clients");
-    Ok(vec![row.with_goal(&name, Goal::CpuMicros(80.0))])
+    Ok(vec![row.with_goal(&name, GOAL)])
+}
+
+/// Connections, each with the number of its config.
+pub(crate) async fn publishers(server: &Server) -> Result<Vec<(usize, Http)>, Problem> {
+    let mut workers = Vec::new();
+    for number in 0..PUBLISHERS {
+        workers.push((number, Http::open(server.api).await?));
+    }
+    Ok(workers)
 }

@@ -15,28 +15,29 @@ use std::time::Duration;
 const SERVICES: u64 = 100;
 const INSTANCES: u64 = 1_000;
 
+pub(crate) const GOAL: Goal = Goal::CpuMicros(20.0);
+
 pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
     let workers = connections(server).await?;
     let row = load::closed_loop(server, length, workers, async |client: &mut Http, number| {
-        let (instance, round) = (number % INSTANCES, number / INSTANCES);
-        let weight = (round % 100 + 1).to_string();
-        register(client, instance, &weight).await
+        let reply = client.call(Method::POST, "/nacos/v1/ns/instance", body(number)).await?;
+        if reply == "ok" { Ok(()) } else { Err(WrongReply::expected("ok", &reply)) }
     })
     .await?;
-    Ok(vec![row.with_goal("HTTP v1 register", Goal::CpuMicros(20.0))])
+    Ok(vec![row.with_goal("HTTP v1 register", GOAL)])
 }
 
-async fn register(client: &mut Http, instance: u64, weight: &str) -> Result<(), WrongReply> {
-    let body = form(&[
+/// Form of the request with this number.
+pub(crate) fn body(number: u64) -> String {
+    let (instance, round) = (number % INSTANCES, number / INSTANCES);
+    form(&[
         ("serviceName", &service(instance)),
         ("namespaceId", "public"),
         ("ip", "10.0.0.1"),
         ("port", &port(instance)),
-        ("weight", weight),
+        ("weight", &(round % 100 + 1).to_string()),
         ("ephemeral", "true"),
-    ]);
-    let reply = client.call(Method::POST, "/nacos/v1/ns/instance", body).await?;
-    if reply == "ok" { Ok(()) } else { Err(WrongReply::expected("ok", &reply)) }
+    ])
 }
 
 fn service(instance: u64) -> String {

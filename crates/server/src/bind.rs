@@ -35,6 +35,7 @@ pub struct BoundServer {
     pub(crate) api: Option<HttpListener>,
     pub(crate) grpc: Option<HttpListener>,
     pub(crate) metrics: Option<HttpListener>,
+    pub(crate) console: Option<HttpListener>,
     pub(crate) udp: Option<Udp>,
     pub(crate) dns: Option<NameServer>,
     pub(crate) peer: Option<TcpListener>,
@@ -47,7 +48,10 @@ pub struct BoundServer {
 /// If a listener cannot be opened. None stays open then.
 pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
     let (api, grpc) = open_http_listeners(&settings).await?;
-    let metrics = open(settings.listen.metrics, "listen-metrics").await?;
+    let metrics =
+        open(settings.listen.metrics, "listen-metrics").await?.map(HttpListener::for_metrics);
+    let console =
+        open(settings.listen.console, "listen-console").await?.map(HttpListener::for_nacos_console);
     let udp = match &api {
         Some(api) => Some(open_udp(api.address).await?),
         None => None,
@@ -70,7 +74,7 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
         settings.listen.peer = socket.local_addr().ok();
     }
     let cache = open_cache(&settings.cache)?;
-    Ok(BoundServer { settings, source: None, api, grpc, metrics, udp, dns, peer, cache })
+    Ok(BoundServer { settings, source: None, api, grpc, metrics, console, udp, dns, peer, cache })
 }
 
 /// Opens the listeners of each store.
@@ -151,7 +155,8 @@ impl BoundServer {
         let metrics = self.metrics.as_ref().map(|listener| ("metrics", listener.address));
         let dns = self.dns.as_ref().map(|server| ("dns", server.address));
         let cache = self.cache.iter().map(|listener| ("redis", listener.address));
-        let open = [api, grpc, peer, metrics, dns].into_iter().flatten().chain(cache);
+        let console = self.console.as_ref().map(|listener| ("console", listener.address));
+        let open = [api, grpc, peer, metrics, console, dns].into_iter().flatten().chain(cache);
         open.map(|(name, address)| edge::ListenAddress { name, address }).collect()
     }
 

@@ -25,6 +25,7 @@ mod load_report;
 mod log;
 mod machine_load;
 mod metrics;
+mod nacos_console;
 mod name_server;
 mod password_reset;
 mod peer;
@@ -47,6 +48,7 @@ pub use self::tls::{
     acceptor::{Plaintext, TlsSettings},
 };
 pub use bind::{BoundServer, bind, bind_cluster};
+pub use nacos_console::NacosConsoleError;
 pub use peer::PeerCertificates;
 pub use server::{RunningServer, SettingsSource, StartError, new_password, start};
 pub use settings::{

@@ -52,15 +52,16 @@ impl File {
         }
     }
 
-    /// ETag of the file: a hash of its content.
     fn tag(&self) -> HeaderValue {
-        let hash = || {
-            let digest = Sha256::digest(self.content);
-            let hex: String = digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect();
-            HeaderValue::try_from(format!("W/\"{hex}\"")).expect("hexadecimal digits")
-        };
-        self.tag.get_or_init(hash).clone()
+        self.tag.get_or_init(|| entity_tag(self.content)).clone()
     }
+}
+
+/// ETag of a file: a hash of its content.
+pub(crate) fn entity_tag(content: &[u8]) -> HeaderValue {
+    let digest = Sha256::digest(content);
+    let hex: String = digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect();
+    HeaderValue::try_from(format!("W/\"{hex}\"")).expect("hexadecimal digits")
 }
 
 /// Whether this module serves the path.
@@ -132,7 +133,7 @@ fn accepts_gzip(request: &HeaderMap) -> bool {
     })
 }
 
-fn respond(status: StatusCode, body: Bytes) -> Response<ResponseBody> {
+pub(crate) fn respond(status: StatusCode, body: Bytes) -> Response<ResponseBody> {
     let mut response = Response::new(ResponseBody::Full(Some(body)));
     *response.status_mut() = status;
     response

@@ -14,6 +14,7 @@ use crate::{
     Auth, Settings,
     clock::Clock,
     metrics::{MetricsAccess, requests::RequestCounters},
+    nacos_console::{self, NacosConsole},
     peer::PeerLog,
     resp::CacheMetrics,
     settings::limits::Limits,
@@ -54,6 +55,9 @@ pub(crate) struct SharedState {
     pub(crate) proxies: Arc<Proxies>,
     pub(crate) metrics_access: MetricsAccess,
     pub(crate) origin_policy: Arc<OriginPolicy>,
+    pub(crate) nacos_console: Option<Arc<NacosConsole>>,
+    /// Whether the listener serves only the console of Nacos, without a context path.
+    pub(crate) is_console_port: bool,
     pub(crate) peer_log: Arc<PeerLog>,
     /// Numbers of each store that this node can run.
     pub(crate) stores: Arc<[Arc<CacheMetrics>]>,
@@ -264,11 +268,16 @@ pub(crate) async fn serve(shared: SharedState, socket: TcpStream) {
 /// Processes one request.
 pub(crate) async fn handle(
     connection: Arc<HttpConnection>,
-    request: Request<Incoming>,
+    mut request: Request<Incoming>,
 ) -> Result<Response<TrackedBody>, Infallible> {
     let active = connection.activity.begin();
     let guard = RequestGuard { connection: &connection, active: Some(active) };
-    let response = if grpc::is_grpc(&request) && !connection.shared.metrics_access.is_exclusive() {
+    let SharedState { is_console_port, metrics_access, .. } = &connection.shared;
+    if *is_console_port {
+        nacos_console::add_context_path(&mut request);
+    }
+    let response = if grpc::is_grpc(&request) && !is_console_port && !metrics_access.is_exclusive()
+    {
         grpc::serve(connection.clone(), request).await
     } else {
         let counters = &connection.shared.request_counters;

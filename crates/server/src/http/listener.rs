@@ -26,7 +26,14 @@ const REJECTION: &[u8] =
 pub(crate) struct HttpListener {
     socket: TcpListener,
     pub(crate) address: SocketAddr,
-    serves_only_metrics: bool,
+    scope: ListenerScope,
+}
+
+/// Requests that a listener serves.
+enum ListenerScope {
+    Everything,
+    Metrics,
+    NacosConsole,
 }
 
 impl HttpListener {
@@ -37,18 +44,25 @@ impl HttpListener {
     pub(crate) async fn bind(address: SocketAddr) -> std::io::Result<Self> {
         let socket = TcpListener::bind(address).await?;
         let address = socket.local_addr()?;
-        Ok(Self { socket, address, serves_only_metrics: false })
+        Ok(Self { socket, address, scope: ListenerScope::Everything })
     }
 
     /// Serves only metrics.
     pub(crate) fn for_metrics(self) -> Self {
-        Self { serves_only_metrics: true, ..self }
+        Self { scope: ListenerScope::Metrics, ..self }
+    }
+
+    /// Serves only the console of Nacos and its APIs.
+    pub(crate) fn for_nacos_console(self) -> Self {
+        Self { scope: ListenerScope::NacosConsole, ..self }
     }
 
     fn shared_state(&self, shared: &watch::Receiver<SharedState>) -> SharedState {
         let mut shared = shared.borrow().clone();
-        if self.serves_only_metrics {
-            shared.metrics_access = shared.metrics_access.exclusive();
+        match self.scope {
+            ListenerScope::Everything => {}
+            ListenerScope::Metrics => shared.metrics_access = shared.metrics_access.exclusive(),
+            ListenerScope::NacosConsole => shared.is_console_port = true,
         }
         shared
     }

@@ -8,7 +8,7 @@ use super::{
     request_body::BodyError,
     response_body::{ResponseBody, StreamBody},
 };
-use crate::{metrics, settings::limits::Limits, web_console};
+use crate::{metrics, nacos_console, settings::limits::Limits, web_console};
 use base::Limit;
 use bytes::Bytes;
 use host::{Arrival, Sending, StreamId};
@@ -65,20 +65,36 @@ fn check_head(connection: &HttpConnection, request: &Request<Incoming>) -> Resul
     Ok(())
 }
 
+/// Serves metrics and the files of the consoles, and refuses paths that this listener does not serve.
+fn respond_without_session(
+    connection: &Arc<HttpConnection>,
+    request: &Request<Incoming>,
+) -> Option<Response<ResponseBody>> {
+    if metrics::serves(request.uri().path()) {
+        return Some(metrics::serve(connection, request));
+    }
+    if connection.shared.metrics_access.is_exclusive() {
+        let message = "only /metrics is served here";
+        return Some(text_response(StatusCode::NOT_FOUND, message.to_owned()));
+    }
+    let console = connection.shared.nacos_console.as_ref();
+    if let Some(response) = console.and_then(|console| console.serve(request)) {
+        return Some(response);
+    }
+    if connection.shared.is_console_port && !nacos_console::is_console_api(request.uri().path()) {
+        let message = "only the files of --nacos-console, /v3/console and /v3/auth are served here";
+        return Some(text_response(StatusCode::NOT_FOUND, message.to_owned()));
+    }
+    web_console::serves(request.uri().path()).then(|| web_console::serve(request))
+}
+
 async fn respond(
     connection: &Arc<HttpConnection>,
     request: Request<Incoming>,
 ) -> Result<Response<ResponseBody>, Rejection> {
     check_head(connection, &request)?;
-    if metrics::serves(request.uri().path()) {
-        return Ok(metrics::serve(connection, &request));
-    }
-    if connection.shared.metrics_access.is_exclusive() {
-        let message = "only /metrics is served here";
-        return Ok(text_response(StatusCode::NOT_FOUND, message.to_owned()));
-    }
-    if web_console::serves(request.uri().path()) {
-        return Ok(web_console::serve(&request));
+    if let Some(response) = respond_without_session(connection, &request) {
+        return Ok(response);
     }
     let forwarded = connection.forwarded_address(request.headers());
     let (mut head, body) = request.into_parts();

@@ -13,6 +13,7 @@ use crate::{
     http::{connection::SharedState, listener::HttpListener, origins::OriginPolicy},
     load_report, log, machine_load,
     metrics::{self, MetricsAccess, requests::RequestCounters},
+    nacos_console::{NacosConsole, NacosConsoleError},
     name_server::NameServer,
     password_reset,
     peer::{
@@ -65,6 +66,9 @@ pub enum StartError {
     /// TLS for clients could not be configured.
     #[error("cannot configure TLS for clients: {0}")]
     ClientTls(TlsError),
+    /// The files of the console of Nacos cannot be served.
+    #[error("cannot serve the directory of --nacos-console: {0}")]
+    NacosConsole(#[from] NacosConsoleError),
     /// The operating system did not provide a thread, randomness or an address.
     #[error("cannot get {resource} from the operating system: {problem}")]
     System {
@@ -93,6 +97,8 @@ pub struct RunningServer {
     pub peer: Option<SocketAddr>,
     /// Listen address for metrics only, if open.
     pub metrics: Option<SocketAddr>,
+    /// Listen address for the console of Nacos only, if open.
+    pub console: Option<SocketAddr>,
     /// Listen address for DNS, if open.
     pub dns: Option<SocketAddr>,
     stores: Vec<StoreHandle>,
@@ -124,16 +130,21 @@ impl BoundServer {
         Ok(tls.map_err(StartError::ClientTls)?.map(Arc::new))
     }
 
+    fn nacos_console(&self) -> Result<Option<Arc<NacosConsole>>, StartError> {
+        let console = self.settings.nacos_console.as_deref().map(NacosConsole::load);
+        Ok(console.transpose()?.map(Arc::new))
+    }
+
     /// Starts the server behind the open listeners.
     ///
     /// # Errors
     /// If the disk, a thread or randomness is not available. Nothing keeps running then.
     pub async fn start(self) -> Result<RunningServer, StartError> {
         let cluster = self.cluster_settings().await?;
-        let tls = self.tls()?;
-        let client_tls = self.client_tls()?;
+        let (tls, client_tls) = (self.tls()?, self.client_tls()?);
         let listen_addresses = self.listen_addresses();
-        let Self { settings, source, api, grpc, metrics, udp, dns, peer, cache } = self;
+        let nacos_console = self.nacos_console()?;
+        let Self { settings, source, api, grpc, metrics, console, udp, dns, peer, cache } = self;
         metrics::record_start();
         let clock = Clock::start();
         let mut rng = Rng::from_seed(random_seed()?);
@@ -154,6 +165,7 @@ impl BoundServer {
             grpc: grpc.as_ref().map(|listener| listener.address),
             peer: peer.as_ref().and_then(|socket| socket.local_addr().ok()),
             metrics: metrics.as_ref().map(|listener| listener.address),
+            console: console.as_ref().map(|listener| listener.address),
             dns: dns.as_ref().map(|server| server.address),
             host: host.clone(),
             clock,
@@ -183,11 +195,11 @@ impl BoundServer {
         let shared = SharedState {
             stores: server.stores.iter().map(|store| store.metrics.clone()).collect(),
             tls: client_tls,
+            nacos_console,
             certificates: certificates.clone(),
             ..shared_state(&settings, host.clone(), clock, peer_log)
         };
-        let metrics = metrics.map(HttpListener::for_metrics);
-        let listeners = [api, grpc, metrics].into_iter().flatten();
+        let listeners = [api, grpc, metrics, console].into_iter().flatten();
         let shared = server.spawn_listeners(listeners, shared, permits, &phase);
         let rng = server.rng.fork();
         let reloader =
@@ -231,6 +243,8 @@ fn shared_state(
         proxies: Arc::default(),
         metrics_access: MetricsAccess::new(None),
         origin_policy: Arc::new(OriginPolicy { allowed: Vec::new(), login: true }),
+        nacos_console: None,
+        is_console_port: false,
         peer_log,
         stores: Arc::default(),
         tls: None,

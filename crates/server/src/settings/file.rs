@@ -35,6 +35,7 @@ pub(super) struct File {
     #[serde(deserialize_with = "word")]
     pub(super) auth: Option<Auth>,
     pub(super) allowed_origins: Vec<String>,
+    pub(super) nacos_console: Option<PathBuf>,
     pub(super) admin_password_file: Option<PathBuf>,
     pub(super) metrics_token_file: Option<PathBuf>,
     pub(super) trusted_proxies: Option<Vec<String>>,
@@ -62,6 +63,7 @@ pub(super) struct FileListen {
     pub(super) grpc: Option<String>,
     pub(super) peer: Option<String>,
     pub(super) metrics: Option<String>,
+    pub(super) console: Option<String>,
     pub(super) redis: Option<String>,
     pub(super) dns: Option<String>,
 }
@@ -121,6 +123,7 @@ const KEYS: &[(&str, &[&str])] = &[
             "tls",
             "auth",
             "allowed_origins",
+            "nacos_console",
             "admin_password_file",
             "metrics_token_file",
             "trusted_proxies",
@@ -131,7 +134,7 @@ const KEYS: &[(&str, &[&str])] = &[
             "limits",
         ],
     ),
-    ("listen", &["api", "grpc", "peer", "metrics", "redis", "dns"]),
+    ("listen", &["api", "grpc", "peer", "metrics", "console", "redis", "dns"]),
     (
         "cache",
         &[

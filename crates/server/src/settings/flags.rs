@@ -58,6 +58,9 @@ pub struct Flags {
     /// Serve only metrics on this address, without a login unless --metrics-token-file is set [default: disabled]
     #[arg(long, value_name = "ADDR", env = "TRINE_LISTEN_METRICS")]
     pub listen_metrics: Option<String>,
+    /// Serve only the console of Nacos 3 on this address, without /nacos in its paths [default: disabled]
+    #[arg(long, value_name = "ADDR", env = "TRINE_LISTEN_CONSOLE")]
+    pub listen_console: Option<String>,
     /// Answer DNS queries for services on this address, without a login; the port is 5353 unless given [default: disabled]
     #[arg(long, value_name = "ADDR", env = "TRINE_LISTEN_DNS")]
     pub listen_dns: Option<String>,
@@ -146,6 +149,9 @@ pub struct Flags {
     /// Allow web pages of this origin, as SCHEME://HOST:PORT; can be repeated
     #[arg(long, value_name = "ORIGIN", env = "TRINE_ALLOWED_ORIGINS", value_delimiter = ',')]
     pub allowed_origins: Vec<String>,
+    /// Serve the official console of Nacos 2 or 3 from the files in this directory, under /nacos/
+    #[arg(long, value_name = "DIR", env = "TRINE_NACOS_CONSOLE")]
+    pub nacos_console: Option<PathBuf>,
     /// Read the password of the first administrator from this file
     #[arg(long, value_name = "FILE", env = "TRINE_ADMIN_PASSWORD_FILE")]
     pub admin_password_file: Option<PathBuf>,

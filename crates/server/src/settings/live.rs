@@ -49,6 +49,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "log.level" log_level: Immediate;
     "data, memory" data: Restart;
     "listen" listen: Restart;
+    "nacos_console" nacos_console: Restart;
     "listen.redis, cache.cluster, cache.stores, cache.persist, cache.primary_user, cache.primary_password_file" cache: Restart;
     "tls.cert, tls.key, tls.client_ca" tls: Restart;
     "dns" dns: Restart;
@@ -114,6 +115,7 @@ mod tests {
         let file = || "file".into();
         other.data = Some(file());
         other.listen.api = None;
+        other.nacos_console = Some(file());
         other.dns.ttl_s += 1;
         other.cache.cluster = CacheCluster::Single;
         other.cache_memory.bytes_max += 1;

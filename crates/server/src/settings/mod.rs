@@ -51,6 +51,8 @@ pub struct Listen {
     pub peer: Option<SocketAddr>,
     /// Metrics only.
     pub metrics: Option<SocketAddr>,
+    /// The console of Nacos 3 only, without the context path `/nacos`.
+    pub console: Option<SocketAddr>,
     /// DNS, by UDP and TCP.
     pub dns: Option<SocketAddr>,
 }
@@ -67,7 +69,9 @@ impl Listen {
         let peer = address("listen-peer", &peer.unwrap_or_else(|| format!("0.0.0.0:{PEER_PORT}")))?;
         let metrics = either(&flags.listen_metrics, &file.listen.metrics).unwrap_or_default();
         let metrics = address("listen-metrics", &metrics)?;
-        Ok(Self { api, grpc, peer, metrics, dns: dns::listen_address(flags, file)? })
+        let console = either(&flags.listen_console, &file.listen.console).unwrap_or_default();
+        let console = address("listen-console", &console)?;
+        Ok(Self { api, grpc, peer, metrics, console, dns: dns::listen_address(flags, file)? })
     }
 }
 
@@ -94,6 +98,8 @@ pub struct Settings {
     pub auth: Auth,
     /// Origins of web pages that can use this server, in addition to its own.
     pub allowed_origins: Vec<Origin>,
+    /// Directory with the files of an official console of Nacos.
+    pub nacos_console: Option<PathBuf>,
     /// Password of the first administrator; generated if `None`.
     pub admin_password: Option<String>,
     /// Token for reading the metrics from other machines.
@@ -185,6 +191,7 @@ impl Settings {
             tls_plaintext,
             auth: flags.auth.or(file.auth).unwrap_or(Auth::On),
             allowed_origins: read_origins(flags.allowed_origins, file.allowed_origins)?,
+            nacos_console: flags.nacos_console.or(file.nacos_console),
             admin_password: password_file
                 .map(|path| read_password(&path, password_chars_min))
                 .transpose()?,
@@ -194,11 +201,7 @@ impl Settings {
                 password_chars_min,
                 ..limit_table::resolve(flags.limits, file.limits)?
             },
-            stop_timeout: flags
-                .stop_timeout
-                .or(file.stop_timeout)
-                .map_or(Ok(STOP_TIMEOUT), |text| limit_table::parse_time(&text))
-                .map_err(|problem| SettingsError::Value { name: "stop-timeout", problem })?,
+            stop_timeout: read_stop_timeout(flags.stop_timeout.or(file.stop_timeout))?,
             log_format: flags.log_format.or(file.log.format).unwrap_or_default(),
             log_level: flags.log_level.or(file.log.level),
         })
@@ -232,6 +235,7 @@ impl Settings {
                 grpc: None,
                 peer: None,
                 metrics: None,
+                console: None,
                 dns: None,
             },
             dns: ::dns::Zone::default(),
@@ -242,6 +246,7 @@ impl Settings {
             tls_plaintext: Plaintext::Allow,
             auth: Auth::On,
             allowed_origins: Vec::new(),
+            nacos_console: None,
             admin_password: Some(admin_password.to_owned()),
             metrics_token: None,
             proxies: Proxies::default(),
@@ -289,6 +294,11 @@ fn read_origins(flags: Vec<String>, file: Vec<String>) -> Result<Vec<Origin>, Se
     let given = if flags.is_empty() { file } else { flags };
     let invalid = |problem| SettingsError::Value { name: "allowed-origins", problem };
     given.iter().map(|text| text.parse().map_err(invalid)).collect()
+}
+
+fn read_stop_timeout(given: Option<String>) -> Result<Duration, SettingsError> {
+    let timeout = given.map_or(Ok(STOP_TIMEOUT), |text| limit_table::parse_time(&text));
+    timeout.map_err(|problem| SettingsError::Value { name: "stop-timeout", problem })
 }
 
 fn check_password_chars(given: Option<usize>) -> Result<usize, SettingsError> {

@@ -1,7 +1,9 @@
 //! Several servers in one process, linked over loopback. Changes at one node must appear at the others.
 #![allow(missing_docs, clippy::disallowed_methods)]
 
+mod admin_api;
 mod cache;
+mod consoles;
 mod drain;
 #[allow(dead_code, reason = "other tests need other parts of it")]
 #[path = "../attacks/grpc_client.rs"]

@@ -39,8 +39,8 @@ pub(super) fn node_settings(base: &Settings, nodes: u16) -> Result<Vec<Settings>
 
 fn settings_of_node(base: &Settings, node: u16) -> Result<Settings, String> {
     let mut settings = base.clone();
-    let Listen { api, grpc, peer, metrics, dns } = &mut settings.listen;
-    let addresses = [api, grpc, peer, metrics, dns];
+    let Listen { api, grpc, peer, metrics, console, dns } = &mut settings.listen;
+    let addresses = [api, grpc, peer, metrics, console, dns];
     for address in addresses.into_iter().flatten() {
         *address = shift_port(*address, node * PORT_DISTANCE)?;
     }

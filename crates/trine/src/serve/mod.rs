@@ -197,6 +197,7 @@ fn with_advice(error: &StartError) -> String {
         }
         StartError::PeerTls(_) => "check --peer-tls-cert, --peer-tls-key and --peer-tls-ca",
         StartError::ClientTls(_) => "check --tls-cert, --tls-key and --tls-client-ca",
+        StartError::NacosConsole(_) => "correct the directory, or start without --nacos-console",
         StartError::NoPorts => "",
         // The error explains the recovery. The advice adds what to do with the old directory.
         StartError::Host(host::StartError::Disk(storage::Error::Corrupt { .. })) => {
@@ -223,7 +224,7 @@ fn fail(code: u8, what: &str, why: &str) -> ExitCode {
 }
 
 fn is_loopback(settings: &Settings) -> bool {
-    let Listen { api, grpc, peer, metrics, dns } = settings.listen;
-    let addresses = [api, grpc, peer, metrics, dns, settings.cache.listen];
+    let Listen { api, grpc, peer, metrics, console, dns } = settings.listen;
+    let addresses = [api, grpc, peer, metrics, console, dns, settings.cache.listen];
     addresses.into_iter().flatten().all(|address| address.ip().is_loopback())
 }

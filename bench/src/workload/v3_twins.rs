@@ -3,10 +3,11 @@
 use super::{
     config::{self, PUBLISHERS},
     list_http::{self, connections},
-    naming::HOSTS,
+    naming::{self, HOSTS},
     publish_http, read_http, register_http,
 };
 use crate::{
+    grpc::Grpc,
     http::{Http, form},
     load,
     problem::{Problem, WrongReply},
@@ -21,7 +22,7 @@ use serde::{
 use std::time::Duration;
 
 pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
-    // The workloads of v1 also create the service and the config that those of v3 read.
+    // The workloads of v1 also publish the configs that those of v3 use.
     let mut rows = list_http::run(server, length).await?;
     rows.push(list(server, length).await?);
     rows.extend(register_http::run(server, length).await?);
@@ -53,8 +54,10 @@ async fn call<T: DeserializeOwned>(
 }
 
 async fn list(server: &Server, length: Duration) -> Result<Row, Problem> {
+    let mut owner = Grpc::open(server.grpc, None).await?;
+    naming::register_hosts(&mut owner, "listed-v3", HOSTS).await?;
     let operation = async |client: &mut Http, _| {
-        let path = "/nacos/v3/admin/ns/instance/list?serviceName=listed&namespaceId=public";
+        let path = "/nacos/v3/admin/ns/instance/list?serviceName=listed-v3&namespaceId=public";
         let is_complete = |hosts: Vec<IgnoredAny>| hosts.len() == usize::from(HOSTS);
         call(client, (Method::GET, path, String::new()), is_complete).await
     };

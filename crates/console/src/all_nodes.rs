@@ -26,7 +26,7 @@ pub(crate) struct AllNodes<T> {
 }
 
 impl<T: Merge> AllNodes<T> {
-    /// `uri` comes from `HttpRequest::all_nodes`.
+    /// `uri` is the path and query to send to the nodes, as `HttpRequest::all_nodes` returns it.
     pub(crate) fn new(uri: Arc<str>) -> Self {
         Self { uri, response: PhantomData }
     }
@@ -61,7 +61,7 @@ pub(crate) fn request(principal: &Principal, by: Requester, uri: Arc<str>) -> ed
 
 /// Merges the responses of all nodes. If this node itself answered with a problem, for example about an unknown
 /// service, returns that response as an error for the client. Status 410 is an exception: this node no longer stores
-/// the requested time, and the responses of the other nodes are enough.
+/// the requested time, so only the responses of the other nodes are merged.
 pub(crate) fn merge<T: Merge>(
     own: NodeId,
     responses: Vec<(NodeId, NodeResponse)>,

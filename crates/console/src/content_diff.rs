@@ -1,7 +1,7 @@
 //! Differences between two contents of a config: by key if the content type has keys, otherwise by line.
 //!
-//! Keys are paths such as `server.port` or `items.0.name`. Comments and formatting have no keys, so a change of them
-//! alone is no difference. Only in YAML, a comment behind a value belongs to the value.
+//! Keys are paths such as `server.port` or `items.0.name`. Comments and formatting have no keys, so the comparison by
+//! key ignores them. The exception is a YAML comment behind a value, which counts as part of the value.
 
 mod budget;
 mod keys;

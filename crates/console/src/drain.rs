@@ -10,7 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Subscribers of all nodes during a drain.
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
-    /// Whether a watch over HTTP counts as confirmed when the list was sent, because it cannot confirm a list.
+    /// Whether a watch over HTTP counts as confirmed as soon as the list was sent to it. Such a watch cannot confirm a
+    /// list itself.
     accepts_sent: bool,
     /// Version of the first list without the instance, by node.
     lists: BTreeMap<String, u64>,
@@ -177,7 +178,8 @@ mod tests {
         assert_eq!(update(&mut progress, state(49, 9, true)), (both, false), "n2 still lists it");
         let only_b = vec![("b".to_owned(), Confirmed)];
         assert_eq!(update(&mut progress, state(49, 9, false)), (only_b, false));
-        // The list of n1 has changed since then, but not even the old version contains the instance.
+        // The list of n1 is now at version 60. Confirming version 50 is enough, because that version already lacks the
+        // instance.
         let mut newer = state(50, 9, false);
         newer.lists[0].version = 60;
         assert_eq!(update(&mut progress, newer), (vec![("a".to_owned(), Confirmed)], true));

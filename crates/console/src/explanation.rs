@@ -48,8 +48,8 @@ pub(crate) struct Explanation {
 }
 
 impl Explanation {
-    /// Position of the main cause. For an existing subject, the first cause only explains why it exists. The second
-    /// one, if any, explains a problem, so it matters more.
+    /// Position of the main cause in `causes`. For an existing subject, the first cause only explains why it exists. A
+    /// second cause explains a problem, so it is the main one.
     fn main(&self) -> usize {
         usize::from(self.exists && self.causes.len() > 1)
     }

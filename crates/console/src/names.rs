@@ -44,7 +44,8 @@ pub(crate) fn data_id(text: &str) -> Result<Arc<str>, Problem> {
 /// be read and deleted here.
 pub(crate) fn visible(what: &str, text: &str) -> Result<(), Problem> {
     let Some(hidden) = text.chars().find(|c| edge::is_invisible(*c)) else { return Ok(()) };
-    // Some of these characters would change the direction of the whole message.
+    // The error shows the name without invisible characters, because some of them would reverse the text direction of
+    // the whole message.
     let shown: String = text.chars().filter(|c| !edge::is_invisible(*c)).take(80).collect();
     Err(Problem::invalid(
         format!("`{shown}` is not a valid {what}"),

@@ -150,7 +150,8 @@ fn permission(right: &Right, token: TokenRule) -> String {
 fn request_body(route: &Route) -> Value {
     let Some(body) = &route.description.body else { return Value::Null };
     let (schema, example) = match body.schema {
-        // Inline, because a type can have other optional fields in a request than in a response.
+        // The schema is inlined instead of shared, because a type can have different optional fields in a request and
+        // in a response.
         Some(schema) => {
             let settings = SchemaSettings::draft2020_12().with(|settings| {
                 settings.inline_subschemas = true;

@@ -18,7 +18,7 @@ pub(crate) struct Problem {
     pub(crate) allow: Option<Box<str>>,
     /// Oldest time that can be requested, in Unix milliseconds, if the requested one is older.
     oldest_ms: Option<NonZeroU64>,
-    /// Reason of a denied request, and the user that it names.
+    /// Reason why the request was denied, and the user name in the request.
     pub(crate) denial: Option<(Denial, Arc<str>)>,
 }
 

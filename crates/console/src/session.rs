@@ -49,7 +49,7 @@ pub struct Session {
     now: Now,
     /// Greatest log index in any response so far.
     seen: LogIndex,
-    /// Limit at which a request was refused, until the host reads it.
+    /// Limit that caused the refusal of a request. Kept until the host reads it.
     pub(crate) rejected: Option<Limit>,
     /// Request and node of a read that another node has forwarded, such as `GET /v1/status on n1`, for problem reports.
     /// If it is set, the response must fit into a message between nodes (`NODE_RESPONSE_BYTES_MAX`).
@@ -97,7 +97,7 @@ pub(crate) struct Call {
     /// Log index that the client has seen so far.
     seen: LogIndex,
     operation: Box<dyn Operation>,
-    /// Service that the call subscribed to, until it becomes a stream.
+    /// Service that the call has subscribed to. If the call becomes a stream, the stream takes over the subscription.
     pub(crate) subscribed: Option<ServiceKey>,
     /// Whether the client no longer waits for the response. The operation still continues, for example to count a wrong
     /// password.

@@ -55,7 +55,7 @@ pub(crate) enum Watch {
 #[derive(Debug)]
 pub(crate) struct Stream {
     pub(crate) watch: Watch,
-    /// Checked before each chunk. If the token has expired or the right was revoked, the stream ends.
+    /// Login token, checked before each chunk. If the token has expired or the right was revoked, the stream ends.
     pub(crate) token: Option<Arc<str>>,
     pub(crate) right: Right,
     pub(crate) location: String,
@@ -121,7 +121,8 @@ impl Watch {
         }
     }
 
-    /// Next event, if the client has not received the newest state. A task has no single events.
+    /// Next event, if the client has not received the newest state. Always `None` for a task, whose events come from
+    /// `RunningTask::take_events`.
     pub(crate) fn next_event(&mut self, views: &dyn Views) -> Option<ServerEvent> {
         match self {
             Self::Service { clusters, newest, sent, key: _ } => {
@@ -196,7 +197,8 @@ impl Stream {
         }
     }
 
-    /// Whether a task waits for a reply. Its events must not wait for a keep-alive comment.
+    /// Whether a task waits for a reply. No keep-alive comment is sent meanwhile, because a comment in flight would
+    /// delay the next events of the task.
     pub(crate) fn awaits_reply(&self) -> bool {
         matches!(&self.watch, Watch::Task(running) if running.awaits_reply())
     }

@@ -72,7 +72,7 @@ pub enum Output {
     StreamChunk {
         /// Id of the request.
         call: CallId,
-        /// One or more complete events.
+        /// One or more complete events, or a part of a file.
         chunk: Bytes,
     },
     /// End of a streamed body. The last chunk may still be in flight.

@@ -30,7 +30,7 @@ pub(crate) enum Await {
     Reply(Box<edge::Request>),
     /// This time.
     Time(Instant),
-    /// The client, until it has received everything so far.
+    /// The client's receipt of all events so far.
     Sent,
     /// Nothing: the task has ended.
     Nothing,

@@ -67,7 +67,7 @@ impl Default for Zone {
             domain: "nacos".to_owned(),
             namespace: "public".into(),
             default_group: "DEFAULT_GROUP".into(),
-            // Nacos uses 60 s, for which a resolver then returns the address of a dead instance.
+            // Nacos uses 60 s, so resolvers can return the address of a dead instance for that long.
             ttl_s: 5,
         }
     }

@@ -1,4 +1,4 @@
-//! Finds the meaning of a name.
+//! Resolves a queried name to a service, a group, an address or the domain itself.
 
 use crate::{Zone, records};
 use naming::{ServiceKey, ServiceView};
@@ -10,7 +10,7 @@ const SPELLINGS_MAX: usize = 16;
 
 /// Read access to the registry.
 pub trait Registry {
-    /// Whether the lists are complete. Until then, a missing service may exist.
+    /// Whether the service lists are complete. Until then, a service that is not found may still exist.
     fn is_ready(&self) -> bool;
     /// The service with the smallest key that is not below `key`.
     fn first_service_from(&self, key: &ServiceKey) -> Option<Arc<ServiceView>>;
@@ -45,7 +45,7 @@ impl Zone {
                 .or_else(|| self.groups(registry, name).first().map(|_| Target::Group))
                 .unwrap_or(Target::Missing),
             [.., name, group] => (self.service(registry, group, name))
-                // `_http._tcp.orders` (RFC 2782)
+                // In a name like `_http._tcp.orders` (RFC 2782), the last label is a service of the default group.
                 .or_else(|| name.starts_with('_').then(|| in_default_group(group)).flatten())
                 .unwrap_or(Target::Missing),
         }

@@ -9,7 +9,7 @@ use simple_dns::{
 };
 use std::net::IpAddr;
 
-/// Maximum number of instances in an answer, as in Nacos. Of more instances, each answer has a random choice.
+/// Maximum number of instances in an answer, as in Nacos. If a service has more, each answer contains a random subset.
 pub const RECORDS_MAX: usize = 20;
 const TARGET_PREFIX: &str = "_nacos-ip-";
 
@@ -22,7 +22,8 @@ pub(crate) struct Answer {
 }
 
 impl Zone {
-    /// Instances with a host name instead of an IP address are left out, as in Nacos.
+    /// Answers for the instances of a service. Instances with a host name instead of an IP address are left out, as in
+    /// Nacos.
     pub(crate) fn instances(
         &self,
         name: &Name<'static>,
@@ -68,7 +69,7 @@ impl Zone {
         Answer { record: self.record(name, data), additional }
     }
 
-    /// Only `minimum` has an effect, because the zone has no secondary servers.
+    /// SOA record of the zone. Only its field `minimum` has an effect, because the zone has no secondary servers.
     pub(crate) fn start_of_authority(&self) -> Record {
         let data = RData::SOA(SOA {
             mname: self.name(None),

@@ -26,7 +26,7 @@ pub enum Transport {
 }
 
 impl Zone {
-    /// Returns the response to a message. A message without a header gets none. Neither does a response, because two
+    /// Returns the response to a query. Returns none if the message has no header or is itself a response, because two
     /// servers could otherwise answer each other forever.
     #[must_use]
     pub fn respond(
@@ -77,7 +77,7 @@ impl Zone {
     ) -> Result<Vec<Answer>, RCODE> {
         let kind = match (question.qclass, question.qtype) {
             (QCLASS::CLASS(CLASS::IN), QTYPE::TYPE(kind)) => kind,
-            // One set of records is a valid answer (RFC 8482 §4.1).
+            // A query for ANY gets only the A records, which RFC 8482 §4.1 allows.
             (QCLASS::CLASS(CLASS::IN), QTYPE::ANY) => TYPE::A,
             (_, _) => return Err(RCODE::Refused),
         };
@@ -104,7 +104,8 @@ fn parse_failure(error: SimpleDnsError) -> RCODE {
     }
 }
 
-/// The version of EDNS is not checked, because `simple_dns` 0.13 reads it from the byte that has the flag for DNSSEC.
+/// Checks that the query can be answered. The EDNS version is not checked, because `simple_dns` 0.13 reads it from the
+/// wrong byte, the one with the DNSSEC flag.
 fn check(query: &Packet<'_>, registry: &dyn Registry) -> Result<(), RCODE> {
     if query.opcode() != OPCODE::StandardQuery {
         Err(RCODE::NotImplemented)
@@ -115,7 +116,8 @@ fn check(query: &Packet<'_>, registry: &dyn Registry) -> Result<(), RCODE> {
     }
 }
 
-/// A cut response keeps as many answers as fit, because some resolvers cannot use TCP.
+/// Encodes a response. If it must be truncated, it keeps as many answers as fit, because some resolvers cannot retry
+/// over TCP.
 fn encode(mut response: Packet<'_>, answers: Vec<Answer>, bytes_max: usize) -> Option<Vec<u8>> {
     for Answer { record, additional } in answers {
         response.answers.push(record);

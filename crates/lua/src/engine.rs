@@ -47,7 +47,8 @@ impl Engine<'_> {
         let ended = lua.scope(|scope| {
             let native = functions::register(&lua, scope, &host)?;
             lua.set_named_registry_value(PAUSE, native.get::<Function>(PAUSE)?)?;
-            // The parser does not keep the chunk name alive, but the registry does.
+            // Stores the chunk name in Lua's registry to protect it from garbage collection, because the parser does
+            // not.
             lua.set_named_registry_value(SCRIPT, SCRIPT)?;
             let sandbox = Sandbox::new(&lua, native)?;
             lua.set_memory_limit(MEMORY_BYTES_MAX)?;

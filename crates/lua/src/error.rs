@@ -64,7 +64,8 @@ pub(crate) fn error_table(lua: &Lua, text: &[u8]) -> mlua::Result<mlua::Table> {
     Ok(table)
 }
 
-/// Makes an error begin with its code: `-CODE text` loses the `-`, and any other text gets the code `ERR`.
+/// Normalizes the text of an error reply so that it begins with a code: `-CODE text` loses the `-`, and any other text
+/// gets the code `ERR`.
 pub(crate) fn complete(error: &[u8]) -> Vec<u8> {
     let error = error.trim_ascii_end();
     match error.strip_prefix(b"-") {

@@ -44,7 +44,7 @@ impl Interpreter {
                 != matches!(input, Input::Run(_) | Input::Define(..) | Input::Forget(_)),
             "the interpreter runs one script at a time"
         );
-        // A panic ends the coroutine, not the store.
+        // A panic is caught, so that it ends only the interpreter and not the store.
         let routine = &mut self.routine;
         let resumed = panic::catch_unwind(AssertUnwindSafe(|| routine.resume(Some(input))));
         let Ok(CoroutineResult::Yield(output)) = resumed else {

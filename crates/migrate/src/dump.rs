@@ -10,7 +10,7 @@ use crate::{Gap, Inventory};
 use std::collections::BTreeMap;
 use tables::Tables;
 
-/// First words of a dump, and of its last line. `mysqldump --skip-comments` writes neither.
+/// Possible first words of a dump; `END` begins its last line. `mysqldump --skip-comments` writes neither.
 const BEGINNINGS: [&str; 2] = ["-- MySQL dump ", "-- MariaDB dump "];
 const END: &str = "-- Dump completed";
 
@@ -26,7 +26,8 @@ pub enum Error {
     /// No database has configs.
     #[error("it has no rows of the table config_info, so it is no dump of Nacos")]
     NoConfigs,
-    /// The requested database has no configs, or several have some and none was requested. Names those that have some.
+    /// The requested database has no configs, or several databases have configs and none was requested. Contains the
+    /// names of the databases with configs.
     #[error("it has configs in these databases: {}", .0.join(", "))]
     Databases(Vec<String>),
 }
@@ -124,7 +125,7 @@ mod tests {
         assert_eq!(content(&both, None), Err(Error::Databases(names.clone())));
         assert_eq!(content(&both, Some("test")), Err(Error::Databases(names)));
         assert_eq!(content(&both, Some("prod")), Ok("prod".to_owned()));
-        // Two files in one, without names of databases.
+        // Two dumps are concatenated, and neither names its database.
         let row = "INSERT INTO `config_info` VALUES ('app','G','a');\n";
         let error = content(&[TABLE, row, TABLE, row].concat(), None).expect_err("two dumps");
         assert!(error.to_string().contains("config_info twice"), "{error}");

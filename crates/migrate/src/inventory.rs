@@ -23,7 +23,8 @@ pub struct Inventory {
     pub grants: BTreeSet<Grant>,
     /// Permissions of the roles.
     pub permissions: BTreeSet<RolePermission>,
-    /// Past versions of the configs, oldest first. Running servers give them on request: `nacos::Source::history`.
+    /// Past versions of the configs, oldest first. For a running server, `nacos::Source::history` reads them
+    /// separately.
     pub history: BTreeMap<ConfigKey, Vec<PastVersion>>,
     /// Data that the source refuses to return, or does not offer.
     pub gaps: Vec<Gap>,
@@ -111,12 +112,13 @@ pub struct Gap {
     pub data: String,
     /// Answer of the source.
     pub reason: String,
-    /// Whether no source of this kind gives the data. Otherwise another run, or another user, can bring it.
+    /// Whether the gap is expected, so that it does not fail the migration. If false, another run or another user may
+    /// be able to read the data.
     pub is_normal: bool,
 }
 
 impl Gap {
-    /// Data that the source has listed, but could not be found afterwards.
+    /// Gap for an item that the source has listed, but then reported as missing.
     pub(crate) fn of_removed(data: String) -> Self {
         let reason = "the source lists it, but answers that it does not exist".to_owned();
         Self { data, reason, is_normal: false }

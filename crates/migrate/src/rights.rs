@@ -17,7 +17,7 @@ impl Inventory {
         for name in names {
             let Some(user) = self.users.get_mut(&name) else { continue };
             let Some(hash) = &user.password_hash else { continue };
-            // The form is checked first, because a hash can demand hours of work.
+            // The hash is validated first, because verifying a hash with a high bcrypt cost can take hours.
             let is_default = access::check_bcrypt_hash(hash).is_ok()
                 && [DEFAULT_PASSWORD, &name]
                     .iter()

@@ -17,12 +17,12 @@ const SERVICES: u64 = 1_000;
 const HOSTS_EACH: u64 = 100;
 /// Number of requests of each kind.
 const REQUESTS: u64 = 2_000;
-/// The first connections own all instances that exist from the beginning.
+/// Number of connections that own the instances that exist from the beginning.
 const FIRST_CONNECTIONS: u64 = 10;
 /// Interval between two requests.
 const INTERVAL: Duration = Duration::from_micros(20);
 
-/// A service key with texts of its own, as the edges decode it.
+/// A service key with newly allocated strings, like a key that an edge has decoded.
 fn service(number: u64) -> ServiceKey {
     let name = format!("com.example.shop.service-{}", number % SERVICES);
     ServiceKey { namespace: "public".into(), group: "DEFAULT_GROUP".into(), name: name.into() }
@@ -139,7 +139,7 @@ macro_rules! counted {
         $(
             #[inline(never)]
             fn $name(node: &mut Node, inputs: Vec<Input>) {
-                // Functions with the same code would be merged.
+                // Makes the code of each function unique, because the compiler would merge identical functions.
                 std::hint::black_box(stringify!($name));
                 node.run(inputs);
             }

@@ -120,8 +120,8 @@ impl Naming {
         Ok(Reply::Published { registrations, last })
     }
 
-    /// A page ends at the end of a service. It stays small enough, because connections have a limit and an HTTP client
-    /// has one instance per service.
+    /// Returns a page of a client's registrations. A service is never split across pages. Pages still stay small,
+    /// because a connection has a limited number of instances and an HTTP client has one per service.
     fn registrations_after(
         &self,
         client: ClientId,

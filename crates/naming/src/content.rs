@@ -66,7 +66,7 @@ pub(crate) fn updated_list(
     addresses: &[Arc<InstanceAddress>],
     instance_at: impl Fn(&Arc<InstanceAddress>) -> Option<Arc<Instance>>,
 ) -> Option<Vec<Arc<Instance>>> {
-    // An insertion must not copy the list again.
+    // The copy has spare capacity, so that insertions do not reallocate it.
     let copy = || {
         let mut list = Vec::with_capacity(former.len() + addresses.len());
         list.extend_from_slice(former);

@@ -6,7 +6,7 @@ use distro::RecordState;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, hash::Hasher, sync::Arc};
 
-/// A page of checksums ends after the service that reaches this total number of instances.
+/// Number of instances at which a page of checksums ends. The service that reaches this total is still included.
 pub(crate) const DIGESTED_INSTANCES_PER_PAGE: usize = 20_000;
 
 /// Checksum of a service. It is equal on all nodes that list the same instances.

@@ -111,7 +111,8 @@ impl Ephemeral {
         );
         let before = self.registrations.len();
         self.registrations.step(context.time.activity(), input);
-        // A new state of an existing record does not change the index.
+        // If a single write leaves the number of records unchanged, it has updated an existing record, so the index
+        // needs no update.
         let is_indexed = is_one_write && self.registrations.len() == before;
         let mut superseded = Vec::new();
         while let Some(output) = self.registrations.poll() {

@@ -69,7 +69,8 @@ impl Naming {
         }
     }
 
-    /// Removes the instance from a full beat that may be old, so that the beat registers nothing.
+    /// Turns a full beat into a light one shortly after a pause of the node. Such a beat may be old, so it must not
+    /// register an instance.
     fn ignore_stale_beat(&self, request: Request) -> Request {
         match request {
             Request::Beat { client, service, full: Some(_), ip, port, cluster_name }

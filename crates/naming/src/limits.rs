@@ -32,7 +32,7 @@ pub const INSTANCES_EDITED_MAX: usize = 10_000;
 pub const CHECKS_AT_ONCE_MAX: usize = 256;
 /// Maximum number of verifications (`trine cluster verify`) that one node runs at once. Further ones are refused.
 pub const VERIFICATIONS_MAX: usize = 16;
-/// Maximum total size of the pieces of a warm-start snapshot that list everything. At the limit writing stops. The
+/// Maximum total size of the pieces that hold the full list of a warm-start snapshot. At the limit, writing stops. The
 /// remaining services are missing from the snapshot until they change.
 pub const WARM_START_BYTES_MAX: usize = 64 << 20;
 

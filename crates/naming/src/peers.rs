@@ -61,7 +61,7 @@ impl PeerMessage {
     pub fn is_awaited(&self) -> bool {
         match &self.0 {
             PeerBody::ForwardRequest(_) | PeerBody::ForwardReply(_) => true,
-            // These must stay behind the deltas. Otherwise records in transit would look like differences.
+            // These messages must not overtake the deltas. Otherwise records in transit would look like differences.
             PeerBody::VerifyRequest(_) | PeerBody::VerifyReply(_) => false,
             PeerBody::Registrations(_)
             | PeerBody::HealthStatuses(_)
@@ -123,8 +123,9 @@ impl Naming {
     pub(crate) fn node_alive(&mut self, owner: NodeId, generation: HybridTime) {
         if owner != self.context.nodes.this {
             self.context.nodes.alive.insert(owner);
-            // A generation starts above all versions that earlier generations may have issued. The clock follows it, so
-            // that subscribers that come from that node do not ignore the views of this one as outdated.
+            // The generation of a peer is later than all versions that it issued before its restart. This node's clock
+            // advances past it, so that subscribers that come from that peer do not ignore this node's views as
+            // outdated.
             self.ephemeral.clock().observe(self.context.time.now(), generation);
         }
         self.ephemeral.step(&mut self.context, Input::OwnerAlive { owner, generation });

@@ -233,7 +233,7 @@ impl Naming {
         self.views.retire_idle(&mut self.context);
         self.replicated.delete_unused_overrides(&mut self.context);
         if !self.is_restoring() {
-            // An incomplete list would make callers drop live instances.
+            // Pushes wait for the end of a restore, because an incomplete list would make callers drop live instances.
             self.views.push_due(&mut self.context);
         }
         let high_water = self.clock_high_water();

@@ -61,7 +61,8 @@ impl Replicated {
         self.state.change(change);
     }
 
-    /// Restores rows of the state tables. At start they take effect at once, those of a snapshot only in `end_restore`.
+    /// Restores rows of the state tables. Rows that are read at start take effect at once. Rows of a received snapshot
+    /// take effect in `end_restore`.
     pub(crate) fn restore(&mut self, context: &mut Context, piece: &[Row]) {
         for row in piece {
             let change = match rows::read(row) {

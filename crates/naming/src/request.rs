@@ -299,6 +299,7 @@ pub enum PushTransport {
     Grpc,
     /// UDP to the address of the subscriber. The client confirms a list, or polls the next one.
     Udp,
-    /// A response over HTTP that stays open. The client cannot confirm a list, so it is only known that it was sent.
+    /// A response over HTTP that stays open. The client cannot confirm a list, so the server knows only that the list
+    /// was sent.
     Http,
 }

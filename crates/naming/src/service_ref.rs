@@ -13,17 +13,17 @@ use std::{
     },
 };
 
-/// Maximum distance between the numbers of a new service and of its neighbour in the order. Without it, each service
-/// added at one end would take half of the remaining numbers.
+/// Maximum distance between the number of a new service and that of its neighbour. Without this limit, each service
+/// added before the first or after the last one would use up half of the free numbers.
 const DISTANCE_MAX: u64 = 1 << 32;
 
-/// Reference to the key of a service. References have the order of their texts, which is also the order in which nodes
-/// exchange records.
+/// Reference to the key of a service. References sort like the texts of their keys, which is also the order in which
+/// nodes exchange records.
 ///
 /// `Views` gives each of its services a number. Numbers have the same order as the texts, so two numbered references are
 /// compared without reading texts. All other references, such as those in messages from peers, have no number.
 ///
-/// Numbers are valid within one registry, so a reference must leave it in serialized form.
+/// Numbers are valid within one registry, so a reference may be passed to another registry only in serialized form.
 #[derive(Clone, Deserialize)]
 #[serde(from = "ServiceKey")]
 pub(crate) struct ServiceRef(Arc<NumberedKey>);
@@ -31,7 +31,7 @@ pub(crate) struct ServiceRef(Arc<NumberedKey>);
 /// The shared part of all references to a service.
 struct NumberedKey {
     key: ServiceKey,
-    /// 0 means none.
+    /// Number that sorts like the key; 0 if the reference has no number.
     number: AtomicU64,
 }
 
@@ -64,8 +64,8 @@ impl ServiceRef {
         }
     }
 
-    /// Removes the number of a service that is no longer in memory. If the service returns, it gets another reference
-    /// with a new number, and old references must still be equal to it.
+    /// Removes the number of a service that is no longer in memory. If the service returns, it gets a new reference
+    /// with another number. Old references then compare by text, so they still equal the new one.
     pub(crate) fn remove_number(&self) {
         self.0.number.store(0, Relaxed);
     }

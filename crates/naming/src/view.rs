@@ -41,7 +41,7 @@ pub(crate) struct Views {
     watchers: Watchers<Pattern>,
     /// Times of the next pushes.
     pushes: BTreeSet<(Instant, ServiceRef)>,
-    /// Earliest time of a push; pushes were switched off until then.
+    /// Time at which pushes were last switched on. No push is due earlier.
     pushes_since: Instant,
     /// Times at which idle services are retired.
     idle: BTreeSet<(Instant, ServiceRef)>,
@@ -61,7 +61,8 @@ impl Views {
     pub(crate) fn find(&self, key: &ServiceKey) -> Option<(&ServiceRef, &Service)> {
         let (near, _) = self.services.first_key_value()?;
         let mut key = key.clone();
-        // Most services have the same namespace and group. Shared texts are compared by their addresses.
+        // Most services have the same namespace and group. Sharing these texts lets the search compare pointers instead
+        // of bytes.
         share(&mut key.namespace, &near.namespace);
         share(&mut key.group, &near.group);
         self.services.get_key_value(&key)
@@ -215,8 +216,8 @@ impl Views {
     }
 }
 
-/// Issues a version for a view that replaces version `former`. Advances the hybrid clock as well, so that its high
-/// water covers the versions of views.
+/// Issues a version for a view that replaces version `former`. Also advances the hybrid clock to this version, so that
+/// the clock's high-water mark is never below the version of a view.
 fn next_version(now: Now, clock: &mut HybridClock, former: u64) -> u64 {
     let version = clock.tick(now).unix_ms().max(former + 1);
     clock.raise(HybridTime::from_unix_ms(version));

@@ -61,7 +61,7 @@ pub struct User {
     pub name: Arc<str>,
     /// Roles of the user.
     pub roles: Vec<Arc<str>>,
-    /// Fingerprint of the password's hash. Another server has the same hash if it has the same fingerprint.
+    /// Fingerprint of the password's hash. Equal fingerprints on two servers mean that both store the same hash.
     #[serde(default)]
     pub password_fingerprint: Arc<str>,
 }

@@ -25,7 +25,7 @@ pub struct Agreement {
     pub nodes: Vec<NodeAgreement>,
     /// Pairs of nodes that differed.
     pub pairs: Vec<PairAgreement>,
-    /// Nodes that did not answer. Differences that other nodes have recorded with them are included.
+    /// Nodes that did not answer. Their differences are still included as far as the other nodes have recorded them.
     pub silent: Vec<String>,
 }
 
@@ -37,8 +37,8 @@ pub struct NodeAgreement {
     pub node: String,
     /// The periods, oldest first.
     pub differed: Vec<Span>,
-    /// Start of the node's own records in this period. They begin with the start of the node. Earlier differences are
-    /// known only from the records of other nodes. Absent if the node did not answer.
+    /// Time from which the node itself has recorded differences in this period. A node loses these records when it
+    /// restarts, so earlier differences come only from the records of other nodes. Absent if the node did not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub known_since: Option<String>,
 }
@@ -59,7 +59,7 @@ pub struct PairAgreement {
 pub struct Span {
     /// Start of the period.
     pub from: String,
-    /// End of the period. Absent if the difference still lasted at the end of the response's period.
+    /// End of the period. Absent if the nodes still differed at `until`, the end of the whole response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
 }

@@ -10,8 +10,8 @@ use std::{
     sync::Arc,
 };
 
-/// Clients that `--auth on` would refuse, while `--auth warn` accepts them. Each node keeps the newest 1 000 since its
-/// start.
+/// Clients that `--auth on` would refuse, while `--auth warn` accepts them. Each node remembers the 1 000 most recent
+/// clients, until it restarts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct AnonymousClients {

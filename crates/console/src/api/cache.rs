@@ -5,7 +5,7 @@ use super::CacheStore;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Numbers of the cache: sums of the stores of all nodes. Counters begin with the start of each store.
+/// Statistics of the cache, summed over the stores of all nodes. Counters are totals since each store started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct CacheStatus {
@@ -15,9 +15,9 @@ pub struct CacheStatus {
     pub keys: u64,
     /// Memory of keys and values.
     pub memory_bytes: u64,
-    /// Limit of this memory; 0 means none.
+    /// Limit of `memory_bytes`; 0 means no limit.
     pub memory_bytes_max: u64,
-    /// Keys that are removed at the limit, as a policy of Redis. If stores differ, their policies with commas.
+    /// Eviction policy, named as in Redis. If the stores have different policies, all of them, separated by commas.
     pub eviction: String,
     /// Whether the keys are on disk: `off`, `loading` after a start, `ok`, or `failing` while the disk refuses changes.
     pub disk: String,
@@ -27,7 +27,7 @@ pub struct CacheStatus {
     pub hits: u64,
     /// Missing keys that commands have tried to read.
     pub misses: u64,
-    /// Keys that were removed because their time was over.
+    /// Keys that were removed because their time to live ended.
     pub expired: u64,
     /// Keys that were removed because the memory was full.
     pub evicted: u64,
@@ -42,16 +42,16 @@ pub struct CacheStatus {
     pub silent: Vec<String>,
 }
 
-/// Part of the keys.
+/// One page of a scan of the keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct CacheKeys {
-    /// Keys that match the pattern. There can be none, and still more to come.
+    /// Keys that match the pattern. A page can be empty although further pages follow.
     pub keys: Vec<String>,
-    /// Value of `cursor` for the next part. Absent at the end of all stores.
+    /// Value of `cursor` for the next page. Absent when all stores have been scanned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<u64>,
-    /// Value of `store` for the next part.
+    /// Value of `store` for the next page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_store: Option<String>,
     /// Nodes and stores whose keys cannot be listed, because they did not answer or belong to no node.
@@ -79,7 +79,7 @@ pub struct CacheKey {
     pub length: usize,
     /// Memory of key and value.
     pub bytes: usize,
-    /// Content of a string; of a long one its first 4 KiB.
+    /// Content of a string, cut off after 4 KiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
 }
@@ -102,7 +102,7 @@ pub struct CacheValue {
 pub struct HotKeys {
     /// Number of sampled commands, at most 1024 of each store.
     pub samples: usize,
-    /// The most frequent keys in them.
+    /// The most frequent keys in the sampled commands.
     pub keys: Vec<HotKey>,
     /// Nodes and stores that did not answer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

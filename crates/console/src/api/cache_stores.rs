@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct CacheStore {
-    /// Node and number of the store, such as `n1/2`. Without a node, its address.
+    /// Node and number of the store, such as `n1/2`. If `node` is absent, the address of the store.
     pub name: String,
     /// Node that runs the store. Absent if the store belongs to no node, or did not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -23,13 +23,14 @@ pub struct CacheStore {
     /// Id of the primary of a replica.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub primary: Option<String>,
-    /// Epoch of its slots, or of those of its primary. The claim with the highest epoch wins.
+    /// Epoch of the store's claim to its slots; for a replica, that of its primary. If several stores claim a slot, the
+    /// highest epoch wins.
     pub epoch: u64,
     /// Whether the store answers on the cluster bus.
     pub health: StoreHealth,
     /// First and last slot of each range that the store owns.
     pub slots: Vec<[u16; 2]>,
-    /// Numbers that only the store itself knows. Absent without a node.
+    /// Statistics that only the store itself reports. Absent if `node` is absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub numbers: Option<StoreNumbers>,
 }
@@ -52,13 +53,13 @@ pub enum StoreRole {
 pub enum StoreHealth {
     /// The store answers.
     Ok,
-    /// Another store has received no answer for a node timeout.
+    /// Another store has received no answer from this store within the cluster's node timeout.
     Suspect,
     /// A majority of the primaries suspects the store.
     Failed,
 }
 
-/// Numbers of a store.
+/// Statistics of a store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct StoreNumbers {
@@ -70,7 +71,8 @@ pub struct StoreNumbers {
     pub offset: u64,
     /// Whether the store refuses commands with keys, because it considers its Redis Cluster down.
     pub cluster_down: bool,
-    /// Remaining time of the write lease in milliseconds; 0 if the store confirms no writes. Absent if it needs none.
+    /// Remaining time of the write lease in milliseconds; 0 if the store may not acknowledge writes. Absent if the
+    /// store needs no lease.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lease_ms: Option<u64>,
     /// Whether a replica receives the changes of its primary. Absent for a primary.

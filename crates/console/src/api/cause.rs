@@ -40,7 +40,7 @@ pub enum Trigger {
     },
 }
 
-/// Cause of a state: an id with its values. Each id occurs in one group only.
+/// Cause of a state: an id with its values. Ids are unique across all kinds of causes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(untagged)]
@@ -166,9 +166,10 @@ pub enum MissingCause {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         silent: Vec<String>,
     },
-    /// The node has links to at most half of the nodes, so it has hidden the instances of the other nodes' clients.
+    /// The node has links to at most half of the nodes, so it has hidden the instances that were registered at other
+    /// nodes.
     LinkCut {
-        /// The node without links.
+        /// The node that is cut off.
         node: String,
         /// Time when the instance was hidden.
         at: Time,
@@ -256,7 +257,7 @@ pub enum CallerCause {
     StaleSubscribers {
         /// Number of these subscribers.
         count: usize,
-        /// Application and address of the first ones.
+        /// Application and address of the first few of these subscribers.
         subscribers: Vec<String>,
         /// Time of the oldest list that was not confirmed.
         since: Time,
@@ -377,7 +378,7 @@ pub enum EventGap {
     },
 }
 
-/// Advice for an operator. The description of each value is the reason for the advice.
+/// Advice for an operator. Each value is described by the situation in which the advice is given.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -390,7 +391,7 @@ pub enum Advice {
     CheckAnswers,
     /// A node is down or unreachable.
     CheckNodes,
-    /// The application may never have registered, or under another name.
+    /// The application may never have registered, or may have registered under another name.
     CheckRegistration,
     /// The instance is disabled.
     Enable,

@@ -1,4 +1,4 @@
-//! Rollouts: contents that reach more and more clients.
+//! Rollouts: a new content of a config is given to a growing share of its clients.
 
 use crate::dates::rfc3339;
 #[cfg(test)]
@@ -55,7 +55,8 @@ pub struct Rollout {
     pub steps: Vec<u8>,
     /// Duration of each step, in milliseconds.
     pub interval_ms: u64,
-    /// Service of the guard: `GROUP@@NAME`. Absent if there is no guard, or if the client may not read the service.
+    /// Guard of the rollout, with its service as `GROUP@@NAME`. Absent if there is no guard, or if the client may not
+    /// read the service.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guard: Option<RolloutGuard>,
     /// Guarded instances that have become unhealthy or disappeared since the first step.

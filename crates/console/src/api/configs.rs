@@ -93,8 +93,8 @@ pub struct PlannedChange {
     /// Name of the application that owns the config. Unchanged if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub app: Option<Arc<str>>,
-    /// Encryption key of the new content, itself encrypted by the client. The default is none, because a key belongs to
-    /// one content.
+    /// Encryption key of the new content, itself encrypted by the client. If absent, the config has no key afterwards,
+    /// because the old key fits only the old content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encrypted_data_key: Option<Arc<str>>,
 }

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Data of an event. The name of the event says which one it is.
+/// Data of an event. The name of the event determines the variant.
 #[derive(Clone, Debug, Serialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(untagged)]
@@ -62,7 +62,7 @@ pub struct ServicesVersion {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct LostEvents {
-    /// Time after which events are missing. The next event is the first one that is known again.
+    /// Time after which events are missing. The gap ends with the next journal event in the stream.
     pub since: String,
 }
 

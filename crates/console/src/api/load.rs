@@ -33,8 +33,8 @@ pub struct Load {
 }
 
 impl Load {
-    /// Load of the complete minutes between two times, at most one day. Begins with the first known minute, because the
-    /// node did not run before.
+    /// Load of the complete minutes between two times, at most one day. Leaves out the minutes before the first counted
+    /// one, because the node was not running then.
     pub(crate) fn of_node(minutes: &[edge::LoadMinute], from_ms: u64, to_ms: u64) -> Self {
         let first_known = minutes.first().map_or(u64::MAX, |one| one.minute);
         let known = minutes.iter().map(|one| (one.minute, one.load)).collect();
@@ -71,7 +71,7 @@ impl Load {
         }
     }
 
-    /// Minutes of the period, since 1970.
+    /// The period as a range of minutes since 1970.
     fn period(&self) -> Range<u64> {
         let start = parse_rfc3339(&self.from).unwrap_or_default() / MINUTE_MS;
         start..start + self.requests.len() as u64

@@ -13,9 +13,9 @@ use serde::{Deserialize, Serialize};
 pub struct Cluster {
     /// Id of the cluster. Absent if the node belongs to none.
     pub id: Option<String>,
-    /// Progress of the node: `fresh` (belongs to no cluster), `adopted` (has committed itself to the founders),
-    /// `formed` (all founders have committed, so the cluster exists) or `joining` (joins an existing cluster, or has
-    /// joined it).
+    /// Progress of the node: `fresh` (belongs to no cluster), `adopted` (has accepted the list of founding nodes),
+    /// `formed` (all founding nodes have accepted the list, so the cluster exists) or `joining` (joins an existing
+    /// cluster, or has joined it).
     pub formation: String,
     /// Members, by node.
     pub members: Vec<Member>,
@@ -83,7 +83,7 @@ pub struct JoinToken {
     /// Whether any number of nodes can join with it.
     #[serde(default)]
     pub reusable: bool,
-    /// Node that has joined with it, if only one can.
+    /// Node that has joined with this token, if the token is not reusable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub used_by: Option<String>,
 }
@@ -96,7 +96,7 @@ pub struct JoinTokenOptions {
     /// Validity in seconds. The default is one day.
     #[serde(default)]
     pub ttl_s: Option<u64>,
-    /// Whether any number of nodes can join with it, or only the first one.
+    /// Whether any number of nodes can join with the token. If false, only one node can.
     #[serde(default)]
     pub reusable: bool,
 }
@@ -124,7 +124,7 @@ impl std::fmt::Debug for NewJoinToken {
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Leadership {
-    /// Node that is to lead, or leads now.
+    /// In the request, the node that is to become leader. In the response, the current leader.
     pub node: String,
 }
 

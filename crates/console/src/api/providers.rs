@@ -37,7 +37,7 @@ pub struct ProvidedInstance {
 pub struct Provider {
     /// Owner of the registration: the node responsible for the client.
     pub owner: String,
-    /// Time since which the owner has this registration.
+    /// Time since which the owner has held this registration.
     pub since: String,
     /// Id of the connection. Absent for an HTTP client.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Rebalance {
-    /// Excess over its share, in percent, that a node may keep. The default is 10.
+    /// Percentage by which a node may exceed its share of the clients before any are moved. The default is 10.
     #[serde(default)]
     pub tolerance_percent: Option<u32>,
     /// Whether to compute the moves without asking any client.
@@ -27,9 +27,9 @@ pub struct RebalanceResult {
     pub nodes: Vec<NodeClients>,
     /// Planned moves. Empty if each node has its share.
     pub moves: Vec<PlannedMove>,
-    /// Number of clients that are now being asked to move, in batches. Each client decides itself.
+    /// Number of clients that are now being asked to move, in batches. A client may ignore the request.
     pub asked: u64,
-    /// Nodes that did not answer. They take no part.
+    /// Nodes that did not answer. No clients are moved to or from them.
     pub silent: Vec<String>,
 }
 

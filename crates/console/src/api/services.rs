@@ -215,7 +215,7 @@ impl From<&ServiceView> for ServiceSummary {
 }
 
 impl Service {
-    /// Service with the instances of the given cluster names, or with all if there are none.
+    /// Service with the instances of the given cluster names, or with all instances if `clusters` is empty.
     pub(crate) fn of(view: &ServiceView, clusters: &[Arc<str>]) -> Self {
         let instances = view.instances.iter();
         Self {

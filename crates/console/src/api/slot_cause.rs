@@ -19,14 +19,15 @@ pub enum SlotCause {
         /// Epoch of its claim. Absent outside of a Redis Cluster.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
-        /// Time of the change.
+        /// Time at which the store became the owner.
         since: Time,
-        /// Kind of the change.
+        /// Way in which the store became the owner.
         origin: SlotOrigin,
         /// Address of the previous owner.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         previous: Option<String>,
-        /// Store that reports this, if the owner itself does not. `since` is the time at which it learned of the change.
+        /// Store that reports this, if it is not the owner. `since` is then the time at which this store learned of the
+        /// change.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seen_by: Option<String>,
     },
@@ -52,7 +53,7 @@ pub enum SlotCause {
     },
     /// Writes are refused, because a majority of the primaries has not answered the owner recently.
     LeaseMissing {},
-    /// Commands are refused while the owner reads its keys.
+    /// Commands are refused while the owner loads its keys.
     StoreLoading {},
     /// Writes are refused, because the disk of the owner fails.
     DiskFailing {
@@ -75,7 +76,7 @@ pub enum SlotCause {
     WritesPaused {},
 }
 
-/// How a store has received a slot.
+/// Way in which a store became the owner of a slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -90,6 +91,6 @@ pub enum SlotOrigin {
     ManualFailover,
     /// `CLUSTER SETSLOT` has moved the slot.
     Migration,
-    /// The store has claimed the slot on the cluster bus, which carries no reason.
+    /// The store has claimed the slot on the cluster bus. The reason is unknown, because bus messages contain none.
     Claim,
 }

@@ -69,7 +69,7 @@ pub struct NodeList {
 #[serde(deny_unknown_fields)]
 pub struct Drain {
     /// Time to wait after the last confirmation, in milliseconds, because callers may cache the list. The default is 0.
-    /// Then a watch over HTTP counts as `pending`, because it cannot confirm a list.
+    /// With 0, a watch over HTTP counts as `pending`, because it cannot confirm a list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settle_ms: Option<u64>,
     /// Maximum time to wait for the confirmations, in milliseconds. The default is one minute.
@@ -149,7 +149,8 @@ pub struct DrainResult {
     pub gone: usize,
     /// Number of subscribers that have not confirmed.
     pub pending: usize,
-    /// Number of subscribers, also counted in `pending`, whose state is unknown: a node lists at most 10,000.
+    /// Number of subscribers whose state is unknown, because each node reports at most 10,000. They are also counted in
+    /// `pending`.
     #[serde(default)]
     pub unlisted: usize,
     /// Nodes that did not answer, still list the instance, or have just restarted. Their subscribers may still use the

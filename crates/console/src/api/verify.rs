@@ -54,7 +54,8 @@ pub struct ServiceCursor {
     pub service: String,
 }
 
-/// Request and response of `POST /v1/cluster/repair`, which compares all records with another node at once.
+/// Request and response of `POST /v1/cluster/repair`, which immediately compares all records with those of another
+/// node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Repair {

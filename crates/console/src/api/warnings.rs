@@ -121,7 +121,7 @@ impl Warning {
         found
     }
 
-    /// Signs that the node has formed a cluster of its own by mistake, or would do so after a loss of its disk.
+    /// Warnings for signs that the node has formed a separate cluster by mistake, or would do so after losing its disk.
     fn of_formation(this: NodeId, view: &cluster::View) -> Vec<Self> {
         let warn = |kind, text| Self::of_nodes(kind, &[this], text, "trine cluster members");
         let mut found = Vec::new();

@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 
 /// Map key or list item that contains the following lines.
 struct Level {
-    /// Twice the column, plus one for a list item: a list can begin in the column of the key that contains it.
+    /// Indentation rank: twice the column, plus one for a list item. The extra one ranks a list below its key, because
+    /// YAML lets both begin in the same column.
     column: usize,
     /// Length of the path without this level.
     parent: usize,

@@ -94,7 +94,7 @@ impl Timeline<'_> {
             Some(event) if instance.ephemeral => {
                 ListedCause::BeatMissed { since: self.time_of(event) }
             }
-            // A log entry means that a client has set the status.
+            // The event comes from a health check, unless its cause is a log entry: then a client has set the status.
             Some(event) if !matches!(event.cause, journal::Cause::Log(_)) => {
                 ListedCause::CheckFailed { since: self.time_of(event) }
             }
@@ -102,7 +102,8 @@ impl Timeline<'_> {
         }
     }
 
-    /// First registration since the instance was last removed. A listed instance can register again.
+    /// First registration since the instance was last removed. Later ones only repeat the registration of a listed
+    /// instance.
     fn listed_since(&self) -> Option<&Event> {
         let is_listed = |event: &&Event| !removes(&event.kind);
         let since_removal = self.own_events().rev().take_while(is_listed);
@@ -143,8 +144,8 @@ impl Timeline<'_> {
         std::iter::once(cause).chain(shrink).collect()
     }
 
-    /// Cause of a missing instance with this newest event. `None` if the event is a registration by a client that may
-    /// still be connected.
+    /// Cause of a missing instance whose newest event is `event`. `None` if the event is a registration by a client
+    /// that may still be connected.
     fn removal(&self, event: &Event, facts: &InstanceFacts) -> Option<MissingCause> {
         let (at, by) = (self.time_of(event), Trigger::from(&event.cause));
         let owner_down = |hidden| {

@@ -13,7 +13,7 @@ use edge::{HostRequest, Password};
 #[derive(Debug)]
 struct AccountChange {
     change: Change,
-    /// Error to return if the change has no effect. `None` if that is a success.
+    /// Error to return if the change has no effect. `None` if a change without effect counts as a success.
     unchanged: Option<Problem>,
 }
 

@@ -97,7 +97,7 @@ impl PastConfig {
         None
     }
 
-    /// Oldest time at which the complete history shows whether the config existed.
+    /// Oldest time for which the history, once read to its end, shows whether the config existed.
     fn oldest_known_ms(&self, now_ms: u64) -> u64 {
         match self.oldest {
             Some((Change::Update | Change::PublishRollout | Change::Delete, oldest_ms)) => {

@@ -124,7 +124,7 @@ impl GrayPut {
     fn request(&self, cx: &Context<'_>) -> Result<Request, Problem> {
         let current = find(cx, &self.key, &self.name);
         if current.is_none() && self.cas_md5.is_some() {
-            // The config plane would ignore the condition for a new version.
+            // The md5 condition is checked here, because the config plane ignores it if the version does not exist.
             return Err(cas_conflict(format!("{} has no version {}", self.key, self.name)));
         }
         let rule = match (&self.name, &self.ips, &current) {

@@ -48,7 +48,8 @@ impl Operation for ConfigChanges {
         }
         match config_reply(reply)? {
             config::Reply::History(rows) => {
-                // Only an empty page is the last one. A short page can be due to long contents.
+                // A cursor is returned for every page that is not empty, because long contents can shorten a page that
+                // is not the last.
                 let before = rows.last().map(|row| row.revision.0);
                 let changes = rows.iter().map(|row| self.change(row)).collect();
                 Ok(HttpResponse::json(&ConfigHistory { changes, before }))

@@ -132,8 +132,8 @@ impl Operation for ConfigPut {
     }
 }
 
-/// Request to publish the formal version of a config. With a condition it uses `PublishMany`, because only there a
-/// required md5 fails if the config does not exist. `publish_result` handles the reply.
+/// Request to publish the formal version of a config. With `cas_md5` it uses `PublishMany`, because `Publish` ignores
+/// the required md5 if the config does not exist. `publish_result` handles the reply.
 pub(super) fn publish(
     cx: &Context<'_>,
     key: &ConfigKey,

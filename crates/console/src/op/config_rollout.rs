@@ -114,7 +114,7 @@ impl StartRollout {
     fn request(&self, cx: &Context<'_>) -> Result<Next, Problem> {
         if let Some((service, _)) = &self.guard {
             auth::authorize(cx.views, cx.principal, &service_right(Action::Read, service))?;
-            // A guard with a misspelt service would never fail.
+            // The service must exist, because a guard with a misspelt service name would never trigger a rollback.
             cx.views.service(service).ok_or_else(|| no_service(service))?;
         }
         let guard = self.guard.clone().map(|(service, max_unhealthy)| {

@@ -1,7 +1,7 @@
 //! Finds the services of a namespace that other nodes list differently.
 //!
-//! Comparing all lists costs more than reading one. So it is only done while the registries of the nodes differ, which
-//! they notice by themselves (`GET /v1/cluster/agreement`).
+//! Comparing all lists costs more than reading one. So the lists are compared only while the nodes themselves report
+//! that their registries differ (`GET /v1/cluster/agreement`).
 
 use super::naming_reply;
 use crate::{operation::unexpected_reply, problem::Problem};

@@ -119,7 +119,8 @@ fn stale_subscribers(now_ms: u64, found: &Subscribers) -> Option<CallerCause> {
     let changed_ms = |subscriber: &Subscriber| {
         let list = found.lists.iter().find(|list| list.node == subscriber.node)?;
         let is_late = list.version.saturating_add(CONFIRMATION_MS_MAX) <= now_ms;
-        // Old SDKs without a connection also poll the list, which confirms nothing.
+        // UDP subscribers are left out, because these old SDKs also poll the list, and a poll is not recorded as a
+        // confirmation.
         (is_late && !subscriber.current && subscriber.by != "udp").then_some(list.version)
     };
     let stale = found.items.iter().filter_map(|one| Some((one, changed_ms(one)?)));

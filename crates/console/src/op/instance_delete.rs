@@ -1,4 +1,5 @@
-//! DELETE /v1/services/{name}/instances/{ip:port}: deregisters an instance that is kept alive by beats.
+//! DELETE /v1/services/{name}/instances/{ip:port}: deregisters a persistent instance, or one that is kept alive by
+//! beats.
 
 use super::{instance_get::InstanceKey, naming_reply, service_right};
 use crate::{

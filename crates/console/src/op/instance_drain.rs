@@ -90,8 +90,8 @@ impl DrainInstance {
 impl Operation for DrainInstance {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         if reply.is_none() {
-            // The nodes require this right to list their subscribers. Without it, the drain must fail before it changes
-            // the instance.
+            // Listing the subscribers later requires the right to read the service. It is checked now, so that a drain
+            // without it fails before the instance is disabled.
             let read = service_right(Action::Read, &self.instance.service);
             auth::authorize(cx.views, cx.principal, &read)?;
             self.check(cx.views)?;
@@ -165,7 +165,8 @@ impl Task for DrainTask {
         }
         let result = self.progress.result();
         if std::mem::take(&mut self.progress.is_listed_again) {
-            // Callers may have cached the list that contains the instance again.
+            // The instance was enabled again, and callers may have cached a list with it. So the wait for their caches
+            // starts over.
             self.deadline = self.end(false);
             self.settled_at = None;
         }

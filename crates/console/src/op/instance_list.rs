@@ -126,7 +126,8 @@ impl Merge for ProvidedInstances {
                 continue;
             };
             known.listed_by.extend(item.listed_by.iter().cloned());
-            // Only the owner knows all details of the client.
+            // The answer of the registration's owner is preferred, because only that node knows all details of the
+            // client.
             let is_owner = |provider: &Provider| item.listed_by.contains(&provider.owner);
             if known.provider.is_none() || item.provider.as_ref().is_some_and(is_owner) {
                 known.provider = item.provider;

@@ -33,7 +33,8 @@ impl Operation for MemberDelete {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         if reply.is_none() {
             let Self { node, forced, .. } = *self;
-            // A removal is permanent. A short name could mean another node after the first removal.
+            // A short name is refused, because a removal is permanent: if the request is repeated, the short name could
+            // match another node.
             let found = names::member(&self.name, cx.views)?;
             if found != node {
                 return Err(Problem::invalid(

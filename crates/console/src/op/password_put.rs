@@ -73,7 +73,7 @@ impl PasswordPut {
         match verdict {
             PasswordVerdict::Ask(request) => Ok(Next::Request(request)),
             PasswordVerdict::Right(_) => hash(cx, &self.new),
-            // Not 401, which would mean that the token has expired.
+            // The status is not 401, because clients would take that for an expired token.
             PasswordVerdict::Wrong => Err(Problem::new(
                 403,
                 "wrong-password",

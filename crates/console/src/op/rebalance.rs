@@ -30,7 +30,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 
 #[derive(Debug)]
 struct RebalanceClients {
-    /// Excess over its share that a node may keep, in thousandths.
+    /// Amount by which a node may exceed its share of the clients, in thousandths of the share.
     tolerance: u32,
     dry_run: bool,
     plan: Option<MovePlan>,

@@ -28,7 +28,7 @@ impl Operation for RoleList {
     }
 }
 
-/// All roles that a user or a permission names.
+/// All roles that have at least one user or permission.
 fn roles(access: &access::View) -> BTreeMap<Arc<str>, Role> {
     fn role<'a>(roles: &'a mut BTreeMap<Arc<str>, Role>, name: &Arc<str>) -> &'a mut Role {
         let new = || Role { name: Arc::clone(name), ..Role::default() };

@@ -64,8 +64,8 @@ impl Operation for ServiceWatch {
         if reply.is_none() {
             return Ok(Next::Request(edge::Request::Naming(naming::Request::Subscribe {
                 service: self.key.clone(),
-                // All cluster names, because a connection has one subscription per service, and its streams may select
-                // different ones.
+                // Subscribes to all cluster names, because the streams of a connection share one subscription per
+                // service and may select different cluster names.
                 clusters: [].into(),
                 subscriber: Subscriber {
                     address: cx.facts.remote.to_string().into(),

@@ -1,5 +1,5 @@
 //! GET /v1/cluster/verify: finds services that other nodes list differently.
-//! POST /v1/cluster/repair: compares all records with another node at once.
+//! POST /v1/cluster/repair: immediately compares all records with those of another node.
 
 use super::naming_reply;
 use crate::{

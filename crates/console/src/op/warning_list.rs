@@ -61,7 +61,7 @@ impl Operation for OwnWarnings {
 }
 
 impl OwnWarnings {
-    /// Searches the services without an instance that gets traffic.
+    /// Finds the services that have instances, but none that gets traffic.
     fn add_services(&mut self, cx: &Context<'_>) {
         let access = cx.views.access();
         let is_readable = |key: &ServiceKey| {

@@ -8,7 +8,8 @@ use http::Method;
 #[cfg(test)]
 use schemars::{JsonSchema as HasSchema, Schema, SchemaGenerator};
 
-/// Only tests derive schemas, because that would double the time to compile this crate.
+/// Stand-in for `JsonSchema` outside of tests. Only tests derive schemas, because deriving them doubles the compile
+/// time of this crate.
 #[cfg(not(test))]
 pub(crate) trait HasSchema {}
 #[cfg(not(test))]

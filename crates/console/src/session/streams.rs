@@ -70,7 +70,7 @@ impl Session {
         self.resume_after_sending(now, views, call);
     }
 
-    /// Notifies the registry of the newest list of a service that the client has received on all its streams.
+    /// Reports to the registry the newest version of a service's list that the client has received on all its streams.
     fn acknowledge(&mut self, service: &ServiceKey) {
         let received = self.streams.values().filter_map(|stream| match &stream.watch {
             Watch::Service { key, sent, .. } if key == service => {
@@ -104,7 +104,8 @@ impl Session {
         for call in changed_calls {
             self.flush(now, views, call);
         }
-        // The client may have received this view before, at the start of its stream.
+        // Acknowledges even if nothing was sent now, because the client may have received this view at the start of its
+        // stream.
         self.acknowledge(&view.key);
     }
 
@@ -196,7 +197,7 @@ impl Session {
         let Err(problem) = result else { return true };
         let chunk = ServerEvent::new("end", &problem.describe(&stream.location)).encode();
         let stream = self.streams.remove(&call).expect("it was found above");
-        // The client of a download notices that the file is incomplete.
+        // A download gets no problem report. Its client notices the failure because the file is incomplete.
         if !stream.is_download() {
             self.outputs.push_back(Output::StreamChunk { call, chunk });
         }
@@ -220,7 +221,7 @@ impl Session {
                     self.outputs.push_back(Output::WatchAccess(false));
                 }
             }
-            // The reply to its last request is ignored.
+            // A task has no subscription to end. The reply to its last request is ignored.
             Watch::Task(_) => {}
         }
     }

@@ -95,7 +95,8 @@ fn of_node(node: u64, event: Event) -> Event {
     Event { id: EventId { node: NodeId(node), ..event.id }, ..event }
 }
 
-/// A restarted node considers every instance an orphan until the owner connects.
+/// A restarted node considers every instance an orphan until the owner connects. These events must not affect the
+/// explanation of another node.
 #[test]
 fn restart_of_other_node_does_not_change_explanation() {
     let events = [
@@ -231,7 +232,7 @@ fn removed_config_explains_refused_write() {
     // A restarted node replays the log entries and records them a second time.
     let replayed = of_node(3, event(2, log, removed.kind.clone(), subject.clone()));
     let refused_again = of_node(3, event(1, log, refused.kind.clone(), subject.clone()));
-    // The end of a gray version is not the end of the config.
+    // Removing a gray version does not remove the config.
     let gray = Kind::GrayRemoved { version: "beta".into(), revision: 13 };
     let gray_removed = event(0, log, gray, subject.clone());
     let events = [removed, refused, replayed, refused_again, gray_removed];

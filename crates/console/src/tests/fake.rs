@@ -309,7 +309,7 @@ pub(super) fn anonymous_clients() -> Vec<edge::AnonymousClient> {
     ]
 }
 
-/// A backup whose parts come from the script.
+/// Placeholder for the parts of a backup. The test script supplies the actual parts.
 #[derive(Debug)]
 pub(super) struct Parts;
 

@@ -56,7 +56,7 @@ fn write(value: &Value, depth: usize, output: &mut Vec<u8>) -> mlua::Result<()> 
     Ok(())
 }
 
-/// Writes a length in the shortest form. Each of `forms` is a marker byte and the first length that is too long for it.
+/// Writes a length in the shortest form. Each of `forms` is a marker byte with its exclusive upper limit of the length.
 /// The first marker contains the length itself. The second is followed by one byte, the third by two, and `longest` by
 /// four.
 fn write_length(len: usize, forms: [(u8, usize); 3], longest: u8, output: &mut Vec<u8>) {

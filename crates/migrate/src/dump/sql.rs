@@ -53,7 +53,7 @@ pub(super) fn read_rows(text: &str, each: &mut dyn FnMut(Row<'_>)) -> Result<(),
     let mut lexer = Lexer { text, database: String::new(), at: 0, counted: 0, line: 1 };
     let mut columns: BTreeMap<TableName, Vec<Cow<'_, str>>> = BTreeMap::new();
     while let Some(first) = lexer.next()? {
-        // The end of a conditional statement, which counts as a comment.
+        // This `;` is left over from a conditional statement (`/*!…*/;`), which was skipped as a comment.
         if first == Token::Symbol(';') {
             continue;
         }

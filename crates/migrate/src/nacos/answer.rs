@@ -159,7 +159,8 @@ fn unix_ms(text: &str) -> Option<u64> {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct BetaAnswer {
-    /// Only distinguishes the answer from others, whose fields could all be missing.
+    /// Never read. It is required so that other JSON objects fail to parse as this type, whose other fields are all
+    /// optional.
     #[serde(rename = "dataId")]
     pub(super) _data_id: Arc<str>,
     pub(super) content: Option<Arc<str>>,

@@ -38,7 +38,7 @@ pub enum Error {
         /// Time limit.
         after: Duration,
     },
-    /// The source requires another user.
+    /// The source denies the request to this user.
     #[error("{location}: {why}")]
     Denied {
         /// Method, path and server.
@@ -96,7 +96,7 @@ impl Connections {
         self.exchange(Method::POST, path, path, encode(form)).await
     }
 
-    /// Sends a request. `path` is for errors, which must not contain the parameters.
+    /// Sends a request. `path` is shown in error messages, which must not contain the parameters of the request.
     async fn exchange(
         &self,
         method: Method,
@@ -187,7 +187,8 @@ impl Reply {
         }
     }
 
-    /// Whether the requested item does not exist, or a compatible server lacks the call. Version 1 then answers 500.
+    /// Whether the requested item does not exist, or a compatible server lacks the call. Version 1 reports a missing
+    /// item with status 500.
     pub(super) fn is_not_found(&self) -> bool {
         let ends = |end: &[u8]| self.body.trim_ascii().ends_with(end);
         self.status == 404 || (self.status == 500 && ends(b"is not found!;"))

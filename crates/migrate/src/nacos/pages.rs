@@ -5,9 +5,11 @@ use serde::de::DeserializeOwned;
 
 /// Requested number of items in a page. Servers may return fewer.
 const PAGE_ITEMS: usize = 100;
-/// The total of a shorter list is trusted without an empty page, because no server is known to return smaller pages.
+/// A list with fewer items than this is complete once it reaches its reported total. No empty page is requested to
+/// confirm that, because no known server limits its pages to so few items.
 const SHORT_LIST_ITEMS: usize = 10;
-/// Limits of a list. A source that exceeds them returns pages without an end, or more than this machine should hold.
+/// Maximum number of items in a list; `LIST_BYTES_MAX` limits its size. They stop a source that returns pages forever,
+/// or more data than this machine should hold in memory.
 const LIST_ITEMS_MAX: usize = 200_000;
 const LIST_BYTES_MAX: usize = 1 << 30;
 
@@ -49,11 +51,11 @@ impl<T: DeserializeOwned + PartialEq> List<T> {
         Self { items: Vec::new(), newest_at: 0, pages: 0, bytes: 0, total: None }
     }
 
-    /// Adds the next page. Returns whether the list is complete, which is known after an empty page. A page with fewer
-    /// items than requested proves nothing, because servers limit the size of pages.
+    /// Adds the next page. Returns whether the list is complete, which usually takes an empty page to confirm. A page
+    /// with fewer items than requested proves nothing, because servers limit the size of pages.
     fn add(&mut self, reply: &Reply) -> Result<bool, Error> {
         let is_confirmed = self.total == Some(self.items.len());
-        // Some versions fail at the page after the last one, or answer nothing.
+        // Some versions answer a request for the page after the last one with an error or an empty body.
         if self.pages > 0 && is_confirmed && (reply.status >= 500 || reply.body.is_empty()) {
             return Ok(true);
         }
@@ -70,7 +72,7 @@ impl<T: DeserializeOwned + PartialEq> List<T> {
             return if is_strange { Err(reply.unexpected(&why)) } else { Ok(true) };
         }
         if page == self.items[self.newest_at..] {
-            // Version 1 returns short lists for each number of a page.
+            // Version 1 ignores the page number for short lists, and returns the whole list each time.
             let why = "the server returns the same page again, so the list is incomplete";
             return if is_confirmed { Ok(true) } else { Err(reply.unexpected(why)) };
         }

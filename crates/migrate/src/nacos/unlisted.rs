@@ -42,7 +42,7 @@ impl Source {
                     gaps.push(gap("configs"));
                 }
             }
-            // The server does not know the pattern `*`.
+            // The server does not support `*` as a namespace, so configs in other namespaces may be missing.
             Some(_) | None => gaps.push(gap("configs")),
         }
         Ok(listed)

@@ -76,7 +76,8 @@ impl Ephemeral {
             RecordState::Orphan | RecordState::Hidden => Some(Kind::Adopted),
             RecordState::Living => (!instance.healthy).then_some(Kind::BecameHealthy),
         };
-        // A forwarded request has its own time, so it is not treated as old.
+        // After a pause, a beat may be old. A forwarded beat is exempt, because it carries the time at which it was
+        // forwarded.
         let is_old = !is_owned && context.time.is_unsettled() && self.forwarded.is_none();
         if is_old || (is_owned && instance.healthy) {
             // The check that is already scheduled will see this beat.
@@ -124,7 +125,8 @@ impl Ephemeral {
         }
         let now = context.time.activity().instant;
         if !context.switches.health_check {
-            // Beats are recorded anyway, so live instances stay healthy when the checks are switched on again.
+            // Only reschedules the check. Beats are still recorded meanwhile, so live instances stay healthy when the
+            // checks are switched on again.
             self.beat_checks.insert((now.after(context.settings.unhealthy_after), key));
             return;
         }

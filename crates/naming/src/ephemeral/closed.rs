@@ -1,12 +1,12 @@
 //! Recently closed connections, whose clients usually reconnect soon.
 //!
 //! Instances end with their connections, except the last usable ones of a service or cluster name, which stay listed
-//! for `RECONNECT_TIME`. Instances that lose their connections for a common reason lose them one after the other. So
+//! for `RECONNECT_TIME`. A common failure, such as a network outage, closes the connections one after the other. So
 //! when the last connection closes, the instances that ended shortly before are listed again. Otherwise subscribers
 //! would get a list of one instance that is as unreachable as the others.
 //!
-//! Nodes notify each other of the closed connections whose instances stay listed. Otherwise each node would rely on the
-//! instances of the others.
+//! Nodes notify each other of the closed connections whose instances stay listed. Otherwise each node would count these
+//! instances of other nodes as usable, and remove its own.
 
 use super::{
     Ephemeral,
@@ -245,9 +245,9 @@ impl Ephemeral {
         }
     }
 
-    /// Whether the list would have no usable instance without those of this node's closed connections. When connections
-    /// break on several nodes at once, each node still lists the instances of the others. So a node counts only the
-    /// instances of nodes with smaller ids, and the node with the smallest id keeps its last instances.
+    /// Whether the instances of this node's closed connections must stay listed, because the list has no other usable
+    /// instance. Instances of nodes with greater ids do not count. This is a tie-breaker for connections that break on
+    /// several nodes at once: otherwise each node would rely on the instances of the others, and remove its own.
     fn needs_closed(
         &self,
         context: &Context,

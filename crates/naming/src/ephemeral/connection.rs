@@ -98,7 +98,8 @@ impl Connection {
         self.address.clone()
     }
 
-    /// Checks the limit for a client that replaces `former` registrations by `wanted` ones, `added` of them new.
+    /// Checks the connection's limit of instances, for a request that replaces `former` registrations by `wanted` ones.
+    /// `added` of these are new; a request that adds none always passes.
     pub(super) fn check_limit(
         &self,
         context: &Context,

@@ -46,8 +46,8 @@ impl PartialEq for RegistrationKey {
 impl Eq for RegistrationKey {}
 
 impl RegistrationKey {
-    /// Compares two keys of one service. It stays a function of its own, because most comparisons in a search of a map
-    /// end before it.
+    /// Compares two keys of one service. It is not inlined, because most comparisons in a map search are decided by the
+    /// service and never get here.
     #[inline(never)]
     fn cmp_in_service(&self, other: &Self) -> Ordering {
         compare(&self.address, &other.address).then_with(|| compare(&self.client, &other.client))

@@ -82,7 +82,8 @@ impl Ephemeral {
         if let Some(known) = self.find(key).map(|(known, _)| known.clone()) {
             self.remove(context, known, Kind::Deregistered);
         }
-        // A client has a new id after it reconnects. If it deregisters before it registers, its orphan must end, too.
+        // A client has a new id after it reconnects. If it deregisters without having registered again, the orphan
+        // under its old id must be removed, too.
         self.remove_orphans(context, key, &Kind::Deregistered);
     }
 

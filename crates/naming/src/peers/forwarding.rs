@@ -10,7 +10,7 @@
 //! no link, no reply within `FORWARD_TIMEOUT`, or refused: n1 executes the request itself, with a later incarnation
 //! ```
 //!
-//! After a timeout, a node receives no forwarded requests until it acknowledges a delta. Its link may be cut, and TCP
+//! After a timeout, n1 forwards no more requests to n2 until n2 acknowledges a delta. The link may be cut, and TCP
 //! takes many seconds to detect this. Everything that n1 executes itself is sent to all peers as a delta, so a
 //! reachable node soon sends an acknowledgement.
 //!
@@ -78,8 +78,8 @@ pub(crate) struct ForwardRequest {
 pub(crate) struct ForwardReply {
     number: u64,
     outcome: ForwardOutcome,
-    /// Hybrid clock of the replying node. The sender advances its own clock to it, because a request with an earlier
-    /// time would be refused.
+    /// Hybrid clock of the replying node. The forwarding node advances its own clock to it, because its next request
+    /// would be refused if it had an earlier time.
     clock: HybridTime,
     /// Records that the sender of the request may not have yet.
     records: Vec<Record<RegistrationKey, Arc<Instance>>>,
@@ -283,7 +283,8 @@ impl Naming {
             let outcome = self.execute_op(&key, op);
             (outcome, self.ephemeral.end_forwarded())
         };
-        // Publishing first moves the clock past the new views. With this clock the sender's next views are newer.
+        // Publishes before the clock is read for the reply. The clock is then past the new views, so the next views of
+        // the forwarding node get greater versions.
         self.publish_changed();
         let registrations = self.ephemeral.registrations();
         let of_client = self.ephemeral.by_client().registrations_in(&key.client, &key.service);
@@ -352,7 +353,8 @@ impl Naming {
             ForwardOutcome::Beat { known: true, interval } => {
                 self.reply(pending.from, pending.id, Reply::Beat { known: true, interval });
             }
-            // A node that has just started may lack records that this node has.
+            // Executes the request here. An unknown instance is no final answer, because a peer that has just started
+            // may lack records that this node has.
             ForwardOutcome::Beat { known: false, .. } | ForwardOutcome::Refused => {
                 self.execute(pending.from, pending.id, pending.request);
             }

@@ -30,7 +30,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Timeout for the replies of other nodes.
 pub const VERIFY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Maximum number of instances in one reply. Of a service with more instances, the reply contains only their number.
+/// Maximum number of instances in one reply. For a service with more instances, the reply contains only their number.
 const INSTANCES_PER_REPLY_MAX: usize = if cfg!(test) { 200 } else { 20_000 };
 
 /// Result of a comparison, for one page of services.
@@ -247,7 +247,7 @@ impl Naming {
                 PeerList::Count(count) => (count, Vec::new()),
             };
             addresses.truncate(ADDRESSES_PER_DIFFERENCE_MAX);
-            // The lists may match by now.
+            // No difference is reported if the lists have become equal since the request was sent.
             if addresses_count > 0 {
                 let difference = Difference { peer: from, service, addresses_count, addresses };
                 verification.report.differences.push(difference);

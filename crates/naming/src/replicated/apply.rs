@@ -185,7 +185,8 @@ impl ReplicatedState {
         Ok((metadata.chain(overrides).chain(clusters).collect(), Outcome::Done))
     }
 
-    /// A service without properties gets the default ones, as in Nacos, so it stays listed from now on.
+    /// Decides a change of a cluster name's settings. A service without properties gets the default ones, as in Nacos,
+    /// so it stays listed from now on.
     fn decide_cluster(
         &self,
         service: ServiceKey,

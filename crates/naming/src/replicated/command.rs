@@ -7,8 +7,8 @@ use base::Revision;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// A change of the replicated state. It contains everything that is not part of this state, so every node applies the
-/// same change.
+/// A change of the replicated state. A command contains all inputs that are not part of this state, so every node
+/// applies the same change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
     /// See `Request::RegisterPersistent`.

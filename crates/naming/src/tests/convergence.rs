@@ -83,7 +83,7 @@ fn restarted_node_is_ready_after_all_peers_match() {
     assert_eq!(net.nodes[2].caught_up(), CatchUp::Complete);
     assert!(net.nodes[2].is_ready(3));
     assert_eq!((net.views[2].len(), digests(&mut net, 2)), (3000, digests(&mut net, 0)));
-    // The state is final, even if a peer disconnects.
+    // The node stays caught up, even if a peer disconnects.
     net.cut(2, 0);
     net.wait(after(10_000));
     assert_eq!(net.nodes[2].caught_up(), CatchUp::Complete);

@@ -30,7 +30,7 @@ fn registration_on_any_node_is_owned_by_responsible_node() {
             assert!(net.shown(at).contains(&number), "registered at {at}");
             assert_eq!(net.request(at, deregister(&one)), Reply::Done);
             assert!(!net.shown(at).contains(&number), "deregistered at {at}");
-            // Two nodes may not agree on the order of events within one millisecond.
+            // Separates the rounds, because two nodes may not agree on the order of events within one millisecond.
             net.wait(Duration::from_millis(5));
         }
     }
@@ -129,7 +129,7 @@ fn an_old_beat_at(index: usize, registered_at: usize, before_its_peers: bool) {
     }
     assert!(matches!(net.reply(late), Some(Reply::Beat { .. })));
     assert!((0..3).all(|index| net.shown(index).is_empty()));
-    // The node has settled, so a new beat registers the instance.
+    // `SETTLE_TIME` has passed since the pause, so a new beat registers the instance.
     net.request(index, full_beat(&one));
     net.wait(Duration::from_millis(10));
     assert!((0..3).all(|index| net.shown(index).len() == 1));
@@ -346,7 +346,7 @@ impl RandomRun {
                 let number = self.rng.below(8) as usize;
                 self.start_or_stop(number);
             }
-            // A node changes its view of another node's state.
+            // One node declares another one gone, although that node still runs.
             4 => {
                 let (a, b) = (self.node(), self.node());
                 if a != b {

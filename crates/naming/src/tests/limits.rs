@@ -78,7 +78,7 @@ fn closed_connection_is_removed_in_pieces() {
     conversation.command("close c1");
     assert_eq!(published(&conversation), CLOSED_PER_WAKE + 2);
     assert_eq!(conversation.naming.deadline(), Some(conversation.now.instant));
-    // The connection is already closed for new requests.
+    // New requests of the connection are already refused, although its instances are not all removed yet.
     assert_eq!(
         conversation.command("register c1 web 10.0.0.1:80"),
         "refused: the connection is closed: connect again\n"
@@ -169,7 +169,7 @@ fn client_back_before_restore_removes_its_orphan() {
     conversation.command("+6s");
     conversation.command("restart");
     conversation.command("open c1");
-    // This is the last address in order.
+    // This address sorts last among the instances of the service.
     let last = "10.0.4.99:80";
     conversation.command(&format!("register c1 web {last}"));
     conversation.command("wake");

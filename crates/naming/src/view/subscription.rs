@@ -98,7 +98,8 @@ impl Views {
         let connection = self.connections.get_mut(&from).expect("looked up above");
         connection.subscriptions.insert(key.clone());
         let subscriber = connection.share(subscriber);
-        // A new subscriber also gets the view as a push, as in Nacos. This makes up for a lost reply.
+        // A new subscriber also gets the view as a push, as in Nacos. So it gets the view even if the reply to its
+        // subscription is lost.
         let subscription = Subscription { clusters, subscriber, pushed: 0, acknowledged: 0 };
         let service = self.services.get_mut(&key).expect("interned above");
         service.subscribers.insert(from, subscription);

@@ -165,7 +165,7 @@ fn read<T: DeserializeOwned>(bytes: &[u8], at: &mut usize) -> Option<T> {
 /// FNV-1a on 8-byte words. It detects torn and flipped bytes, but not forged ones.
 fn checksum(bytes: &[u8]) -> u64 {
     let mix = |sum: u64, word: u64| {
-        // The multiplication moves differences up; the rotation moves them down again.
+        // The multiplication spreads a changed bit only to higher bits; the rotation brings these back to the low bits.
         (sum ^ word).wrapping_mul(0x0100_0000_01b3).rotate_left(23)
     };
     let (words, rest) = bytes.as_chunks::<8>();

@@ -12,7 +12,7 @@ use crate::{
 use base::{Duration, HybridTime, Instant};
 use std::collections::VecDeque;
 
-/// A new snapshot is started only when the pieces with changes exceed this total size in bytes.
+/// Minimum total size in bytes of the pieces with changes. Below it, no new snapshot is started.
 const CHANGES_BYTES_MIN: usize = 1 << 20;
 
 /// Schedule and progress of writing.
@@ -34,7 +34,7 @@ pub(super) struct SnapshotWriter {
 #[derive(Debug)]
 enum WriteProgress {
     All(FullWrite),
-    /// Writes the services that changed while the others were written.
+    /// Writes the services that have changed since they were last written.
     Changes {
         /// Number of services that are left.
         left: usize,
@@ -91,7 +91,7 @@ impl SnapshotWriter {
         }
     }
 
-    /// Continues the full list in this piece. Returns the progress, unless the list is complete.
+    /// Writes the next part of the full list into `piece`. Returns the progress, or `None` if the list is complete.
     fn write_all(
         &mut self,
         context: &mut Context,
@@ -125,7 +125,7 @@ impl SnapshotWriter {
         (!completes).then_some(WriteProgress::All(progress))
     }
 
-    /// Continues the changes in this piece. Returns the progress, unless all changes are written.
+    /// Writes the next changed services into `piece`. Returns the progress, or `None` if all changes are written.
     fn write_changes(
         &mut self,
         context: &mut Context,
@@ -193,8 +193,8 @@ impl WarmStart {
         self.writer.due = self.writer.due.map(|_| now);
     }
 
-    /// Whether the snapshot contains everything that is listed. Also true during a restore, because a partial snapshot
-    /// must not replace the old one.
+    /// Whether the snapshot contains everything that is listed. Also true during a restore: nothing is written then,
+    /// because a partial snapshot must not replace the old one.
     pub(crate) fn is_written(&self) -> bool {
         let writer = &self.writer;
         self.restore.is_some() || (writer.progress.is_none() && writer.changed.is_empty())

@@ -78,7 +78,8 @@ fn choose(mut parts: Vec<Explanation>, mut silent: Vec<String>) -> Next {
     HttpResponse::json(&best)
 }
 
-/// Epoch of the owner, and whether the owner itself explains the slot. `None` without an owner.
+/// Rank of an explanation: the epoch of the slot's owner, and whether the explanation comes from the owner itself.
+/// `None` if the slot has no owner.
 fn authority(explanation: &Explanation) -> Option<(Option<u64>, bool)> {
     let mut findings = std::iter::once(&explanation.cause).chain(&explanation.also);
     findings.find_map(|finding| match &finding.cause {

@@ -75,7 +75,7 @@ pub(super) fn decisive(
         CacheReply::Redirect(KeyRedirect::Unassigned(_)) => 4,
         _ => 0,
     };
-    // A silent store may be the owner.
+    // A redirect is returned only if all stores have answered, because a silent store may own the key.
     let best = replies.into_iter().min_by_key(rank);
     best.filter(|reply| rank(reply) == 0 || silent.is_empty()).ok_or_else(no_answer)
 }

@@ -1,7 +1,7 @@
 //! /v1/cache: the cache and its keys.
 //!
 //! Any node answers reads. It passes them to the node that runs the single cache. In a Redis Cluster, it passes them to
-//! all nodes: each one asks its stores, and the first node merges the responses.
+//! all nodes: each one asks its stores, and the node that received the request merges the responses.
 
 pub(crate) mod explain;
 pub(crate) mod hot;
@@ -42,7 +42,7 @@ fn read(http: &HttpRequest, right: Right, read: impl CacheRead) -> Plan {
 #[derive(Debug)]
 struct Read<R> {
     read: R,
-    /// Path and query, if other nodes may answer.
+    /// Path and query for forwarding the read to other nodes. `None` if only this node may answer.
     uri: Option<Arc<str>>,
     elsewhere: Option<ReadElsewhere>,
 }

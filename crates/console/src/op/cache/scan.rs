@@ -1,4 +1,4 @@
-//! GET /v1/cache/keys: lists keys part by part, one primary store after the other.
+//! GET /v1/cache/keys: lists keys in pages, one primary store after the other.
 
 use super::{
     NodeResponses, StoreReplies, all_keys, ask_all_nodes, ask_stores, no_answer, read_at,
@@ -14,7 +14,7 @@ use edge::{CacheReply, CacheRequest, HostReply};
 
 /// Largest number of keys that one request examines.
 const KEYS_MAX: usize = 10_000;
-/// Characters of a pattern. Long ones take long to compare.
+/// Maximum length of a pattern in bytes, because matching a long pattern is slow.
 const PATTERN_BYTES_MAX: usize = 1024;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -49,7 +49,7 @@ struct Scan {
     elsewhere: Option<ReadElsewhere>,
 }
 
-/// The store that lists this part.
+/// Position of the scan: the store whose keys this page lists.
 #[derive(Debug)]
 struct Position {
     store: String,
@@ -65,7 +65,8 @@ impl Operation for Scan {
             let Ok(part) = serde_json::from_str::<CacheKeys>(&response.body) else {
                 return Ok(next);
             };
-            // At the end of a store, the other node continues with its own next store.
+            // At the end of a store, the other node returns a cursor into its own next store. That cursor is ignored,
+            // because this node chooses the next store.
             let is_same = part.next_store.as_ref() == self.position.as_ref().map(|it| &it.store);
             return Ok(self.respond(part.keys, part.next.filter(|_| is_same)));
         }

@@ -1,4 +1,5 @@
-//! PUT /v1/cache/keys/{key}: stores a string. Only the node of the key's store does so, because nodes pass on reads only.
+//! PUT /v1/cache/keys/{key}: stores a string. Only the node that runs the key's store accepts this, because nodes
+//! forward reads but not writes.
 
 use super::{
     NodeResponses, StoreReplies, ask_all_nodes, ask_stores,
@@ -29,7 +30,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 #[derive(Debug)]
 struct SetKey {
     request: CacheRequest,
-    /// Reply of the stores of this node, while the node of the owner is being searched.
+    /// Redirect from the stores of this node. It is kept while all nodes are asked which of them runs the slot's owner.
     redirect: Option<KeyRedirect>,
 }
 

@@ -1,4 +1,4 @@
-//! GET /v1/cache: numbers of the cache, and its stores.
+//! GET /v1/cache: statistics of the cache, and its stores.
 
 use super::{CacheRead, NodeResponses, StoreReplies, stores, unexpected_store_reply};
 use crate::{
@@ -11,7 +11,7 @@ use edge::{CacheDisk, CacheReply, CacheRequest, NodeResponse, StoreState};
 
 pub(super) const PATH: &str = "/v1/cache";
 
-/// States of the disk. The cache has the first one that any store has.
+/// Disk states in order of priority. The whole cache reports the first state in this list that any store is in.
 const DISK_STATES: [CacheDisk; 4] =
     [CacheDisk::Failing, CacheDisk::Loading, CacheDisk::Ok, CacheDisk::Off];
 

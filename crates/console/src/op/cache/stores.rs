@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, btree_map::Entry};
 /// Number of hash slots.
 pub(super) const SLOTS: u16 = 16384;
 
-/// A store of this node, and then the other stores that it knows.
+/// Describes a store of this node, followed by the other stores that it knows from the cluster bus.
 pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreState) -> Vec<CacheStore> {
     let StoreState { status, myself, others } = state;
     let lease = status.lease_end.filter(|_| status.slots > 0);
@@ -46,14 +46,15 @@ fn describe(store: StoreDescription) -> CacheStore {
     }
 }
 
-/// Whether the keys of a merged store count. A replica has only copies. So has a primary that another store has
-/// replaced, although it still considers itself an owner and so reports a lease.
+/// Whether the keys of a merged store count toward the total. Those of a replica do not, because they are copies.
+/// Neither do those of a replaced primary, which has lost its slots but still reports a write lease.
 pub(super) fn has_own_keys(store: &CacheStore) -> bool {
     let claims_slots = store.numbers.as_ref().is_some_and(|numbers| numbers.lease_ms.is_some());
     store.role == StoreRole::Primary && !(claims_slots && store.slots.is_empty())
 }
 
-/// Keeps one description of each store: its own, or else the one with the highest epoch. Stores of nodes come first.
+/// Keeps one description of each store: the one from the store itself, or else the one with the highest epoch. Stores
+/// that belong to a node are sorted first.
 pub(super) fn merge(descriptions: impl IntoIterator<Item = CacheStore>) -> Vec<CacheStore> {
     let mut by_id = BTreeMap::new();
     for store in descriptions {

@@ -23,7 +23,7 @@ const EVENTS_MAX: usize = 500;
 pub(super) struct JournalTopic {
     /// Position of the last event that was read. `None` before the first read, which then begins at the current time.
     position: Option<HybridTime>,
-    /// Node that sent the events up to this position.
+    /// Node whose journal `position` refers to. If the client reconnects to another node, it receives `lost`.
     node: Option<NodeId>,
     /// Journal position in the latest event id (`id:` of the stream) that was sent to the client or received from it.
     sent: Option<HybridTime>,
@@ -86,7 +86,8 @@ impl JournalTopic {
         }
         self.position = found.last().map(|event| event.id.at).or(self.position);
         if let Some(position) = self.position.filter(|position| Some(*position) != self.sent) {
-            // An id without data changes only the position from which the client continues.
+            // An event with an id but no data only updates the position from which the client resumes after a
+            // reconnect.
             let id = id(reader.node, position);
             events.extend_from_slice(format!("id: {id}\n\n").as_bytes());
             self.sent = Some(position);

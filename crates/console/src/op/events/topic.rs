@@ -52,7 +52,8 @@ impl Topic {
         let (resource, state) = match name.split_once(':') {
             None => match name {
                 "status" => (Some(Resource::Server), State::Status(None)),
-                // The agreement names no service, and shows whether the service lists can be trusted.
+                // Every user may read this topic: it names no service, and shows whether the service lists can be
+                // trusted.
                 "agreement" => (None, State::Agreement(None)),
                 "perspectives" => (Some(Resource::Server), State::Perspectives(None)),
                 "namespaces" => {
@@ -139,12 +140,12 @@ impl Topic {
         events: &mut BytesMut,
     ) {
         match (&mut self.state, reply) {
-            // The next read may succeed.
+            // The failed read is skipped, because the next one may succeed.
             (_, Some(edge::Reply::Unavailable(_))) => {}
             (State::Published(watch), None) => {
                 watch.refresh(reader.views);
                 if let Some(event) = watch.next_event(reader.views) {
-                    // Ids in this stream are positions in the journal.
+                    // The event is sent without its own id, because ids in this stream are positions in the journal.
                     events.extend_from_slice(&event.without_id().encode());
                 }
             }
@@ -166,7 +167,7 @@ impl Topic {
             }
             (State::Perspectives(sent), Some(edge::Reply::Responses { responses, silent })) => {
                 if let Ok(newest) = all_nodes::merge(reader.node, responses, silent) {
-                    // The web console shows the times in this state, so they are compared, too.
+                    // Changed times also cause an event here, because the web console shows them.
                     send_change("perspectives", newest, sent, |newest| newest, events);
                 }
             }
@@ -178,7 +179,7 @@ impl Topic {
     }
 }
 
-/// Adds an event if the state has changed. `stable` removes the values that change all the time.
+/// Adds an event if the state has changed. Before the comparison, `stable` removes the values that change all the time.
 fn send_change<T: Clone + PartialEq + Serialize>(
     name: &'static str,
     newest: T,

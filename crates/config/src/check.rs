@@ -135,7 +135,7 @@ pub(crate) fn details(details: Details) -> Result<Details, Refusal> {
 }
 
 fn no_longer_than(what: &'static str, text: &str, limit: usize) -> Result<(), Refusal> {
-    // A text has at most as many characters as bytes, so most texts need no counting.
+    // A text has at most as many characters as bytes, so its characters are counted only if its bytes exceed the limit.
     if text.len() > limit && text.chars().count() > limit {
         return Err(Refusal::DetailTooLong { what, limit });
     }

@@ -18,8 +18,8 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum size of all current entries (1 GiB), which are held in memory. Not a setting, because `apply` must decide
-/// alike on every node.
+/// Maximum size of all current entries (1 GiB), which are held in memory. Not a setting, because `apply` must give the
+/// same result on every node.
 pub const CONTENTS_BYTES_MAX: u64 = 1 << 30;
 /// Maximum number of history reads that wait for the disk.
 pub const LOADS_MAX: usize = 1024;

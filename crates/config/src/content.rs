@@ -24,7 +24,7 @@ impl Content {
         &self.text
     }
 
-    /// Whether the text consists of white space.
+    /// Whether the text is empty or contains only white space.
     pub(crate) fn is_blank(&self) -> bool {
         self.is_blank
     }

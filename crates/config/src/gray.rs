@@ -16,8 +16,8 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum number of gray versions per config, as in Nacos. Not a setting, because `apply` must decide alike on every
-/// node.
+/// Maximum number of gray versions per config, as in Nacos. Not a setting, because `apply` must give the same result on
+/// every node.
 pub const GRAY_VERSIONS_MAX: usize = 10;
 
 impl Config {

@@ -142,8 +142,8 @@ impl Listeners {
             .collect()
     }
 
-    /// Keys that the clients at an address listen to. If several of them listen to a key, it comes with the md5 of the
-    /// first one. All keys of a listener have the same address, so checking the first key suffices.
+    /// Keys that the clients at an address listen to. If several clients listen to a key, the md5 is that of the first
+    /// client. A listener has the same address for all its keys, so only its first key is checked.
     pub fn at(&self, address: &str) -> Vec<(ConfigKey, Arc<str>)> {
         let mut shown = BTreeMap::new();
         for keys in self.by_listener.values() {

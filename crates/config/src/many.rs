@@ -163,7 +163,8 @@ impl Config {
             let is_new = replaced.is_none();
             let mut entry = by.entry(replaced, key, content);
             if is_new {
-                // Lists use `created` as the id of a config, so configs created together need different ones.
+                // Lists use `created` as the id of a config, so configs that are created together need different
+                // values.
                 entry.created = Revision(revision.0 | (place as u64) << PLACE_SHIFT);
             }
             self.set(entry, &mut rows);
@@ -209,7 +210,8 @@ impl Config {
         (after > before && exceeds).then_some(Outcome::QuotaExceeded { bytes_max })
     }
 
-    /// Moves views before notifications, so that a notified client can read all changes.
+    /// Reorders the outputs from index `from` on: view updates come first, so that a notified client can read all
+    /// changes.
     fn publish_views_first(&mut self, from: usize) {
         let outputs: Vec<Output> = self.outputs.drain(from..).collect();
         let is_view = |output: &Output| matches!(output, Output::Publish(_));

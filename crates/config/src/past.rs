@@ -1,8 +1,8 @@
 //! Past versions of a config on another server.
 //!
 //! They are recorded before the config is first published here, so that its history stays ordered by time. Clients see
-//! none of them. If the config already exists here, its past versions are ignored. So are versions that are not newer
-//! than the recorded ones. An interrupted import can therefore be repeated.
+//! none of them. A version is ignored if the config already exists here, or if the version is not newer than the
+//! recorded ones. An interrupted import can therefore be repeated.
 
 use crate::{
     Applied, Author, Change, Command, Config, ConfigKey, Content, Details, HistoryRow, Operation,

@@ -69,7 +69,8 @@ pub enum Request {
         /// Decides which version of each key is compared.
         audience: Audience,
     },
-    /// Record that a listener has received the content of a key. Some SDKs report a new md5 only minutes later.
+    /// Record that a listener has received the content of a key. This is needed because some SDKs report their new md5
+    /// only minutes later.
     Received {
         listener: u64,
         key: ConfigKey,
@@ -161,16 +162,16 @@ pub enum Command {
         /// Wall clock, as in `Publish`.
         at_ms: u64,
     },
-    /// Replicated form of `Request::PublishMany` without a required md5. Log entries written by older builds can
-    /// require an md5. For a config that does not exist, every such condition holds.
+    /// Replicated form of `Request::PublishMany` if no change has a non-empty `cas_md5`. Only log entries of older
+    /// builds have a non-empty one here; for a config that does not exist, that condition always holds.
     PublishMany {
         changes: Vec<StampedChange>,
         author: Author,
         /// Wall clock, as in `Publish`.
         at_ms: u64,
     },
-    /// Replicated form of `Request::PublishMany` with a required md5. For a config that does not exist, only the
-    /// condition with an empty md5 holds.
+    /// Replicated form of `Request::PublishMany` if a change has a non-empty `cas_md5`. For a config that does not
+    /// exist, the condition holds only if `cas_md5` is empty.
     PublishManyOver {
         changes: Vec<StampedChange>,
         author: Author,
@@ -187,7 +188,7 @@ pub enum Command {
 /// Result of a committed command, the same on every node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The config has had this content since this revision.
+    /// The config has the published content. Contains the revision since which it has had this content.
     Published(Revision),
     /// The config does not exist any more.
     Removed {

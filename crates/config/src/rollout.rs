@@ -48,7 +48,7 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum number of running rollouts. Not a setting, because `apply` must decide alike on every node.
+/// Maximum number of running rollouts. Not a setting, because `apply` must give the same result on every node.
 pub const ROLLOUTS_MAX: usize = 100;
 /// Maximum number of running rollouts in one namespace, so that one namespace cannot take all of [`ROLLOUTS_MAX`].
 const ROLLOUTS_PER_NAMESPACE_MAX: usize = 20;
@@ -229,7 +229,7 @@ impl Rollout {
     fn newly_unhealthy(&self, instances: &BTreeMap<Arc<str>, bool>) -> Vec<Arc<str>> {
         let was_healthy = self.baseline.iter().filter(|(_, healthy)| **healthy);
         let lost = was_healthy.filter(|(address, _)| instances.get(*address) != Some(&true));
-        // An incomplete baseline does not tell which instances are new.
+        // A baseline at its size limit may omit instances, so an instance that is missing from it need not be new.
         let is_complete = self.baseline.len() < GUARDED_INSTANCES_MAX;
         let new = instances.iter().filter(|(address, healthy)| {
             is_complete && !**healthy && !self.baseline.contains_key(*address)
@@ -300,7 +300,7 @@ pub(crate) fn limit_of(percent: u8, mut listeners: Vec<u64>) -> u64 {
     let count = (listeners.len() * usize::from(percent)).div_ceil(100);
     match count.checked_sub(1).and_then(|last| listeners.get(last)) {
         _ if percent >= 100 => u64::MAX,
-        // Other nodes report the buckets, so any number can arrive.
+        // Saturates, because the buckets come from other nodes and may have any value.
         Some(last) => last.saturating_add(1),
         None => (1_u64 << 63) / 100 * u64::from(percent),
     }

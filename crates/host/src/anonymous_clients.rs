@@ -8,7 +8,7 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum number of listed clients. Above it, the client whose newest request is the oldest is removed.
+/// Maximum number of listed clients. Above it, the client that has been inactive for the longest time is removed.
 const CLIENTS_MAX: usize = 1_000;
 
 #[derive(Default)]
@@ -53,7 +53,7 @@ impl AnonymousClients {
     }
 }
 
-/// Shortens the name that a client has chosen.
+/// Truncates the agent name, because the client can choose any length.
 fn clip(agent: &Arc<str>) -> Arc<str> {
     const CHARS_MAX: usize = 128;
     match agent.char_indices().nth(CHARS_MAX) {

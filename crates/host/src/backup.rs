@@ -11,7 +11,8 @@ use edge::{Backup, BackupParts, BackupRefusal, HostReply, SessionEvent};
 use std::sync::{Arc, Mutex};
 use storage::{BackupHeader, BackupWriter, Error, SnapshotReader};
 
-/// Maximum number of backups that a node writes at once. Each keeps replaced rows on the disk until its end.
+/// Maximum number of backups that a node writes at once. While a backup runs, the disk must keep the old versions of
+/// changed rows.
 pub const BACKUPS_MAX: usize = 2;
 
 /// A backup that waits for its view of the state tables.
@@ -20,7 +21,7 @@ pub struct BackupJob {
     to: ConnectionId,
     id: RequestId,
     header: BackupHeader,
-    /// Counts as a running backup until it is dropped.
+    /// Reference that counts this job among the running backups until the job is dropped.
     running: Arc<()>,
 }
 
@@ -58,7 +59,7 @@ impl BackupJob {
 }
 
 impl Host {
-    /// Lets the disk open a backup. At the limit, refuses it.
+    /// Queues a disk job that opens a backup. Refuses the request if `BACKUPS_MAX` backups are running.
     pub(crate) fn open_backup(
         &self,
         now: Now,
@@ -67,7 +68,7 @@ impl Host {
         ready: &mut Ready,
     ) {
         let running = Arc::clone(&self.backups);
-        // The host and this function have a reference each.
+        // Two references do not belong to a running backup: that of the host, and `running`.
         if Arc::strong_count(&running) - 2 >= BACKUPS_MAX {
             self.counters.reject(Limit::Backups);
             let refusal = Err(BackupRefusal::TooMany(BACKUPS_MAX));

@@ -31,7 +31,7 @@ impl CacheRequests {
     }
 }
 
-/// A request, and who waits for the reply.
+/// A request to the cache, and the session that waits for the reply.
 #[derive(Debug)]
 pub struct CacheCall {
     session: ConnectionId,

@@ -14,7 +14,7 @@ use std::{
 
 /// Maximum number of different denied requests that wait for the log. Further ones are only counted.
 const DENIALS_LEN_MAX: usize = 256;
-/// Maximum number of denied registrations that get an event until the denials are logged.
+/// Maximum number of denied registrations that get a journal event between two calls of `Host::take_denials`.
 const REGISTRATIONS_LEN_MAX: usize = 64;
 
 /// Denied requests since the last call of `Host::take_denials`.

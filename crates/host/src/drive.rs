@@ -286,8 +286,8 @@ impl Host {
     fn raise_ceiling(&self, now: Now, cell: &mut NodeCell) {
         let near = HybridTime::from_unix_ms(cell.node.clock_high_water().unix_ms() + 500);
         if near > cell.ceiling {
-            // If the ceiling is reached again this soon, the clock follows another node's clock and needs a larger
-            // reserve.
+            // If the ceiling is reached again this soon, the hybrid clock is following a peer whose clock is ahead. The
+            // ceiling is then raised by a larger step.
             let runs = now.instant.since(cell.ceiling_raised) < CLOCK_RUNS;
             let reached = if runs { near.unix_ms() + CLOCK_AHEAD_MS } else { near.unix_ms() };
             cell.ceiling = clock_ceiling(HybridTime::from_unix_ms(reached), now);

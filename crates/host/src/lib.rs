@@ -161,7 +161,7 @@ pub struct Host {
     pub reloads: ReloadRequests,
     /// Requests of clients to the cache.
     pub cache_requests: CacheRequests,
-    /// Referenced by each running backup.
+    /// Each running backup holds a clone, so the reference count gives the number of backups.
     backups: Arc<()>,
     /// Whether the preparations of [`Self::leave`] are complete.
     left: AtomicBool,
@@ -198,8 +198,8 @@ struct GeneratedPassword {
 struct NodeCell {
     node: Node,
     rng: Rng,
-    /// Time of the newest step. Threads can get the lock in another order than their times, but the time of the node
-    /// never goes back.
+    /// Time of the newest step. Threads can get the lock out of the order of their timestamps; this value keeps the
+    /// time of the node from going back.
     latest: Now,
     /// Upper bound for issued hybrid times. A higher bound is sent to the disk before this one is reached.
     ceiling: HybridTime,
@@ -208,7 +208,7 @@ struct NodeCell {
     /// Data to load after the state tables.
     restoring: Option<start::Restoring>,
     interceptor: Box<dyn Interceptor>,
-    /// Whether the Raft engine has received a staged snapshot and has not yet decided about it.
+    /// Whether the Raft engine has received a staged snapshot and has not yet installed or rejected it.
     offered: bool,
 }
 

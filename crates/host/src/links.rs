@@ -272,7 +272,8 @@ impl Links {
         self.inbounds.close(inbound);
     }
 
-    /// Closes connections from nodes that the cluster no longer admits. They dial again and then receive the reason.
+    /// Closes connections from nodes that the cluster no longer admits. Such a node dials again, and the refusal then
+    /// gives it the reason.
     fn review_inbounds(&mut self, view: &cluster::View) {
         for inbound in self.inbounds.unwelcome(|peer| view.admits(peer).is_ok()) {
             self.close_inbound(inbound);

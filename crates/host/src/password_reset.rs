@@ -1,8 +1,8 @@
 //! Reset of a lost administrator password by anyone who can write the data directory.
 //!
 //! `trine user reset` must not change the log of the node, because the log belongs to the whole cluster. So it leaves a
-//! file in the data directory. The running node proposes the change like one of a client, until it is applied, and
-//! removes the file.
+//! file in the data directory. The running node proposes the change as if a client had requested it, retries until the
+//! change is applied, and then removes the file.
 
 use crate::{BCRYPT_COST, Host, hash_password, mutex::lock};
 use access::{ADMINISTRATOR_ROLE, Change};
@@ -54,9 +54,9 @@ impl PasswordReset {
 }
 
 impl Host {
-    /// Carries out a reset. Proposes the next missing change, like one of a client, and
-    /// returns whether none is missing any more. Call it again until then: a change can fail, for example without a
-    /// leader.
+    /// Proposes the next change that the reset still needs: create the user, set the password, or grant the role.
+    /// Returns `true` once the reset is complete. Call it repeatedly until then, because a proposal can fail, for
+    /// example without a leader.
     pub fn reset_administrator(&self, now: Now, reset: &PasswordReset) -> bool {
         let PasswordReset { user, password_hash } = reset;
         let access = self.views.access();

@@ -278,12 +278,12 @@ fn start_clock(
 /// be in the future by this much.
 pub(crate) const CLOCK_AHEAD_MS: u64 = 10_000;
 
-/// A clock that reaches its ceiling sooner than this follows another node's clock, which is ahead.
+/// If the hybrid clock reaches its ceiling again within this time, it is following a peer whose clock is ahead.
 pub(crate) const CLOCK_RUNS: Duration = Duration::from_secs(5);
 
-/// Ceiling to persist for a clock that has reached `reached`. It is some seconds after wall time, so that it is rarely
-/// written. A clock ahead of wall time gets only one second more, because it hardly advances, and restarts must not
-/// push it further ahead.
+/// Ceiling to persist for a hybrid clock that has reached `reached`. The ceiling is some seconds after wall time, so
+/// that it is rarely written. If the clock is further ahead than that, the ceiling is only one second after `reached`:
+/// such a clock hardly advances, and restarts must not push it further ahead.
 pub(crate) fn clock_ceiling(reached: HybridTime, now: Now) -> HybridTime {
     let ahead = now.unix_ms.saturating_add(CLOCK_AHEAD_MS);
     HybridTime::from_unix_ms(ahead.max(reached.unix_ms() + 1_000))

@@ -38,7 +38,8 @@ type ServiceNames = BTreeMap<(Arc<str>, Arc<str>), BTreeSet<Arc<str>>>;
 pub(crate) struct ViewStore {
     node: NodeId,
     services: RwLock<BTreeMap<ServiceKey, Arc<ServiceView>>>,
-    /// Changes of `services`. Locked before `services`, so that both match.
+    /// Past changes of `services`. Locked before `services`, so that a reader sees the changes that belong to the
+    /// current lists.
     past_lists: Mutex<PastLists>,
     names: RwLock<ServiceNames>,
     configs: RwLock<BTreeMap<ConfigKey, Arc<Entry>>>,

@@ -93,7 +93,7 @@ impl Clients {
         self.paused.remove(&client);
         let runs_script = self.server.scripts.client() == Some(client);
         if runs_script && let Some(Some(session)) = self.server.sessions.get_mut(&client) {
-            // Stopping the script now could leave only a part of its changes.
+            // The session is kept until its script ends, because stopping the script could leave its changes half done.
             return session.is_disconnected = true;
         }
         if let Some(mut session) = self.server.sessions.remove(&client).flatten() {
@@ -303,8 +303,8 @@ impl Clients {
     pub fn resume(&mut self, client: ClientId) {
         if self.paused.remove(&client) {
             self.step(client, |session, server, scratch, output| {
-                // The rest of a partial request may have arrived during the pause. If its command waits for another
-                // reason, it must keep waiting.
+                // Only a wait for output ends here. A partial request may have been completed during the pause, and its
+                // command may be waiting for something else.
                 if session.waits == Some(Waits::Output) {
                     session.waits = None;
                 }
@@ -422,7 +422,7 @@ impl Clients {
         }
         while let Some((client, reply)) = self.server.store.take_reply() {
             self.step(client, |session, server, scratch, output| {
-                // The reply can confirm a write, for example that of `BLPOP`.
+                // The reply of a blocking command such as `BLPOP` can confirm a write, so it needs the write lease.
                 if let Some(member) = &mut server.cluster
                     && member.view.map.has_slots()
                     && !reply.starts_with(b"-")
@@ -572,7 +572,7 @@ mod tests {
         assert_eq!((hot.0, &*hot.1[0].key), (1, &b"a"[..]), "the first command is sampled");
     }
 
-    /// The node may still check a password for a connection of the store that has panicked.
+    /// The node may still be checking a password for a connection of the store that has panicked.
     #[test]
     fn late_login_does_not_reach_the_next_store() {
         let mut clients = clients(true);

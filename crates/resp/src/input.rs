@@ -29,7 +29,7 @@ struct Pending {
     command: Option<&'static Command>,
     /// Index of the first argument after this request.
     end: usize,
-    /// Bytes of the batch up to the end of this request.
+    /// Offset in the input of the batch at which this request ends.
     bytes: usize,
     at: KeyLocation,
 }
@@ -274,7 +274,8 @@ fn parse_batch(
             Err(error) => return (used, End::Invalid(error)),
         }
         if limits == RequestLimits::ANONYMOUS {
-            // The next request may follow a login, which raises the limits.
+            // The batch ends after each request of an anonymous client, because this request may be a login, which
+            // raises the limits for the next request.
             return (used, End::Full);
         }
     }

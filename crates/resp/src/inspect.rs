@@ -107,7 +107,8 @@ mod tests {
     use crate::Facts;
     use base::{Now, Rng};
 
-    /// `MIGRATE` pauses writes, and then deletes the key.
+    /// Writes of operators must respect a pause: `MIGRATE` pauses writes and then deletes the key, so a write in
+    /// between would be lost.
     #[test]
     fn operator_cannot_write_during_pause() {
         let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), Facts::default());

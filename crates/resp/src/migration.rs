@@ -45,7 +45,7 @@ pub struct MigrationResult {
     pub failure: Option<String>,
 }
 
-/// The running `MIGRATE`. There is only one, because others wait like all writes.
+/// The running `MIGRATE`. Only one runs at a time, because it pauses all writes, including other `MIGRATE` commands.
 #[derive(Debug)]
 pub(crate) struct Migration {
     client: ClientId,
@@ -121,7 +121,7 @@ pub(crate) fn migrate(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     }
     let timeout = u64::try_from(timeout).ok().filter(|timeout| *timeout > 0);
     let timeout = timeout.map_or(TIMEOUT, Duration::from_millis);
-    // Ends with the migration. The task always reports a result.
+    // The pause needs no deadline, because it ends with the migration, and the task always reports a result.
     let pause = Pause { until: Instant::from_nanos(u64::MAX), only_writes: true };
     context.server.set_pause(PauseSource::Migration, Some(pause));
     context.server.migration = Some(Migration {
@@ -204,7 +204,8 @@ impl Clients {
     /// Ends `MIGRATE`: deletes the keys that the other store has confirmed, and answers the client.
     pub fn end_migration(&mut self, result: MigrationResult) {
         if self.is_running_script() {
-            // A script that only reads must see the same keys until its end.
+            // The deletion waits for the running script, because a script that only reads must see the same keys until
+            // its end.
             self.server.migration_result = Some(result);
             return;
         }
@@ -217,7 +218,8 @@ impl Clients {
             for (key, _) in keys.iter().zip(confirmed).filter(|(_, reply)| reply.is_ok()) {
                 self.server.run_internally(&[b"unlink", key]);
             }
-            // Otherwise, the log of this turn would lack the deletions.
+            // This call ends the transaction of the deletions. Without it, they would be missing from the log of this
+            // turn.
             self.server.store.serve_waiting();
         }
         self.server.set_pause(PauseSource::Migration, None);

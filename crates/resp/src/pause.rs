@@ -61,7 +61,7 @@ impl Server {
     fn combine_pauses(&mut self) {
         let combined = self.pauses.values().copied().reduce(Pause::merge);
         let before = std::mem::replace(&mut self.pause, combined);
-        // Clients whose pause continues begin to wait again.
+        // Any change of the pause wakes the waiting clients. A client to which the new pause still applies waits again.
         self.has_pause_ended |= before.is_some() && before != combined;
     }
 }

@@ -23,7 +23,7 @@ use std::{
 
 /// Maximum number of lines that scripts can write to the log in one turn. Further lines are dropped.
 const LOG_LINES_MAX: usize = 100;
-/// Time within which a client must log in. It starts again if it ends during the check of a password.
+/// Time within which a client must log in. If it expires while the client's password is being checked, it starts again.
 pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Answer to a write on a replica.
@@ -79,7 +79,7 @@ pub(crate) struct Server {
     pub has_pause_ended: bool,
     /// The running `MIGRATE`.
     pub migration: Option<Migration>,
-    /// Its keys, until the server takes them.
+    /// Request with the keys of the running `MIGRATE`, until the server takes it.
     pub migration_request: Option<MigrationRequest>,
     /// Result of a migration that has ended while a script was running.
     pub migration_result: Option<MigrationResult>,

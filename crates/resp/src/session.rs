@@ -71,13 +71,13 @@ pub(crate) enum Waits {
     Output,
 }
 
-/// Command that may use a slot that this store takes over, because the client has sent `ASKING` before it.
+/// The command to which an `ASKING` of the client applies. This command may use a slot that this store imports.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Asking {
     #[default]
     No,
     Next,
-    /// The present one, with all commands of its script.
+    /// The current command, including all commands that its script calls.
     Present,
 }
 
@@ -123,7 +123,7 @@ pub(crate) struct Session {
     pub is_disconnected: bool,
     closing: bool,
     pub asking: Asking,
-    /// Whether the client accepts the values of a replica, see `READONLY`.
+    /// Whether the client accepts reads from a replica, see `READONLY`.
     pub reads_replica: bool,
 }
 
@@ -303,8 +303,8 @@ impl Session {
         CommandError::Other(format!("EXECABORT Transaction discarded because of: {error}").into())
     }
 
-    /// Marks the transaction as failed because of a refused command. A refused `EXEC` ends the transaction: the result
-    /// is true then.
+    /// Marks the transaction as failed because of a refused command. Returns true if the command is `EXEC`, which also
+    /// ends the transaction.
     fn fail_transaction(&mut self, args: Arguments<'_>, server: &mut Server) -> bool {
         let Some(transaction) = &mut self.transaction else { return false };
         if !args[0].eq_ignore_ascii_case(b"exec") {
@@ -427,7 +427,7 @@ impl Session {
             let writes = command.name == "exec" && self.queued().any(|(queued, _)| queued.is_write);
             server.check_state(command, writes)?;
         }
-        // Outside transactions, the store checks the memory limit.
+        // The memory limit is checked here only for transactions. For other commands, the store checks it.
         if let Some(transaction) = &self.transaction {
             let queued = transaction.commands.iter().map(|(command, _)| *command);
             let is_exec = command.name == "exec";
@@ -453,7 +453,7 @@ impl Session {
         }
     }
 
-    /// Whether received requests can be handled now.
+    /// Whether the connection has held-back requests and no longer waits, so that they can be handled now.
     pub fn holds_input(&self) -> bool {
         !self.is_waiting() && matches!(self.unhandled.as_deref(), Some(Unhandled::Held { .. }))
     }

@@ -133,7 +133,7 @@ impl Timing {
     pub fn end(&mut self, command: &Command, started: Instant, now: Now) -> Option<Duration> {
         let duration = self.time().since(started);
         let statistics = &mut self.commands[command.number];
-        // `CONFIG RESETSTAT` has reset the counter that included this call.
+        // The count is at least 1, because `CONFIG RESETSTAT` may have reset it while this call was running.
         statistics.calls = statistics.calls.max(1);
         statistics.add(duration);
         let event = if command.flags.contains(&"fast") { "fast-command" } else { "command" };

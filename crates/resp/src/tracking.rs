@@ -20,14 +20,14 @@ const FORGOTTEN_MAX: usize = 1000;
 /// Tracking mode of a client. Determines which reads of the client are remembered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Mode {
-    /// Always.
+    /// All reads of the client.
     #[default]
     All,
-    /// Only after `CLIENT CACHING YES`.
+    /// Only reads after `CLIENT CACHING YES`.
     OptIn,
-    /// Except after `CLIENT CACHING NO`.
+    /// All reads, except after `CLIENT CACHING NO`.
     OptOut,
-    /// Never, because the client receives the changes of all keys with its prefixes.
+    /// No reads, because the client receives the changes of all keys with its prefixes.
     Broadcast,
 }
 

@@ -300,8 +300,8 @@ fn publications_beyond_limit_are_dropped() {
     assert!(bus.admit_publication(&publication), "the store has taken one");
 }
 
-/// The keys of a lost slot are deleted in parts. If the store gets the slot back before the end, clients must not read the
-/// rest.
+/// The keys of a lost slot are deleted over several turns. If the store regains the slot meanwhile, clients must not
+/// read the remaining keys.
 #[test]
 fn regained_slot_has_none_of_its_former_keys() {
     let mut cluster = Cluster::start();

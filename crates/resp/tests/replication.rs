@@ -250,7 +250,7 @@ fn old_primary_continues_behind_promoted_replica() {
     assert_eq!([pair.primary.info("sync_full"), pair.primary.info("sync_partial_ok")], ["0", "1"]);
 }
 
-/// A replica must not remove a key by its own clock, because the primary may still extend its life.
+/// A replica must not remove a key by its own clock, because the primary may still extend its TTL.
 #[test]
 fn expired_key_stays_hidden_until_primary_removes_it() {
     let mut pair = Pair::new(1);
@@ -303,8 +303,8 @@ fn wait_returns_when_replica_has_the_change() {
     panic!("no reply");
 }
 
-/// Skipping the command would make the keys of both servers differ. A new file would contain the same type, so the store
-/// keeps the keys that it has.
+/// Skipping the command would make the keys of both servers differ. A full synchronisation would bring the same
+/// unsupported data type, so the store keeps the keys that it has.
 #[test]
 fn unsupported_command_stops_replication() {
     let mut pair = Pair::new(1);

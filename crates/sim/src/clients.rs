@@ -96,7 +96,7 @@ impl Client {
         each!(self, client => client.next_event())
     }
 
-    /// Something that does not work yet after the faults; `None` if everything works.
+    /// Description of something that has not recovered after the faults; `None` if everything works.
     pub(crate) fn unrecovered(&self) -> Option<String> {
         each!(self, client => client.unrecovered())
     }

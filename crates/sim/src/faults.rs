@@ -55,7 +55,7 @@ pub enum Fault {
         bit: u8,
     },
     FillDisk {
-        /// Whether the reserved space is taken as well, so that the host cannot release it.
+        /// Whether the fault also fills the space that the host keeps in reserve, so that the host cannot free any.
         reserve: bool,
     },
     FreeDisk,

@@ -187,7 +187,7 @@ pub enum LockEvent {
     Lost {
         token: u64,
     },
-    /// The client released the lock.
+    /// The client is about to send the release of the lock.
     ReleaseSent {
         token: u64,
     },

@@ -154,7 +154,7 @@ fn run_phases(
     world.run(calm + pauses_end.map_or(Duration::ZERO, |end| end.since(world.now())));
     let recovered = world.run_until(LIVENESS_LIMIT, |world| world.unrecovered().is_none());
     let stuck = if recovered { None } else { world.unrecovered() };
-    // Wait until the orphans have expired that a restarted host lists because of its warm-start snapshot.
+    // A restarted host lists orphans from its warm-start snapshot. Wait until they have expired.
     let is_ready = |(_, event): &&(Instant, Event)| matches!(event, Event::Ready { .. });
     let last_ready = world.history().iter().rfind(is_ready).map_or(Instant::START, |(at, _)| *at);
     world.run(last_ready.after(ORPHAN_TIME).since(world.now()));

@@ -367,7 +367,7 @@ impl World {
 }
 
 impl MachineEvent {
-    /// Whether a paused host receives this event after the pause.
+    /// Whether this event is delayed until the end of a pause of the host.
     fn needs_running_host(&self) -> bool {
         match self {
             Self::Wake { .. }

@@ -335,7 +335,7 @@ fn planted_causes_are_explained() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// After the cut, each node restores what it listed during the cut.
+/// After the cut has healed, each node can still report what it listed during the cut.
 #[test]
 fn past_link_cut_is_explained_after_it_healed() {
     let mut cluster = Cluster::start(false);

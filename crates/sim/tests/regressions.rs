@@ -131,8 +131,8 @@ fn forgotten_deregistration_lists_instance_as_orphan() {
     assert_sound(&world, "old snapshot");
 }
 
-/// The same in a drill. The machine with the old snapshot crashed three times, each time before it
-/// had stored the changes of the others. Then all machines crashed.
+/// A forgotten deregistration, as in the previous test, found by a drill. The machine with the old snapshot crashed
+/// three times, each time before it had stored the changes of the others. Then all machines crashed.
 #[test]
 fn forgotten_deregistration_after_repeated_crashes_passes() {
     let report = run_drill(20_041, 3, &Drill::CRASHES, None, false);

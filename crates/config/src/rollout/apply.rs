@@ -118,7 +118,8 @@ impl Config {
         let (step, mut rows) = (rollout.next_step(), Vec::new());
         let Some(&percent) = rollout.plan.steps.get(step) else {
             let former = self.entry(&key).map(AsRef::as_ref);
-            // A publish that repeated the formal content may have changed the details since the start.
+            // Uses the current details of the formal version. A publish with unchanged content may have changed them
+            // since the rollout started.
             let details = details_of_new_content(former.unwrap_or(&gray.entry));
             let Entry { content, md5, .. } = gray.entry;
             let formal = by.entry(former, key, StampedContent { content, md5, details });
@@ -273,7 +274,7 @@ fn details_of_new_content(formal: &Entry) -> Box<Details> {
     Box::new(Details { encrypted_data_key: "".into(), ..formal.details.clone() })
 }
 
-/// Result of a command for a rollout that has ended, or has already made this step.
+/// Result of a command that changes nothing, because its rollout has ended or has already begun this step.
 fn no_effect() -> Applied {
     Applied { outcome: Outcome::Removed { existed: false }, rows: Vec::new() }
 }

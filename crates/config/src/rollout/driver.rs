@@ -23,7 +23,7 @@ pub(crate) struct Driver {
 
 #[derive(Debug)]
 struct StepTimer {
-    /// Start of the step, as `Rollout::changed`.
+    /// Log index at which the step began, copied from `Rollout::changed`.
     changed: Revision,
     ends: Instant,
     next_check: Instant,
@@ -79,7 +79,7 @@ impl Config {
         }
     }
 
-    /// Requests the state on which the due rollouts depend.
+    /// Emits an `Observe` for each rollout whose next check is due.
     pub(crate) fn observe_rollouts(&mut self, now: Now) {
         for (key, timer) in &mut self.driver.timers {
             if timer.next_check > now.instant {

@@ -137,7 +137,8 @@ impl DiskWorker {
         }
         let put = self.disk.install_piece(piece).and_then(|is_last| {
             if is_last {
-                // A checkpoint keeps the staged snapshot safe if the disk fills up before the node decides.
+                // The checkpoint makes the staged snapshot durable. The disk may fill up before the Raft engine
+                // installs or rejects the snapshot.
                 self.checkpoint(done)?;
             }
             Ok(is_last)

@@ -24,7 +24,7 @@ pub(crate) const BACKOFF_MIN: Duration = Duration::from_millis(50);
 pub(crate) const BACKOFF_MAX: Duration = Duration::from_secs(5);
 /// A link that was up for this long resets the count of failures.
 const STAYED_UP: Duration = Duration::from_secs(5);
-/// Wait before an address is dialed again if its node refused the link or was refused.
+/// Wait before an address is dialed again after either node refused the link.
 pub(crate) const REFUSED_WAIT: Duration = Duration::from_secs(30);
 
 /// An event for the dialer.
@@ -146,7 +146,8 @@ impl Dialer {
                 if let Some(address) = self.links.get(&link).cloned() {
                     self.outputs.push_back(Output::Refused { address, why });
                 }
-                // The other node may receive the secret soon, from the node that it joins.
+                // An unknown key is retried early, because the other node may be joining and receive the cluster secret
+                // soon.
                 let is_key_unknown = why == LinkRefusal::UnknownKey;
                 let retry = if is_key_unknown { Retry::AfterBackoff } else { Retry::Late };
                 self.gone(now, link, format!("refused: {why}"), retry);

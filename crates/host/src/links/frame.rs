@@ -16,9 +16,9 @@ use node::{PeerMessage, PeerPayload};
 
 /// Maximum length of a frame, in bytes. The longest log entry fits, and so does a piece with the longest row.
 pub const FRAME_BYTES_MAX: usize = 17 << 20;
-/// Minimum length of a compressed message. Shorter ones gain too little.
+/// Minimum length of a message that is compressed. Compressing shorter messages saves too little.
 pub(crate) const COMPRESS_BYTES_MIN: usize = 1 << 10;
-/// Maximum length of a compressed message. Longer ones would block other work of the thread.
+/// Maximum length of a message that is compressed. Compressing longer messages would block the thread for too long.
 pub(crate) const COMPRESS_BYTES_MAX: usize = 1 << 20;
 
 const MESSAGE: u8 = 1;
@@ -118,7 +118,7 @@ pub(crate) fn compressed(frame: Bytes) -> Bytes {
     packed.push(COMPRESSED);
     let len = u32::try_from(message.len()).expect("a frame has its limit");
     packed.extend(len.to_be_bytes());
-    // The capacity ends the compression if the result would not be shorter.
+    // `compress_vec` does not grow `packed`, so it stops early if the result would be longer than the frame.
     let mut deflate = Compress::new(Compression::fast(), false);
     match deflate.compress_vec(message, &mut packed, FlushCompress::Finish) {
         Ok(Status::StreamEnd) if packed.len() < frame.len() => packed.into(),

@@ -33,7 +33,8 @@ pub(super) struct IncomingSnapshot {
 #[derive(Debug)]
 enum Progress {
     Receiving,
-    /// The message was received after all pieces. It waits here with its size.
+    /// The Raft message that follows the last piece has arrived. It is kept here, with its size, until all pieces are
+    /// on disk.
     Ended(Box<PeerMessage>, usize),
     /// The Raft engine has received the message.
     Offered,

@@ -144,7 +144,7 @@ impl Links {
         if frame.len() > FRAME_BYTES_MAX {
             return self.outgoing_failed(id);
         }
-        // Without room, the link is closed, and this transfer has failed with it.
+        // If the outbox is full, `post` closes the link, which also ends this transfer.
         if self.post(now, link, Lane::Bulk, QueuedFrame { frame, is_compressible: false }).is_err()
         {
             return;

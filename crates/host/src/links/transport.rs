@@ -148,7 +148,8 @@ impl Host {
         accepted
     }
 
-    /// Reports that an unauthenticated node expects a member of its cluster here, while this node has no secret.
+    /// Reports that another node dialed this address and expected a member of its cluster. This node has no cluster
+    /// secret, so it could not authenticate that node.
     pub fn member_expected(&self, now: Now, by: IpAddr) {
         self.push_input(Input::MemberExpected { by });
         self.run(now, &[]);
@@ -213,7 +214,8 @@ impl Host {
         if !is_crowded() {
             return Reading::Go;
         }
-        // The flag is set before the second check, so that a thread that makes room afterwards finds it.
+        // The flag is set before the second check. So a thread that makes room after this check sees the flag and
+        // resumes the readers.
         self.inbounds_paused.store(true, Ordering::Relaxed);
         if is_crowded() { Reading::Pause } else { Reading::Go }
     }

@@ -22,7 +22,7 @@ const MOVED_CLIENTS_MAX: usize = 50;
 /// Minimum interval between two batches; the maximum is twice as long.
 const MOVES_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A task, with its origin.
+/// A task that concerns all clients, with the session or node that receives its result.
 #[derive(Debug)]
 pub(crate) enum ClientsTask {
     /// List the connected clients, up to this number.
@@ -198,7 +198,7 @@ impl Host {
 type Client = (Arc<Slot<Session>>, ConnectedClient);
 
 fn all_but(clients: Vec<Client>, stay: usize, to: &Option<HostPort>) -> VecDeque<PendingMove> {
-    // The newest clients move, because the oldest have the most state.
+    // The newest clients are moved, because the oldest clients have the most state.
     let moves = clients.into_iter().skip(stay);
     moves.map(|(client, _)| PendingMove { client, to: Destination::Address(to.clone()) }).collect()
 }

@@ -30,7 +30,7 @@ impl fmt::Display for TransportId {
     }
 }
 
-/// Something that the node sends to a store of the cache.
+/// Message from the node to a store of the cache.
 #[derive(Debug)]
 pub enum StoreMail {
     /// Result of `Arrival::CacheLogin`.
@@ -67,12 +67,13 @@ pub(crate) struct ConnectionFacts {
     pub(crate) remote: SocketAddr,
     pub(crate) local: SocketAddr,
     pub(crate) login: Login,
-    /// Whether the connection belongs to a client, and not to a store in this process.
+    /// Whether the connection belongs to a client. False for a store in this process, and for a read that another node
+    /// has forwarded.
     pub(crate) is_client: bool,
 }
 
 impl ConnectionFacts {
-    /// Address of the client. The workers serve client addresses in turn.
+    /// Address of the client. Worker jobs are queued per address, and the addresses take turns.
     pub(crate) fn source(&self) -> IpAddr {
         self.remote.ip().to_canonical()
     }

@@ -16,7 +16,7 @@ impl Host {
     pub(crate) fn answer_node_read(&self, now: Now, requested: RequestedRead) {
         let RequestedRead { query, read, received } = requested;
         if now.instant.since(received) >= node::REPLY_TIMEOUT {
-            // The other node no longer waits.
+            // The node that forwarded the read no longer waits for the response.
             return;
         }
         let nobody = (Ipv4Addr::UNSPECIFIED, 0).into();

@@ -18,7 +18,7 @@ impl Host {
         }
     }
 
-    /// Ends the count of `response_begins`.
+    /// Stops counting a response as unsent. Counterpart of `response_begins`.
     pub fn response_sent(&self, transport: TransportId, bytes: usize) {
         if let Some(connection) = self.connection(transport) {
             connection.streams().remove_response(bytes);

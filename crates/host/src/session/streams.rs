@@ -17,8 +17,9 @@ use std::{
     task::{Poll, Waker},
 };
 
-/// Maximum size of the unsent data of a client. A client may exceed it, because one event can change many lists, and a
-/// config can be larger. But then it must accept this much in each `STREAM_PATIENCE`, or it is disconnected.
+/// Limit for the unsent data of a client. A client may exceed it, because one event can change many lists, and a single
+/// config can be larger than the limit. A client above the limit must read this many bytes in each `STREAM_PATIENCE`,
+/// or it is disconnected.
 pub const STREAM_BYTES_MAX: usize = 1024 * 1024;
 /// A client above `STREAM_BYTES_MAX` must accept that many bytes within this time.
 pub const STREAM_PATIENCE: Duration = Duration::from_secs(10);
@@ -73,12 +74,14 @@ impl Chunk {
     }
 }
 
-/// Streams of one connection. Invariant: `bytes` is the size of all unsent chunks. `all` includes it, and `response_bytes`.
+/// Streams of one connection. Invariant: `bytes` is the size of all unsent chunks. `all` is the total of all
+/// connections, and includes `bytes` and `response_bytes`.
 #[derive(Debug)]
 pub(crate) struct Streams {
     limits: StreamLimits,
     bytes: usize,
-    /// Unsent bytes of long responses. Their clients have more time than those of streams, but need the same memory.
+    /// Unsent bytes of long responses. They count only against the limit for all clients together, not against the
+    /// limit per client.
     response_bytes: usize,
     all: Arc<AtomicUsize>,
     /// Set while `bytes` exceeds the limit.
@@ -90,7 +93,7 @@ pub(crate) struct Streams {
 #[derive(Clone, Copy, Debug)]
 struct Excess {
     since: Instant,
-    /// Number of bytes that the client has accepted since then.
+    /// Number of bytes that the client has accepted since `since`.
     accepted: usize,
 }
 
@@ -204,7 +207,7 @@ impl Streams {
     pub(crate) fn accept(&mut self, now: Instant, id: StreamId, bytes: usize) {
         let queue = self.queues.get_mut(&id);
         let Some(in_transit) = queue.and_then(|queue| queue.in_transit.as_mut()) else { return };
-        // The transport adds a frame around the data.
+        // The reported size can exceed the chunk, because it includes the framing of the transport.
         let bytes = bytes.min(*in_transit);
         *in_transit -= bytes;
         self.give_back(now, bytes);

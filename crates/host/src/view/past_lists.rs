@@ -110,8 +110,8 @@ impl PastList {
                 Arc::new(ServiceView { instances, ..former })
             }),
         };
-        // A version is not earlier than the time of the change. So a list with an older version was valid, even if
-        // changes of other services were dropped since.
+        // The version of a list is not earlier than the time of its change. So a list whose version is at most `at_ms`
+        // was already valid at that time, even if changes of other services have been dropped since.
         let version = view.as_ref().map_or(u64::MAX, |view| view.version);
         let oldest_ms = since_ms.min(version);
         if oldest_ms <= at_ms { Ok(view) } else { Err(oldest_ms) }
@@ -124,7 +124,8 @@ impl ListChange {
             let metadata = instance.metadata.iter();
             metadata.map(|(key, value)| key.len() + value.len() + 64).sum::<usize>()
         };
-        // Added instances are in a list, or among the removed ones of a later change.
+        // Added instances count only as pointers. Their data belongs to the current list, or is counted by the later
+        // change that removed them.
         let removed = self.removed.iter().map(|instance| size_of::<Instance>() + texts(instance));
         CHANGE_BYTES + removed.sum::<usize>() + self.added.len() * size_of::<Arc<Instance>>()
     }

@@ -48,7 +48,7 @@ impl ClusterView {
         if bus.slot_map_version() == self.version {
             self.lease_end.store(end, Ordering::Release);
         } else {
-            // The store still uses the old slot map, so its lease can only become shorter.
+            // This view has an outdated slot map, so its lease may be shortened but never extended.
             self.lease_end.fetch_min(end, Ordering::AcqRel);
         }
     }
@@ -145,8 +145,8 @@ impl ClusterBus {
         PendingOutputs { outputs, commands: state.commands }
     }
 
-    /// Reports that the outputs of the first `commands` commands are carried out. Returns whether there are new ones
-    /// among them, so that the store can send their replies.
+    /// Reports that the outputs of the first `commands` commands are carried out. Returns whether this number has
+    /// grown; then the store can send further replies.
     pub fn carried_out(&self, commands: u64) -> bool {
         self.carried_out.swap(commands, Ordering::AcqRel) < commands
     }
@@ -205,8 +205,8 @@ impl ClusterBus {
         read(&self.state().bus)
     }
 
-    /// Sends a message to the subscribers of other stores. While the task is too slow, for example because the disk
-    /// hangs, they miss the message.
+    /// Sends a message to the subscribers of other stores. The message is dropped if too many bytes already wait for
+    /// the bus task, for example because the disk hangs.
     pub(crate) fn publish(&self, now: Now, publication: Publication, is_sharded: bool) {
         let mut state = self.state();
         state.published_bytes +=

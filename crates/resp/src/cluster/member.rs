@@ -53,7 +53,7 @@ pub(crate) struct Member {
     pub endpoint: PreferredEndpoint,
     /// Number of the last command that has changed the bus.
     pub last_command: u64,
-    /// Clients that have sent such a command in this turn.
+    /// Clients that have sent a command that changes the bus in this turn.
     commanders: Vec<ClientId>,
     /// Role that waits until the store has read its files or its script has ended: the primary to follow, or
     /// `Some(None)` to become a primary.
@@ -78,7 +78,7 @@ impl Member {
             && (!command.is_write || self.begin_write(client, now))
     }
 
-    /// Whether subscribers of a sharded channel can stay.
+    /// Whether the slot of a sharded channel belongs to this store or its primary, so that subscribers can stay.
     pub fn serves_channel(&self, channel: &[u8]) -> bool {
         let map = &self.view.map;
         let owner = map.owner(slots::slot(channel)).map(|owner| owner.primary.id);
@@ -108,13 +108,14 @@ impl Member {
         self.lost_slots.clone()
     }
 
-    /// Begins to delete the keys of lost slots. Slots that the store already serves again have new keys.
+    /// Marks lost slots, so that their keys are deleted. Skips slots that the store already serves again, because their
+    /// keys are new.
     pub fn lose_slots(&mut self, slots: &SlotSet) {
         let lost = slots - &self.served(slots);
         self.lost_slots = &self.lost_slots | &lost;
     }
 
-    /// Those of some slots that this store owns or takes over.
+    /// The subset of `slots` that this store owns or imports.
     fn served(&self, slots: &SlotSet) -> SlotSet {
         let map = &self.view.map;
         slots.iter().filter(|slot| map.is_mine(*slot) || map.importing.contains(*slot)).collect()
@@ -149,7 +150,8 @@ impl Server {
         }
     }
 
-    /// Reports the slots of all keys that were read from files, because this store may not own them any more.
+    /// Reports the slots of all keys that were loaded from files to the cluster bus, because this store may not own
+    /// these slots any more.
     pub fn adopt_slots(&self) {
         let Some(member) = &self.cluster else { return };
         let slots = (0..SLOTS as u16).filter(|slot| self.store.slot_len(*slot) > 0).collect();
@@ -182,7 +184,7 @@ impl Clients {
     pub fn confirm_writes(&mut self, now: Instant) -> Vec<ClientId> {
         let Some(member) = &mut self.server.cluster else { return Vec::new() };
         let writers = std::mem::take(&mut member.writers);
-        // The reply to a script leaves in a later turn.
+        // The client of a running script stays a writer, because its reply is sent in a later turn.
         member
             .writers
             .extend(self.server.scripts.client().filter(|client| writers.contains(client)));

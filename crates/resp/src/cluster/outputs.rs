@@ -29,7 +29,8 @@ impl Clients {
             Output::PauseWrites(until) => {
                 let pause = Pause { until, only_writes: true };
                 self.server.set_pause(PauseSource::Failover, Some(pause));
-                // A `PING` would extend the stream, whose present end the replica must reach first.
+                // A `PING` would raise the offset of the stream, and the replica must reach the final offset before it
+                // takes over.
                 self.server.replication.delay_ping(until);
                 self.report_to_cluster();
             }
@@ -45,7 +46,7 @@ impl Clients {
                 let kind = if sharded { Subscription::Shard } else { Subscription::Channel };
                 self.server.store.pubsub.publish(kind, &channel, &message);
             }
-            // The task of the bus carries out the others.
+            // The bus task carries out these outputs.
             Output::Save { .. }
             | Output::Connect { .. }
             | Output::Disconnect(_)
@@ -75,7 +76,8 @@ impl Clients {
         }
     }
 
-    /// Proves to the cluster bus that the store works.
+    /// Reports the replication offset and the pause state to the cluster bus. The report also shows that the store is
+    /// not hung.
     pub fn report_to_cluster(&mut self) {
         // The offset must include all effects of earlier commands.
         self.server.flush_log();

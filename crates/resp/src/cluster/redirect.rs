@@ -101,8 +101,8 @@ impl Session {
             request.access.several_keys = request.keys.iter().any(|key| *key != request.keys[0]);
             member.route(&request, store)?;
         }
-        // `FLUSHALL`, and writes to slots that this store takes over, need the lease, too. A store without slots needs
-        // no lease, because no other store can replace it.
+        // `FLUSHALL` and writes to slots that this store imports need the lease, too. A store without slots needs no
+        // lease, because no other store can replace it.
         let needs_lease = request.access.writes && member.view.map.has_slots();
         if needs_lease && !member.begin_write(self.caller.client, store.now().instant) {
             return Err(Redirect::ClusterDown);

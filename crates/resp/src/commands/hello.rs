@@ -62,7 +62,7 @@ pub(crate) fn show_server(client: ClientId, server: &Server, reply: &mut Reply<'
     reply.integer(if reply.protocol() == Protocol::V3 { 3 } else { 2 });
     reply.bulk(b"id");
     reply.integer(client.0 as i64);
-    // A store with all slots accepts commands with keys of different slots, so clients need not treat it as a cluster.
+    // A store outside a cluster accepts commands with keys of different slots, so it reports `standalone`.
     let mode = if server.cluster.is_some() { "cluster" } else { "standalone" };
     let role = if server.replication.link.is_some() { "replica" } else { "master" };
     for (key, value) in [("mode", mode), ("role", role)] {

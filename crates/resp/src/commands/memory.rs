@@ -8,7 +8,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("memory|stats", statistics),
     ("memory|doctor", doctor),
     ("memory|purge", |context| {
-        // Memory of removed values is always freed within the next turns.
+        // There is nothing to purge, because the memory of removed values is always freed within the next turns.
         context.reply.ok();
         Ok(())
     }),

@@ -2,7 +2,7 @@
 
 use cache::{CommandError, command::Command};
 
-/// Reason to refuse commands that change a cluster.
+/// Reason to refuse `CLUSTER` commands that need a cluster, if the store is not in one.
 pub(super) const SINGLE_NODE: &str = "the cache has one node, which owns all slots";
 
 /// Reasons for commands and for groups of commands. The reason of a command also applies to its subcommands.

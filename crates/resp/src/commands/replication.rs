@@ -51,8 +51,8 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             }
             "ip-address" => replica(context).address = format!("{value}:0"),
             "capa" if value.eq_ignore_ascii_case("eof") => replica(context).accepts_mark = true,
-            // A replica may have abilities that this store does not need. A tool that wants only the file closes the
-            // connection after it.
+            // Both are ignored: this store needs no other capabilities, and a tool that sends `rdb-only` closes the
+            // connection itself after the file.
             "capa" | "rdb-only" => {}
             // Only Valkey sends its version.
             "version" => {

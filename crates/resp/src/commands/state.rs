@@ -81,7 +81,8 @@ fn select(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `READONLY`, `READWRITE`: decides whether a replica answers the client. Without a cluster, there are no replicas.
+/// `READONLY`, `READWRITE`: sets whether a replica in a cluster serves the client's reads instead of redirecting them.
+/// Has no effect without a cluster.
 fn set_reads_replica(
     context: &mut Context<'_, '_>,
     reads_replica: bool,
@@ -91,7 +92,7 @@ fn set_reads_replica(
     Ok(())
 }
 
-/// `ASKING`: the next command may use a slot that this store takes over.
+/// `ASKING`: the next command may use a slot that this store imports.
 fn asking(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     context.session.asking = Asking::Next;
     context.reply.ok();

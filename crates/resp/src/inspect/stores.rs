@@ -72,7 +72,8 @@ impl Server {
             _ => return None,
         };
         let (slot, is_here) = (slots::slot(key), self.store.contains(key));
-        // All stores receive the request. One that imports the slot answers only for the keys that have arrived.
+        // All stores receive the request. A store that imports the slot answers only reads of keys that it has already
+        // received.
         let access = KeyAccess { slot, writes, asking: is_here && !writes, ..KeyAccess::default() };
         let present = || if is_here { KeysPresent::All } else { KeysPresent::None };
         let other = |id| find(&bus.read(Bus::nodes), id);

@@ -14,7 +14,7 @@ const RETRY_UNSUPPORTED: Duration = Duration::from_secs(60);
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Interval at which the primary learns the offset of its replica. As in Redis.
 const OFFSET_INTERVAL: Duration = Duration::from_secs(1);
-/// Maximum length of a reply to the greeting.
+/// Maximum length of a reply during the handshake with the primary.
 const LINE_BYTES_MAX: usize = 64 * 1024;
 /// Version that Valkey 9 requires before it sends hashes whose fields expire.
 const VALKEY_VERSION: &[u8] = b"9.0.0";
@@ -28,12 +28,12 @@ pub enum LinkRequest {
     Connect(String, u16),
 }
 
-/// A command of the greeting whose reply has not arrived.
+/// A command of the handshake whose reply has not arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Question {
     Login,
     Ping,
-    /// Old servers do not know some options. Their errors do not matter.
+    /// An option of `REPLCONF`. An error reply is ignored, because old servers do not know all options.
     Option,
     Sync,
 }
@@ -58,7 +58,7 @@ struct Stream {
     reader: LogReader,
     /// Bytes at the beginning of the input that were read, but belong to an unfinished transaction.
     read: usize,
-    /// Offset of the reader up to which the input was removed.
+    /// Offset of `reader` at the first byte of the input. Earlier bytes were applied and removed.
     applied: u64,
 }
 
@@ -260,7 +260,8 @@ impl Clients {
         if link.is_online() {
             link.down_since = now;
         }
-        // An incomplete file has replaced the former keys, so the store no longer matches an offset of the stream.
+        // After unsupported data or an incomplete file, the keys match no offset of the stream. So the next connection
+        // needs a full synchronisation.
         link.can_continue &= !failure.is_unsupported && !link.is_receiving_keys();
         link.state =
             if failure.is_refusal { State::Stopped } else { State::Waiting(now.after(pause)) };
@@ -325,7 +326,7 @@ impl Server {
         }
     }
 
-    /// Handles a reply to the greeting. After the last one, requests the stream.
+    /// Handles a reply during the handshake. After the last reply, requests the stream.
     fn accept_reply(&mut self, question: Question, line: &str) -> Result<(), Failure> {
         let Some(link) = &mut self.replication.link else { return Ok(()) };
         match question {
@@ -390,9 +391,10 @@ impl Server {
             store.clear();
             store.is_loading = true;
             replication.replaces_files = true;
-            // A requested base is not needed, because the new files begin with one.
+            // A pending `BGREWRITEAOF` is dropped, because the files that replace the present ones begin with a new
+            // base anyway.
             persistence.requests.retain(|request| *request != SaveRequest::Base);
-            // With a part of the keys, this store must not replace its primary.
+            // This store must not be promoted while it has only a part of the keys.
             (link.has_synced, link.contact) = (false, None);
         }
         let is_complete = transfer.receive(store, &mut link.input)?;
@@ -439,7 +441,8 @@ impl Server {
         replication.backlog.push(&link.input[..applied]);
         replication.unsent.extend_from_slice(&link.input[..applied]);
         link.input.drain(..applied);
-        // The reader stops at comments, which only files contain.
+        // The reader stops at a comment line (`#`). Comments are valid in log files, but not in the stream of a
+        // primary.
         let has_comment = link.input.get(rest) == Some(&b'#');
         if wants_offset {
             link.send_offset(replication.backlog.end, store.now().instant);

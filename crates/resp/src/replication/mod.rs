@@ -93,7 +93,7 @@ pub(crate) struct Replication {
     /// Former id of the stream, and the offset up to which it is valid.
     pub former: Option<(String, u64)>,
     pub backlog: Backlog,
-    /// End of the stream that is not passed to replicas yet.
+    /// Newest bytes of the stream, which are not passed to replicas yet.
     unsent: Vec<u8>,
     /// Part of the log that was moved to the stream, but not passed to the disk yet.
     taken: Vec<u8>,

@@ -12,24 +12,25 @@ const PING_INTERVAL: Duration = Duration::from_secs(10);
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum size of the stream that is kept for a replica while it receives the file with all keys.
 const PENDING_BYTES_MAX: usize = 256 << 20;
-/// Upper limit for the growth of a stream. In a cluster, a stream begins at the Unix time in milliseconds times this
-/// number. So each start of a store has higher offsets than the previous one. Offsets fit into 63 bits.
+/// Assumed maximum growth of a stream, in bytes per millisecond. In a cluster, the first offset of a stream is the Unix
+/// time in milliseconds multiplied by this number. So a restarted store has higher offsets than before. Offsets fit
+/// into 63 bits.
 const STREAM_BYTES_PER_MS: u64 = 1 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ReplicaState {
-    /// It has not requested the stream yet.
+    /// The replica has not requested the stream yet.
     Greeting,
     /// The file with all keys begins at the end of this turn.
     Requested,
-    /// It receives the file.
+    /// The replica receives the file.
     Receiving,
-    /// It loads the file, until it sends its first message. Meanwhile, it must not receive the stream, because a
-    /// replica finds the end of the file only if nothing follows.
+    /// The replica loads the file; this state ends with its first message. Meanwhile, the stream is held back, because
+    /// a replica finds the end of the file only if no data follows it.
     Loading,
-    /// It has loaded the file. The stream follows in this turn.
+    /// The replica has loaded the file. The stream follows in this turn.
     Loaded,
-    /// It receives the stream.
+    /// The replica receives the stream.
     Online,
 }
 
@@ -39,14 +40,15 @@ pub(crate) struct Replica {
     pub address: String,
     pub port: u16,
     pub dialect: Dialect,
-    /// Whether it has sent `SYNC`, like tools that copy all keys. Then no `FULLRESYNC` reply precedes the file.
+    /// Whether the replica has sent `SYNC`, like tools that copy all keys. Then no `FULLRESYNC` reply precedes the
+    /// file.
     pub is_tool: bool,
-    /// Whether it accepts a file whose length is not known in advance.
+    /// Whether the replica accepts a file whose length is not known in advance.
     pub accepts_mark: bool,
-    /// Offset up to which it has applied the stream.
+    /// Offset up to which the replica has applied the stream.
     pub offset: u64,
     pub last_message: Instant,
-    /// Stream since the moment of the file. It is sent after the replica has loaded the file.
+    /// Part of the stream that was written after the file began. It is sent after the replica has loaded the file.
     pending: Vec<u8>,
 }
 
@@ -180,9 +182,9 @@ impl Clients {
         self.broadcast(&online, &stream);
     }
 
-    /// Begins the next file for a replica that cannot continue. Must be called after [`Self::take_log`], because the
-    /// file contains the keys at this offset of the stream. Returns `None` while a script runs, because the file would
-    /// contain only a part of its changes.
+    /// Begins the next file for a replica that needs a full synchronisation. Must be called after [`Self::take_log`],
+    /// because the file contains the keys at this offset of the stream. Returns `None` while a script runs, because the
+    /// file would contain only a part of its changes.
     pub fn begin_full_sync(&mut self) -> Option<FullSync> {
         let server = &mut self.server;
         if server.replication.replicas.is_empty() || server.scripts.running.is_some() {
@@ -239,7 +241,8 @@ impl Clients {
     pub(super) fn check_replicas(&mut self, now: Instant) {
         let Server { replication, sessions, .. } = &mut self.server;
         let is_silent = |client: &ClientId, replica: &Replica| {
-            // Redis sends empty lines while it loads the file.
+            // Any received bytes count as activity, because a Redis replica sends only empty lines while it loads the
+            // file.
             let session = sessions.get(client).and_then(Option::as_ref);
             let received = session.map_or(now, |session| session.last_active.instant);
             !matches!(replica.state, ReplicaState::Greeting | ReplicaState::Requested)

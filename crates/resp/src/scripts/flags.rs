@@ -42,7 +42,7 @@ pub(crate) fn split_shebang(text: &[u8]) -> Result<(ScriptFlags, &[u8]), Command
                 b"allow-oom" => flags.ignores_memory_limit = true,
                 b"allow-cross-slot-keys" => flags.allows_slots = true,
                 b"no-cluster" => flags.refuses_cluster = true,
-                // There are no replicas.
+                // Has no effect, because a replica never refuses a script for having stale data.
                 b"allow-stale" => {}
                 _ => return Err(refuse("Unexpected flag in script shebang", name)),
             }

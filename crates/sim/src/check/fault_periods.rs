@@ -156,8 +156,8 @@ impl FaultPeriods {
         self.outages.get(&machine).into_iter().flatten().copied()
     }
 
-    /// Faults of two machines, and cuts between them and any other machine. A third machine may
-    /// process the requests of their HTTP clients.
+    /// Faults of two machines, and cuts between them and any other machine. Cuts to other machines count, because a
+    /// third machine may be responsible for their HTTP clients.
     pub(crate) fn near(&self, a: usize, b: usize) -> Vec<Span> {
         self.around(a).into_iter().chain(self.around(b)).collect()
     }
@@ -216,8 +216,8 @@ impl FaultPeriods {
             .collect()
     }
 
-    /// Whether any machine knew about a change at `until`, and could recently send it to the others. The change was
-    /// made within the time `change`.
+    /// Whether any machine knew about a change at `until`, and had no recent fault that kept it from sending the change
+    /// to the others. `change` is the time span in which the change was made.
     pub(crate) fn any_node_remembers(&self, change: (Instant, Instant), until: Instant) -> bool {
         let lately = instant_before(until, CONVERGE_TIME);
         let is_connected = |machine: usize| none_during(&self.around(machine), lately, until);
@@ -226,8 +226,8 @@ impl FaultPeriods {
             .any(|machine| self.remembers(*machine, change, until) && is_connected(*machine))
     }
 
-    /// End of a pause that began before or during a change, if no other machine knew about the change when the pause
-    /// ended. Then the paused machine spreads its outdated records.
+    /// End of a pause that overlaps a change, if no other machine still knew about the change when the pause ended. The
+    /// resumed machine then spreads its outdated records, and no machine can correct them.
     pub(crate) fn end_of_pause_that_outlived_all(
         &self,
         change: (Instant, Instant),

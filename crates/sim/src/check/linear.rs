@@ -157,8 +157,8 @@ impl<'a> Key<'a> {
     }
 }
 
-/// Removes publishes without a reply whose content was never read. They may never have happened, unless a conflict
-/// depends on them.
+/// Removes publishes that have no reply and whose content was never read, because they may never have happened. Removes
+/// nothing if there is a CAS conflict, because such a publish may have caused it.
 fn drop_unread(ops: &mut Vec<Op>) {
     let mut read: BTreeSet<usize> = BTreeSet::new();
     let mut conflicts = false;
@@ -208,7 +208,7 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Whether all operations with a reply that are not in `done` can follow on `state`.
+    /// Whether the operations that have a reply and are not in `done` have a valid order that starts from `state`.
     fn linearize(&mut self, mut done: OpSet, state: State) -> bool {
         // Reads and conflicts that are valid now can always come first, because they change
         // nothing.

@@ -140,7 +140,7 @@ impl NamingClient {
         }
     }
 
-    /// An instance that the server has not acknowledged, or the state of a lost connection.
+    /// Description of what has not recovered: an instance that the server has not acknowledged, or a lost connection.
     pub(crate) fn unrecovered(&self) -> Option<String> {
         if let Some((instance, _)) = self.instances.iter().find(|(_, acknowledged)| !**acknowledged)
         {

@@ -49,7 +49,7 @@ impl BeatClient {
             .iter_mut()
             .filter(|(_, desired)| due(desired))
             .map(|(instance, desired)| {
-                // Without a reply until then, the connection is lost, and the request is repeated.
+                // If no reply arrives by then, the connection counts as lost, and the request is repeated.
                 desired.next_request = Some(now.after(CALL_TIMEOUT + RETRY_DELAY));
                 (instance.clone(), desired.registered)
             })

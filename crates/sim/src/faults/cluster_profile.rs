@@ -117,7 +117,7 @@ const KINDS: [&str; 15] = [
     "reset",
 ];
 
-/// Faults allowed beside lost fsyncs: none of them stops another node.
+/// Faults that may be combined with lost fsyncs, because none of them stops another node.
 const KINDS_BESIDE_LOST_FSYNC: [&str; 4] = ["clock-jump", "client-ends", "slow", "reset"];
 
 impl ClusterProfile {

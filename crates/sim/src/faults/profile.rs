@@ -237,8 +237,8 @@ fn add(
         "pause" => Fault::Pause(Duration::from_millis(100 + rng.below(20_000))),
         "clock-jump" => {
             if rng.below(2) == 0 {
-                // After the crash, the node's time must not go backwards, even if no recent data
-                // was kept.
+                // Half of the clock jumps are followed by a power loss. The node's time must not go backwards after it,
+                // even if no recent data was kept.
                 let crash = at.after(Duration::from_millis(500 + rng.below(10_000)));
                 faults.push((crash, Fault::PowerLoss(Survivors::None)));
             }

@@ -47,7 +47,7 @@ impl World {
         self.add(Client::Lock(Box::new(client)))
     }
 
-    /// All machines. Each client starts with another one than the client before.
+    /// The machines that this client knows: all of them. Clients with successive numbers start with different machines.
     fn servers(&self, client: usize) -> Servers {
         Servers::new(self.machines.len(), client)
     }

@@ -241,8 +241,8 @@ impl World {
         }
     }
 
-    /// Whether another machine got an empty disk before this one was in a cluster. The cluster that was being formed
-    /// with the lost id cannot be completed: the remaining founders take new ids and restart.
+    /// Whether another machine got an empty disk while this machine has never been ready. A bootstrap that included the
+    /// lost node id cannot complete, so the remaining founders take new ids and restart.
     fn has_lost_founder(&self, machine: usize) -> bool {
         let events = || self.history.iter().map(|(_, event)| event);
         let was_ready = events()

@@ -46,7 +46,8 @@ impl World {
             }
         };
         let mut configs = BTreeMap::new();
-        // In a cluster, a read takes time, because the leader must confirm it. `scan_all` adds the configs.
+        // In a cluster, configs are skipped here, because a read must wait for the leader's confirmation. `scan_all`
+        // reads them.
         let keys = if self.machines.len() == 1 { self.keys.clone() } else { BTreeSet::new() };
         for key in &keys {
             // Without a reply, or after an error, the content is unknown, so the key is left out.

@@ -28,7 +28,7 @@ pub struct Client {
     pub request: Option<(Write, usize, Instant)>,
     /// Confirmed writes.
     pub ledger: Vec<Write>,
-    /// Number of the timer that is valid.
+    /// Number of the client's current timer. Events of earlier timers are ignored.
     pub timer: u64,
     reply: Vec<u8>,
 }

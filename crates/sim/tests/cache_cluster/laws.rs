@@ -29,7 +29,7 @@ pub struct Laws {
     /// Writes that a replaced store has confirmed after a forced failover.
     pub contradictions: usize,
     confirmed: Vec<Confirmed>,
-    /// The stream that each stream continues, and where.
+    /// For each replication stream id, the earlier stream that it continues, and at which offset.
     former: BTreeMap<String, Former>,
 }
 
@@ -39,7 +39,8 @@ impl Laws {
     pub fn confirm(&mut self, write: Write, machine: usize, position: &Position, time: Instant) {
         let (previous, previous_time) =
             self.writers.get(&write.key).copied().unwrap_or((machine, Instant::START));
-        // A store can be suspended between the decision and the reply.
+        // Confirmations can arrive out of order, because a store can be suspended between its lease check and its
+        // reply.
         if time >= previous_time {
             let promotion = |machine| self.promotions.get(&machine).copied();
             let is_replaced = previous != machine && promotion(machine) <= promotion(previous);
@@ -80,7 +81,8 @@ impl Laws {
         self.check_content(machine, position, content);
     }
 
-    /// A store has all writes up to its position, and none of them twice. Returns the number of lost writes.
+    /// Checks that a store has all writes up to its position, and none of them twice. Returns the number of lost
+    /// writes.
     pub fn check_content(&self, machine: usize, position: &Position, content: &Content) -> usize {
         let mut found = BTreeSet::new();
         for (key, numbers) in content {

@@ -83,7 +83,7 @@ impl World {
         }
     }
 
-    /// Answers that no process uses this end of the connection.
+    /// Drops a packet for an end of a connection that no process uses, and replies with `Packet::Close`.
     fn refuse(&mut self, connection: usize, end: usize) {
         let packet = self.connections[connection].packets[end].pop_front();
         if !matches!(packet, Some(Packet::Close) | None) {

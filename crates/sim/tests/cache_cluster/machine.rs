@@ -21,7 +21,7 @@ pub struct Position {
 /// Files of a store. The log is durable before the replies of its turn are sent, as with `persist = always`.
 #[derive(Default)]
 pub struct Disk {
-    /// Nodes file after the latest `fsync`, and the latest one in the page cache.
+    /// Content of the nodes file at the latest `fsync`. `nodes_cached` is the newest content, in the page cache.
     pub nodes: String,
     pub nodes_cached: String,
     pub base: Vec<u8>,

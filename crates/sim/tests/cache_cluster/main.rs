@@ -60,7 +60,7 @@ fn cluster_keeps_its_promises_under_faults() {
     seeds(0..5).for_each(|seed| run_with_faults(seed, None));
 }
 
-/// Runs seeds until a law is broken. `first_seed` is one that has found the bug, which saves time.
+/// Runs seeds until a law is broken. To save time, `first_seed` is a seed that has found the bug before.
 fn find(bug: PlantedBug, first_seed: u64) {
     let breaks_law =
         |seed: &u64| catch_unwind(AssertUnwindSafe(|| run_with_faults(*seed, Some(bug)))).is_err();

@@ -1,6 +1,7 @@
 //! Cuts between groups of stores, with clients on both sides. Stores 3, 4 and 5 begin as replicas of 0, 1 and 2.
 //!
-//! Only primaries vote. So the side with most primaries goes on, however many stores or nodes the other side has.
+//! Only primaries vote. So the side with a majority of the primaries keeps working, regardless of how many stores or
+//! nodes the other side has.
 
 use crate::{machine::NODE_TIMEOUT, world::World};
 use base::Duration;
@@ -64,8 +65,8 @@ fn slots_3_plus_3() {
     assert_eq!(world.check_and_print("slots_3_plus_3"), 0);
 }
 
-/// The other nodes are the majority of the nodes and of the stores, but must not replace these primaries. No side has
-/// all slots, so both stop.
+/// The other nodes have most of the stores, but not most of the primaries, so they must not replace the two primaries.
+/// No side has all slots, so both sides stop.
 #[test]
 fn cut_off_node_with_two_primaries_is_not_replaced() {
     let mut world = cluster(10);
@@ -73,7 +74,8 @@ fn cut_off_node_with_two_primaries_is_not_replaced() {
     assert_eq!(world.check_and_print("two primaries on one node"), 0);
 }
 
-/// The node also carries the replica of the third primary, whose lease must end before this replica takes over.
+/// The cut-off node also runs the replica of the third primary. The lease of that primary must end before the replica
+/// takes over.
 #[test]
 fn cut_off_node_with_two_primaries_replaces_third() {
     let mut world = cluster(11);

@@ -41,7 +41,7 @@ pub struct Process {
     pub clients: Clients,
     /// Connection that reads the state of the replication.
     admin: ClientId,
-    /// Connection of an operator, and the next command.
+    /// Connection of an operator. `order` is the next command to send on it.
     operator: ClientId,
     pub order: Option<&'static str>,
     pub mail: VecDeque<Mail>,
@@ -65,7 +65,7 @@ pub struct Process {
     pub confirmed_at: Instant,
     /// Whether the id of the replication stream may have changed.
     pub has_new_stream: bool,
-    /// Offset of the keys on disk, until the id of the stream is known.
+    /// Replication offset of the keys on disk. Kept here until the id of the stream is known.
     pub written: Option<u64>,
     pub former: Option<Former>,
 }

@@ -1,4 +1,4 @@
-//! Clients at work.
+//! Requests and timers of the clients.
 
 use crate::{
     client::{KEYS, Reply, Write},

@@ -60,7 +60,8 @@ impl World {
         if step == Step::Begin && (process.is_in_turn || process.next_turn != Some(now)) {
             return;
         }
-        // From `Step::Write` on, a pause tests something only in a turn with input, so it waits for such a turn.
+        // From `Step::Write` on, a planned pause is postponed to a turn with input, because it would test nothing in an
+        // idle turn.
         let is_affected = step < Step::Write || process.has_input;
         let stop = state.stops_at.take_if(|(point, _)| *point == step && is_affected);
         if let Some((_, duration)) = stop {

@@ -28,7 +28,7 @@ fn run(store: &mut Store, line: &str) -> String {
     String::from_utf8(reply).expect("text")
 }
 
-/// Keys with their values. The number is the expiry.
+/// Expiry time and value of each key.
 type Content = Vec<(u64, String)>;
 
 fn content(store: &mut Store) -> Content {
@@ -258,7 +258,7 @@ fn damage_is_refused_with_its_position() {
         machine
     };
     let length = stopped().directory.read(LOG).len();
-    // The last line is only there to find damage before it.
+    // The last line of the log is left intact, because it only serves to detect damage before it.
     for position in (0..length - 50).step_by(7) {
         let mut machine = stopped();
         machine.directory.damage(LOG, position);

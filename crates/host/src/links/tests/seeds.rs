@@ -12,7 +12,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Maximum length of a seed's frame. An input of the fuzz target has room for it, its header and further records.
+/// Maximum length of a seed's frame. It leaves room in an input of the fuzz target for the frame's header and further
+/// records.
 const FRAME_BYTES_MAX: usize = 2048;
 const PREFIX: &str = "message-";
 

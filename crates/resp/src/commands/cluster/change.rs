@@ -18,14 +18,15 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
     let is_reset = matches!(command, Command::Reset { .. });
     let changed = member(context)?.run(client, now, command, keys).map_err(refuse)?;
     if is_reset {
-        // A reset replica loses its keys. Later commands may already write new ones.
+        // A reset replica loses its keys. They are deleted at once, because the next commands may already write new
+        // keys.
         context.server.run_internally(&[b"flushall"]);
     }
     context.server.clear_regained_slots();
     Ok(changed)
 }
 
-/// Runs a command on the cluster bus, and confirms it.
+/// Runs a command on the cluster bus, and replies `OK`.
 fn confirm(context: &mut Context<'_, '_>, command: Command) -> Result<(), CommandError> {
     run(context, command)?;
     context.reply.ok();

@@ -178,7 +178,8 @@ impl NodeBug {
         self.outputs.push_back(Output::Reply { to, id, reply });
     }
 
-    /// Previous registration of a client that deregisters an instance.
+    /// Remembers the last registration of each client. When the client deregisters, returns that registration as a
+    /// delayed duplicate.
     fn repeat(&mut self, request: &naming::Request) -> Option<Input> {
         match request {
             naming::Request::Register { client, .. } => {

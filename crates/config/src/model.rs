@@ -145,7 +145,8 @@ impl GrayRule {
         }
     }
 
-    /// The addresses or the tag, as published, or the share of the clients.
+    /// The rule as text: the addresses of a beta or the tag, exactly as published. For a rollout, its percentage, such
+    /// as `25%`.
     #[must_use]
     pub fn text(&self) -> Cow<'_, str> {
         match self {

@@ -61,7 +61,7 @@ pub type Applied = plane::Applied<Outcome>;
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum ViewUpdate {
-    /// Replace the entry of its key.
+    /// Store this entry. It replaces any entry with the same key.
     Entry(Arc<Entry>),
     /// Remove the entry of this key.
     Removed(ConfigKey),

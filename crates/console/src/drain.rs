@@ -212,7 +212,8 @@ mod tests {
         let mut restarted = list("n1", 0, false);
         restarted.restarted = true;
         assert_eq!(update(&mut progress, found(vec![restarted], Vec::new())), (Vec::new(), false));
-        // The node does not know the service yet. Then its callers connect again, and receive a list with the instance.
+        // The node does not know the service yet (version 0), so it has no callers to wait for. In the loop, a caller
+        // reconnects. It stays pending until it has version 7, the node's first list without the instance.
         let unknown = found(vec![list("n1", 0, false)], Vec::new());
         assert_eq!(update(&mut progress, unknown), (Vec::new(), true));
         for (version, state) in [(0, Pending), (6, Pending), (7, Confirmed)] {

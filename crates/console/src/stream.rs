@@ -60,7 +60,8 @@ pub(crate) struct Stream {
     pub(crate) right: Right,
     pub(crate) location: String,
     pub(crate) sending: bool,
-    /// Time of the next keep-alive comment. For a download: time at which it ends if the client still accepts nothing.
+    /// Time of the next keep-alive comment. A download has no such comments: it is aborted at this time if its
+    /// current chunk is still waiting to be sent.
     pub(crate) keep_alive_at: Instant,
 }
 

@@ -40,7 +40,7 @@ pub struct Zone {
     pub domain: String,
     /// Namespace of all services.
     pub namespace: Arc<str>,
-    /// Group of services whose name contains none.
+    /// Group that is used if a queried name has no group label, as in `orders.nacos`.
     pub default_group: Arc<str>,
     /// Seconds for which resolvers may keep an answer, also a negative one.
     pub ttl_s: u32,

@@ -89,7 +89,8 @@ impl Zone {
 /// Entries of an ordered set that equal `text` apart from ASCII letter case. `first_from` returns the smallest entry that
 /// is not below its argument.
 ///
-/// Extends all existing prefixes by one character at a time. So it needs no second index, and no pass over all entries.
+/// Tries each character of `text` in upper and lower case, and keeps only the prefixes with which some entry starts.
+/// So the search needs neither a case-insensitive index nor a pass over all entries.
 fn spellings(text: &str, first_from: impl Fn(&str) -> Option<Arc<str>>) -> Vec<String> {
     let mut prefixes = vec![String::new()];
     for character in text.chars() {

@@ -136,7 +136,7 @@ pub struct Host {
     inbounds_paused: AtomicBool,
     connections_opened: AtomicU64,
     connections_open: Arc<AtomicUsize>,
-    /// Counter of the newest `ConnectionId`.
+    /// Value of `ConnectionId::counter` in the most recently issued id.
     last_client: AtomicU64,
     /// Sessions that ended in a panic. Each one is a bug.
     sessions_broken: AtomicU64,

@@ -316,7 +316,7 @@ impl Host {
                 return links.counters.unsent();
             }
         }
-        // A queued message has no other effects, so `with_links` is not needed.
+        // Queuing a message adds nothing to `links.effects`, so `with_links` is not needed.
         let result = links.queue_message(to, message.lane(), queued);
         drop(links);
         if let Err(link) = result {

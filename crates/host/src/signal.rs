@@ -5,8 +5,8 @@ use std::{
     task::Waker,
 };
 
-/// Holds the waker of the thread or task that fetches the items. Raising it does not allocate. The items themselves are
-/// in a queue.
+/// Wakes the thread or task that takes items from a queue. The signal holds only the waker, not the items.
+/// [`Self::raise`] does not allocate.
 #[derive(Debug, Default)]
 pub struct Signal(Mutex<Option<Waker>>);
 

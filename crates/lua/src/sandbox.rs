@@ -56,7 +56,8 @@ fn is_kill(reason: &mlua::Error) -> bool {
     matches!(reason.downcast_ref(), Some(error::ScriptError::Killed))
 }
 
-/// Source and line of the innermost function that belongs to a script. Level 0 is the caller of this function.
+/// Source and line of the innermost function that belongs to a script. The search starts at level 1 of the Lua call
+/// stack, because level 0 is the error handler `explain`.
 fn script_line(lua: &Lua) -> Option<(String, usize)> {
     for level in 1.. {
         let found = lua.inspect_stack(level, |function| {

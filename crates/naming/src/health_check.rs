@@ -38,7 +38,8 @@ pub const CHECK_TIMEOUT: Duration = Duration::from_millis(500);
 /// Number of consecutive checks that must contradict the health status to change it.
 pub const CHECKS_PER_STATUS_CHANGE: u8 = 3;
 
-/// Interval at which a node tests again whether it must now check an instance that it has skipped.
+/// Delay until a skipped or lost health check is due again. A node skips a check if checks are switched off, or if
+/// another node checks the instance.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A health check, to be executed by the server.

@@ -148,8 +148,8 @@ impl Session {
         self.unhandled = Some(Box::new(Unhandled::Held { bytes, handled }));
     }
 
-    /// Handles requests until a command waits, and keeps a part of a request for later. Returns the number of bytes that
-    /// are handled or kept.
+    /// Runs the requests in `input` until the connection must wait. If `input` ends with an incomplete request, saves
+    /// that request in `self.unhandled`. Returns the number of consumed bytes, including the saved ones.
     fn serve(
         &mut self,
         input: &[u8],

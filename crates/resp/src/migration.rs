@@ -218,8 +218,8 @@ impl Clients {
             for (key, _) in keys.iter().zip(confirmed).filter(|(_, reply)| reply.is_ok()) {
                 self.server.run_internally(&[b"unlink", key]);
             }
-            // This call ends the transaction of the deletions. Without it, they would be missing from the log of this
-            // turn.
+            // `serve_waiting` also closes the group of log records that holds the deletions. Only closed groups are
+            // passed to the append-only file and the replicas, so the deletions would otherwise miss this turn.
             self.server.store.serve_waiting();
         }
         self.server.set_pause(PauseSource::Migration, None);

@@ -79,7 +79,7 @@ pub(crate) struct Server {
     pub has_pause_ended: bool,
     /// The running `MIGRATE`.
     pub migration: Option<Migration>,
-    /// Request with the keys of the running `MIGRATE`, until the server takes it.
+    /// Request with the keys of the running `MIGRATE`, until `Clients::take_migration` takes it for sending.
     pub migration_request: Option<MigrationRequest>,
     /// Result of a migration that has ended while a script was running.
     pub migration_result: Option<MigrationResult>,

@@ -129,7 +129,8 @@ impl Tracking {
     pub fn disable(&mut self, client: ClientId, options: &TrackingOptions) {
         self.clients.remove(&client);
         if self.clients.is_empty() {
-            // Without tracking clients, changes are not recorded, so the table would become outdated.
+            // Clears `readers`, because it would become outdated: key changes are not recorded while no client has
+            // tracking enabled.
             (self.readers, self.items) = (BTreeMap::new(), 0);
         }
         for prefix in &options.prefixes {

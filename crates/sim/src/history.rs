@@ -62,8 +62,8 @@ pub enum Event {
     DiskReplaced {
         machine: usize,
     },
-    /// Everything that a host serves, read at one moment: when it became ready, and at the end of
-    /// the run.
+    /// All configs and service lists that a host serves, read at one moment. A host is scanned when it becomes ready,
+    /// and again at the end of the run.
     Scanned {
         machine: usize,
         /// Content by key, for all keys that could be read; `None` if the config does not exist.

@@ -5,8 +5,8 @@ use serde::de::DeserializeOwned;
 
 /// Requested number of items in a page. Servers may return fewer.
 const PAGE_ITEMS: usize = 100;
-/// A list with fewer items than this is complete once it reaches its reported total. No empty page is requested to
-/// confirm that, because no known server limits its pages to so few items.
+/// Normally, a list is read until a page is empty. With fewer items than this, reading stops as soon as the reported
+/// total is reached, because every known server returns so short a list in one page.
 const SHORT_LIST_ITEMS: usize = 10;
 /// Maximum number of items in a list; `LIST_BYTES_MAX` limits its size. They stop a source that returns pages forever,
 /// or more data than this machine should hold in memory.

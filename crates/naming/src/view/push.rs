@@ -9,7 +9,7 @@ use std::{collections::BTreeSet, ops::Bound};
 /// Assumed cost of sending one instance to one subscriber. It widens the push window.
 const INSTANCE_SENT_COST: Duration = Duration::from_micros(1);
 
-/// A push that is split into pieces.
+/// Progress of a push that takes several steps, because each step serves a limited number of subscribers.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PushRound {
     /// The last processed subscriber.

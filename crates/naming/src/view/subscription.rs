@@ -29,7 +29,8 @@ pub(super) struct SubscriberConnection {
     /// Time of the opening, on the clock that issues the versions of views.
     opened_at: u64,
     subscriptions: BTreeSet<ServiceRef>,
-    /// The last description that the client sent. Subscriptions share it, because they usually have the same one.
+    /// Address, agent, application and transport from the client's latest subscription. They rarely differ between
+    /// the subscriptions of a connection, so equal ones share this `Arc`.
     subscriber: Option<Arc<Subscriber>>,
 }
 

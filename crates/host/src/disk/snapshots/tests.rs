@@ -156,7 +156,8 @@ fn install_crash_leaves_old_or_new_state() {
 fn install_on_full_disk_completes_when_space_is_free() {
     let pieces = pieces(100..800);
     let mut refused = 0;
-    // Free space in existing files is used first, so the disk becomes full at a different step in each run.
+    // Even on a full disk, the existing files have some unused space. Each iteration uses up more of it with log
+    // writes, so the installation runs out of space at a different step.
     for writes in 0..12 {
         let disk = SimDisk::new(Rng::from_seed([writes; 32]));
         let mut worker = behind(&disk);

@@ -112,12 +112,13 @@ impl Drop for Store {
     }
 }
 
-/// Finds the first of `count` successive free ports whose bus ports are free, too.
+/// Finds the first of `count` successive free ports whose bus ports are free, too. All are below the ports of outgoing
+/// connections, which could take them before the store starts.
 pub fn free_ports(count: u16) -> u16 {
     let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok()?.local_addr().ok();
     let distances = (0..count).chain(10_000..10_000 + count);
     let is_free =
         |port: u16| distances.clone().all(|it| port.checked_add(it).and_then(bind).is_some());
-    let mut ports = std::iter::from_fn(|| bind(0)).map(|address| address.port());
+    let mut ports = std::iter::from_fn(|| bind(0)).map(|address| 10_000 + address.port() % 9_000);
     ports.find(|port| is_free(*port)).expect("a free port")
 }

@@ -81,7 +81,7 @@ pub struct Entry {
     /// Log index of the last change.
     pub revision: Revision,
     /// Id of the config in lists, constant while it exists: the log index of the first publish. If several configs were
-    /// created together, the bits from 2^44 on number them.
+    /// created together, bits 44 and above hold the position of each config in the request.
     pub created: Revision,
     /// Wall clock of the first publish, in milliseconds since 1970.
     pub created_ms: u64,

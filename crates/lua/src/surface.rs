@@ -107,7 +107,8 @@ pub enum Output {
         /// Whether the effects of the command are sent to replicas and the disk.
         is_replicated: bool,
     },
-    /// The script requests whether the user may run a command. Resume with an encoded reply: 0 or 1, or an error.
+    /// The script checks whether the user may run a command (`redis.acl_check_cmd`). Resume with an encoded reply: 1 if
+    /// allowed, 0 if denied, or an error.
     CheckRights(OwnedArguments),
     /// The script writes a line to the log.
     Log(LogLevel, String),

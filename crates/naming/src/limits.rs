@@ -30,7 +30,7 @@ pub const INSTANCES_EDITED_MAX: usize = 10_000;
 
 /// Maximum number of running health checks on a node. At the limit further checks wait.
 pub const CHECKS_AT_ONCE_MAX: usize = 256;
-/// Maximum number of running comparisons of all nodes. Further ones are refused.
+/// Maximum number of verifications (`trine cluster verify`) that one node runs at once. Further ones are refused.
 pub const VERIFICATIONS_MAX: usize = 16;
 /// Maximum total size of the pieces of a warm-start snapshot that list everything. At the limit writing stops. The
 /// remaining services are missing from the snapshot until they change.

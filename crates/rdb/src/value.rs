@@ -13,9 +13,9 @@ pub enum Kind {
     String,
     /// Strings in a fixed order.
     List,
-    /// Different strings.
+    /// Unordered strings without duplicates.
     Set,
-    /// Different strings, each with a score.
+    /// Strings without duplicates, each with a score.
     SortedSet,
     /// Fields with values.
     Hash,

@@ -3,6 +3,7 @@
 use crate::{
     CacheCluster, CacheSettings, Settings, SettingsSource, StartError,
     http::listener::HttpListener,
+    name_server::NameServer,
     peer::Tls,
     resp::CacheListener,
     server::random_seed,
@@ -35,6 +36,7 @@ pub struct BoundServer {
     pub(crate) grpc: Option<HttpListener>,
     pub(crate) metrics: Option<HttpListener>,
     pub(crate) udp: Option<Udp>,
+    pub(crate) dns: Option<NameServer>,
     pub(crate) peer: Option<TcpListener>,
     pub(crate) cache: Vec<CacheListener>,
 }
@@ -50,6 +52,7 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
         Some(api) => Some(open_udp(api.address).await?),
         None => None,
     };
+    let dns = open_dns(&settings).await?;
     let mut peer = match settings.listen.peer {
         Some(address) if settings.cluster.is_configured() || address.port() == 0 => {
             Some(TcpListener::bind(address).await.map_err(|source| StartError::Listen {
@@ -67,7 +70,7 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
         settings.listen.peer = socket.local_addr().ok();
     }
     let cache = open_cache(&settings.cache)?;
-    Ok(BoundServer { settings, source: None, api, grpc, metrics, udp, peer, cache })
+    Ok(BoundServer { settings, source: None, api, grpc, metrics, udp, dns, peer, cache })
 }
 
 /// Opens the listeners of each store.
@@ -146,8 +149,9 @@ impl BoundServer {
         let grpc = self.grpc.as_ref().map(|listener| ("grpc", listener.address));
         let peer = self.peer().map(|address| ("peer", address));
         let metrics = self.metrics.as_ref().map(|listener| ("metrics", listener.address));
+        let dns = self.dns.as_ref().map(|server| ("dns", server.address));
         let cache = self.cache.iter().map(|listener| ("redis", listener.address));
-        let open = [api, grpc, peer, metrics].into_iter().flatten().chain(cache);
+        let open = [api, grpc, peer, metrics, dns].into_iter().flatten().chain(cache);
         open.map(|(name, address)| edge::ListenAddress { name, address }).collect()
     }
 
@@ -261,6 +265,12 @@ async fn open(
             .map(Some)
             .map_err(|source| StartError::Listen { address, setting, source }),
     }
+}
+
+async fn open_dns(settings: &Settings) -> Result<Option<NameServer>, StartError> {
+    let Some(address) = settings.listen.dns else { return Ok(None) };
+    let server = NameServer::bind(address, settings.dns.clone()).await;
+    server.map(Some).map_err(|source| StartError::Listen { address, setting: "listen-dns", source })
 }
 
 async fn open_udp(api: SocketAddr) -> Result<Udp, StartError> {

@@ -47,7 +47,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
             "open several streams",
         ));
     }
-    // Each topic requires a right of its own. A missing one does not end the others.
+    // Permissions are checked per topic. If one topic is denied, the other topics continue.
     Ok(Plan::new(Right::Everyone, FollowTopics { topics }))
 }
 

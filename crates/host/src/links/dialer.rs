@@ -87,7 +87,7 @@ enum State {
     },
     Dialing(LinkId),
     Up(OpenLink),
-    /// Covered by the link to this node, which was dialed at another address.
+    /// The address is not dialed, because its node already has a link through another address.
     Covered(NodeId),
 }
 

@@ -318,7 +318,7 @@ impl<'a> Lexer<'a> {
         text.map(Cow::Owned).ok_or_else(|| self.error("a hexadecimal value is not UTF-8"))
     }
 
-    /// Skips the rest of a statement. The last one has an end, too, unless the file was cut off.
+    /// Skips the rest of a statement, including its `;`. Fails if the file ends first, because the dump is truncated.
     fn skip_statement(&mut self) -> Result<(), DumpError> {
         loop {
             match self.next()? {

@@ -228,7 +228,8 @@ impl ClusterBus {
         self.task.wake_by_ref();
     }
 
-    /// Proves that the store works. The task passes the report to the bus.
+    /// Saves the store's latest report for the next [`Self::tick`]. Without regular reports, the bus treats the store
+    /// as hung.
     pub(crate) fn report(&self, report: StoreReport) {
         self.state().report = Some(report);
     }

@@ -6,7 +6,8 @@ use cache::CommandError;
 /// Flags that a script declares in its first line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ScriptFlags {
-    /// Whether the script has a `#!` line. Otherwise only its commands are checked, one by one.
+    /// Whether the script has a `#!` line. With it, `no-writes` and `allow-oom` are checked before the script starts.
+    /// Without it, each command is checked only when it runs.
     pub are_declared: bool,
     /// `no-writes`
     pub is_read_only: bool,

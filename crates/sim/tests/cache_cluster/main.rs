@@ -157,7 +157,7 @@ fn planned_failover_loses_nothing() {
     assert_eq!(world.check_all(), 0);
 }
 
-/// Both forms promote a store although its primary works. The promise of one writer does not apply.
+/// `FORCE` and `TAKEOVER` promote a replica while its primary still runs, so both may acknowledge writes for a while.
 #[test]
 fn forced_failover_ends_with_equal_stores() {
     for order in ["CLUSTER FAILOVER FORCE\r\n", "CLUSTER FAILOVER TAKEOVER\r\n"] {

@@ -55,9 +55,11 @@ impl NameServer {
     ) {
         let datagram_rng = rng.fork();
         tokio::select! {
+            biased;
             () = Phase::Stopped.reached(&mut phase) => {}
-            () = self.serve_datagrams(&host, datagram_rng) => {}
+            // Connections first, so that a flood of datagrams does not delay them.
             () = self.accept(&host, &permits, rng) => {}
+            () = self.serve_datagrams(&host, datagram_rng) => {}
         }
     }
 
@@ -77,6 +79,7 @@ impl NameServer {
         let mut connections = JoinSet::new();
         loop {
             let accepted = tokio::select! {
+                biased;
                 Some(_) = connections.join_next() => continue,
                 accepted = self.tcp.accept() => accepted,
             };

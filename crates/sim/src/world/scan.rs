@@ -26,7 +26,7 @@ pub struct HttpReply {
 }
 
 impl World {
-    /// Reads all configs and service lists of the run, before any client can send a request.
+    /// Reads all configs and service lists of the run in one step, so that no request comes in between.
     pub(crate) fn scan(&mut self, machine: usize, host: &Arc<Host>) {
         let now = self.machines[machine].now(self.now);
         let connection = host.open(now, OPERATOR, machine_address(machine, 8848), Login::Open);

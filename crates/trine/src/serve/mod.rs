@@ -190,6 +190,9 @@ fn with_advice(error: &StartError) -> String {
         StartError::Listen { setting: "listen-grpc", .. } => {
             "is another server running? choose another port with --listen-api: the gRPC port is 1000 above it"
         }
+        StartError::Listen { setting: "cache.bus_port", .. } => {
+            "is another server running? choose another port with --listen-redis, or set bus_port in [cache]"
+        }
         StartError::Listen { setting, .. } => {
             return format!(
                 "{error}\n  next      is another server running? choose another address with --{setting}"

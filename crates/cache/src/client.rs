@@ -18,7 +18,7 @@ pub struct Use {
 
 impl Use {
     /// Only reads the value.
-    pub(crate) const READ: Self = Self { reads: true, writes: false };
+    pub const READ: Self = Self { reads: true, writes: false };
     /// Replaces the value without reading the former one.
     pub(crate) const WRITE: Self = Self { reads: false, writes: true };
 }
@@ -37,6 +37,13 @@ impl Rights {
     #[must_use]
     pub fn all() -> Arc<Self> {
         Arc::new(Self { is_administrator: true, patterns: Vec::new() })
+    }
+
+    /// Whether these rights contain every permission of `other`.
+    #[must_use]
+    pub fn include(&self, other: &Self) -> bool {
+        self.is_administrator
+            || !other.is_administrator && other.patterns.iter().all(|it| self.patterns.contains(it))
     }
 
     /// Checks whether the user may run a command at all.

@@ -75,12 +75,7 @@ impl Command {
         let keys: Vec<i32> = next()?.split(' ').filter_map(|number| number.parse().ok()).collect();
         let &[first, last, step] = keys.as_slice() else { return None };
         let categories = list(next()?);
-        let needs_administrator = categories.contains(&"admin")
-            || categories.contains(&"dangerous") && !["info", "role"].contains(&name)
-            || name == "randomkey";
-        // The right to read all keys suffices for these.
-        let needs_administrator =
-            needs_administrator && !["psync", "replconf", "sync"].contains(&name);
+        let needs_administrator = needs_administrator(name, &categories);
         Some(Self {
             number,
             name,
@@ -197,6 +192,17 @@ pub fn find(name: &[u8]) -> Option<&'static Command> {
     }
     let name = std::str::from_utf8(name.get(..32.min(name.len()))?).ok()?.to_ascii_lowercase();
     LONG.get(name.as_str()).copied()
+}
+
+/// Follows the categories of Redis, with exceptions.
+fn needs_administrator(name: &str, categories: &[&str]) -> bool {
+    match name {
+        // These reveal no keys, or check the rights to their keys themselves.
+        "info" | "role" | "psync" | "replconf" | "sync" | "sort" | "sort_ro" => false,
+        // These concern the keys or scripts of all users.
+        "randomkey" | "script|flush" | "function|flush" | "function|restore" => true,
+        _ => categories.contains(&"admin") || categories.contains(&"dangerous"),
+    }
 }
 
 /// Returns a name in lower case as one integer, or `None` if it has more than 16 bytes.

@@ -12,7 +12,7 @@ use crate::{
     tracking::{ForgottenKeys, Invalidation},
 };
 use base::{Instant, Now, Rng};
-use cache::{ClientId, EvictionPolicy, Message, Protocol, Reply, Rights, Store, Subscription};
+use cache::{ClientId, EvictionPolicy, Message, Protocol, Reply, Rights, Store, Subscription, Use};
 use edge::CacheStatus;
 use lua::{Input, LogLevel};
 use std::{
@@ -345,7 +345,8 @@ impl Clients {
         self.deliver();
     }
 
-    /// Applies new users and permissions. Connections of users who no longer exist are closed.
+    /// Applies new users and permissions. Connections of users who no longer exist are closed. If a user loses a
+    /// permission, so are connections that receive data without a new command, because only commands are checked.
     pub fn set_access(&mut self, view: Arc<access::View>) {
         self.server.access = Some(view);
         if !self.server.facts.login {
@@ -356,7 +357,11 @@ impl Clients {
         for session in sessions.values_mut().flatten() {
             let Some(user) = &session.user else { continue };
             let rights = known.entry(user.clone()).or_insert_with(|| self.server.rights(user));
-            match rights {
+            let receives_data = session.is_replica
+                || session.waits == Some(Waits::Key)
+                || !session.subscriptions.is_empty();
+            match rights.as_ref().filter(|it| !receives_data || it.include(&session.caller.rights))
+            {
                 Some(rights) => session.caller.rights = rights.clone(),
                 None => {
                     session.close();
@@ -497,6 +502,13 @@ fn write_invalidation(
     session: &Session,
     output: &mut Vec<u8>,
 ) {
+    // A prefix can match keys whose names the user must not learn.
+    let is_readable = |key: &&[u8]| session.caller.rights.allow(key, Use::READ);
+    let keys: Option<Vec<&[u8]>> =
+        keys.as_ref().map(|keys| keys.iter().map(|key| &**key).filter(is_readable).collect());
+    if keys.as_ref().is_some_and(Vec::is_empty) {
+        return;
+    }
     let mut reply = Reply::new(output, session.protocol());
     if session.protocol() == Protocol::V3 {
         reply.push(2);

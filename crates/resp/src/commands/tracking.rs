@@ -44,8 +44,12 @@ fn parse(context: &Context<'_, '_>) -> Result<(Vec<Mode>, TrackingOptions), Comm
                 return Err("ERR A client can only redirect to a single other client".into());
             }
             let client = ClientId(context.integer(next)? as u64);
-            if !context.server.sessions.contains_key(&client) {
+            let Some(receiver) = context.server.sessions.get(&client) else {
                 return Err("ERR The client ID you want redirect to does not exist".into());
+            };
+            let is_foreign = receiver.as_ref().is_some_and(|it| it.user != context.session.user);
+            if is_foreign && !context.session.caller.rights.is_administrator {
+                return Err("NOPERM only an administrator may redirect to another user".into());
             }
             options.redirect = Some(client);
         } else if context.is_word(next, "prefix") && has_value {

@@ -36,8 +36,7 @@ impl Bus {
     pub(super) fn apply_claims(&mut self, claimer: StoreId, epoch: u64, claimed: &SlotSet) {
         let held = &self.members[claimer].slots;
         self.unclaimed = &(&self.unclaimed - &(held & claimed)) | &(held - claimed);
-        let importing = self.importing.keys().copied().collect();
-        let wanted = &(claimed - held) - &importing;
+        let wanted = claimed - held;
         if wanted.is_empty() {
             return self.leave_sub_replica();
         }
@@ -52,6 +51,12 @@ impl Bus {
         if !taken.is_empty() {
             self.give_slots(&taken, claimer, self.cause_of_claim(claimer));
             self.unclaimed = &self.unclaimed - &taken;
+            // Redis 7 ignores claims to slots that it imports. After a failover of the source, such a slot then has no
+            // owner, and the store refuses all commands.
+            for (_, source) in self.importing.iter_mut().filter(|(slot, _)| taken.contains(**slot))
+            {
+                *source = claimer;
+            }
             self.open_votes.settle_won(&self.members);
             self.changed_durably();
         }

@@ -231,6 +231,19 @@ fn moved_slot_gets_owner_everywhere() {
     assert!(world.bus(1).slot_map().importing.is_empty());
 }
 
+#[test]
+fn imported_slot_follows_failover_of_its_source() {
+    let mut world = World::new(10, 6);
+    world.form_cluster(3);
+    world.run(1, Command::SetSlot(7, SlotChange::Importing(world.id(0)))).unwrap();
+    world.run(3, Command::Failover(FailoverMode::Coordinated)).unwrap();
+    world.pass_until(Duration::from_secs(5), |world| world.hosts[0].following.is_some());
+    world.pass_until(Duration::from_secs(5), World::is_settled);
+    let map = world.bus(1).slot_map();
+    assert_eq!(map.owner(7).unwrap().primary.id, world.id(3));
+    assert!(map.importing.contains(7), "the keys that have moved are still served");
+}
+
 /// A primary that loses its last slot becomes a replica of the new owner, together with its replica.
 #[test]
 fn primary_without_slots_follows_new_owner() {

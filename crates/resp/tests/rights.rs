@@ -1,0 +1,107 @@
+//! Users with permissions for a part of the keys. The test plays the role of the node.
+#![allow(missing_docs)]
+
+use access::{Permission, User, View};
+use base::{Now, Revision, Rng};
+use cache::ClientId;
+use resp::{AccountReply, Clients, Facts};
+use std::collections::BTreeMap;
+
+struct Store {
+    clients: Clients,
+    received: BTreeMap<ClientId, String>,
+}
+
+impl Store {
+    fn new() -> Self {
+        let facts = Facts { login: true, ..Facts::default() };
+        let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), facts);
+        clients.begin_turn(Now::START);
+        let mut store = Self { clients, received: BTreeMap::new() };
+        store.permit(&["cache/a*"]);
+        store
+    }
+
+    /// Sets the permissions of `ann`. The user `bob` may use all keys.
+    fn permit(&mut self, resources: &[&str]) {
+        let mut view = View {
+            revision: Revision(0),
+            token_key: None,
+            users: BTreeMap::new(),
+            roles: BTreeMap::new(),
+            permissions: BTreeMap::new(),
+            namespaces: BTreeMap::new(),
+        };
+        let permission = |it: &&str| Permission { resource: (*it).into(), action: "rw".into() };
+        for (name, resources) in [("ann", resources), ("bob", &["cache/*"])] {
+            view.users.insert(name.into(), User { password_hash: "hash".into() });
+            view.roles.insert(name.into(), [name.into()].into());
+            view.permissions.insert(name.into(), resources.iter().map(permission).collect());
+        }
+        self.clients.set_access(view.into());
+    }
+
+    fn log_in(&mut self, user: &str) -> ClientId {
+        let client = self.clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
+        self.ask(client, &format!("HELLO 3 AUTH {user} secret"));
+        self.clients.take_account_request().expect("a password to check");
+        self.clients.end_login(client, AccountReply::Right(user.into()));
+        assert!(self.take(client).contains("proto"));
+        client
+    }
+
+    fn ask(&mut self, client: ClientId, line: &str) -> String {
+        self.clients.receive(client, format!("{line}\r\n").as_bytes());
+        self.take(client)
+    }
+
+    /// Output for a client since the last call, on one line.
+    fn take(&mut self, client: ClientId) -> String {
+        while let Some((to, bytes)) = self.clients.take_output() {
+            let text = String::from_utf8_lossy(bytes).replace("\r\n", " ");
+            self.received.entry(to).or_default().push_str(&text);
+        }
+        self.received.remove(&client).unwrap_or_default()
+    }
+}
+
+#[test]
+fn tracking_names_only_readable_keys() {
+    let mut store = Store::new();
+    let (ann, bob) = (store.log_in("ann"), store.log_in("bob"));
+    assert_eq!(store.ask(ann, "client tracking on bcast"), "+OK ");
+    store.ask(bob, "set secret 1");
+    assert_eq!(store.take(ann), "");
+    store.ask(bob, "mset secret 1 a1 1");
+    assert_eq!(store.take(ann), ">2 $10 invalidate *1 $2 a1 ");
+    let redirect = format!("client tracking on bcast redirect {}", bob.0);
+    assert!(store.ask(ann, &redirect).starts_with("-NOPERM"));
+}
+
+#[test]
+fn lost_permission_ends_subscriptions_and_waits() {
+    let mut store = Store::new();
+    let [subscriber, waiter, idle, bob] =
+        ["ann", "ann", "ann", "bob"].map(|user| store.log_in(user));
+    store.ask(subscriber, "subscribe alerts");
+    store.ask(waiter, "blpop a-queue 0");
+    store.permit(&["cache/a*", "cache/b*"]);
+    assert_eq!(store.ask(bob, "publish alerts 1"), ":1 ", "a further permission ends nothing");
+    store.permit(&["cache/b*"]);
+    assert_eq!(store.ask(bob, "publish alerts 2"), ":0 ");
+    store.ask(bob, "rpush a-queue x");
+    assert_eq!(store.ask(bob, "llen a-queue"), ":1 ");
+    assert_eq!(store.ask(idle, "set b 1"), "+OK ");
+}
+
+#[test]
+fn user_may_sort_own_keys_but_not_flush_scripts() {
+    let mut store = Store::new();
+    let ann = store.log_in("ann");
+    store.ask(ann, "rpush a 2 1");
+    assert_eq!(store.ask(ann, "sort a"), "*2 $1 1 $1 2 ");
+    for line in ["sort b", "sort a store b", "sort a get b*", "sort a by b*", "script flush"] {
+        let reply = store.ask(ann, line);
+        assert!(reply.starts_with("-NOPERM") || reply.contains("denied"), "{line}: {reply}");
+    }
+}

@@ -41,13 +41,17 @@ def start(command, scratch):
 
 
 def fill(client):
-    """Creates values in all encodings. Returns how many kinds of keys the server has."""
+    """Creates values in all encodings."""
     noise = random.Random(1)
     client.set("number", 12345)
     client.set("text", "hello")
     client.set("repeated", "abc" * 100_000)
     client.set("random", noise.randbytes(100_000))
     client.set("expiring", "x", pxat=FAR)
+    client.set("long", "a text of more than 44 bytes, which Redis does not embed")
+    client.setbit("bits", 10_000, 1)
+    client.rpush("list:packed", "a", 1, 2**40)
+    client.sadd("integers:wide", 1, 2**20, 2**40)
     for name, count in (("small", 3), ("large", ELEMENTS)):
         words = [f"word{number}" for number in range(count)]
         client.rpush(f"list:{name}", *words, *range(-count, count), "x" * 10_000)
@@ -55,11 +59,21 @@ def fill(client):
         client.sadd(f"set:{name}", *words)
         client.zadd(f"zset:{name}", {word: number / 3 for number, word in enumerate(words)} | {"last": float("inf")})
         client.hset(f"hash:{name}", mapping={word: word * 5 for word in words})
+        client.pfadd(f"distinct:{name}", *words)
         try:
             client.hset(f"fields:{name}", mapping={word: word for word in words})
             client.execute_command("HPEXPIREAT", f"fields:{name}", FAR, "FIELDS", 2, *words[:2])
         except redis.RedisError:
             client.delete(f"fields:{name}")
+
+
+def missing_encodings(client):
+    """Encodings of a stock server that `fill` has not created."""
+    expected = {"string": "int embstr raw", "list": "quicklist", "set": "intset hashtable", "zset": "listpack skiplist", "hash": "listpack hashtable"}
+    if not client.info("server")["redis_version"].startswith("7.0."):
+        expected |= {"list": "listpack quicklist", "set": "intset listpack hashtable"}
+    found = {(client.type(key).decode(), client.object("encoding", key).decode()) for key in client.keys()}
+    return sorted({(kind, name) for kind, names in expected.items() for name in names.split()} - found)
 
 
 def content(client, key):
@@ -101,9 +115,9 @@ def all_content(client):
     return {key: content(client, key) for key in sorted(client.keys())}
 
 
-def start_ours(data, scratch):
+def start_ours(data, scratch, prefix=()):
     binary = os.path.realpath(os.environ["TRINE_BIN"])
-    return start([binary, *TRINE.split(), "--data", data, "--listen-redis", f"127.0.0.1:{free_port()}"], scratch)
+    return start([*prefix, binary, *TRINE.split(), "--data", data, "--listen-redis", f"127.0.0.1:{free_port()}"], scratch)
 
 
 def start_theirs(binary, directory, scratch, *options):
@@ -163,6 +177,9 @@ def main():
             facts = theirs.info("server")
             name = f"{facts.get('server_name', 'redis')} {facts.get('valkey_version', facts['redis_version'])}"
             fill(theirs)
+            if missing := missing_encodings(theirs):
+                print(f"{name}: no value has the encodings {missing}")
+                failed = True
             for direction, source, target in (("to the cache", theirs, ours), ("back", ours, theirs)):
                 count, wrong = exchange(source, target)
                 # The two servers have different formats for expiring fields, and the cache writes that of Redis.

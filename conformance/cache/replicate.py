@@ -1,9 +1,12 @@
-"""Replicates values between the cache and other servers, in both directions: `replicate.py SERVER...`, for example `replicate.py redis-server`.
+"""Replicates values between the cache and other servers, in both directions: `replicate.py [--quick] SERVER...`, for example `replicate.py redis-server`.
 
 Clients write during the transfer of the keys. Then the connection breaks, and at last the two servers exchange their roles. After each step, all
-keys, values and expiry times must be equal. TRINE_BIN is the server's binary. `python/run --prepare` installs the client library into python/.venv.
+keys, values and expiry times must be equal. The clock of the cache is an hour behind in one run, and an hour ahead in another one,
+which needs the package libfaketime. `--quick` leaves out the first run. TRINE_BIN is the server's binary. `python/run --prepare` installs the client library into python/.venv.
 """
 
+import glob
+import itertools
 import random
 import sys
 import tempfile
@@ -15,6 +18,8 @@ from exchange import all_content, fill, start_ours, start_theirs, stop
 
 PATIENCE = 60
 WRITERS = 3
+# Seconds by which the clock of the cache differs from that of the other server.
+SKEWS = (-3600, 3600)
 
 
 def write(client, seed, stopped):
@@ -37,6 +42,7 @@ def write(client, seed, stopped):
                 ("HINCRBY", f"facts{name}", f"f{number}", 3),
                 ("SET", f"short{number}", number, "PX", rng.randrange(1, 2000)),
                 ("EXPIRE", f"counter{name}", number + 1),
+                ("SET", f"lasting{number}", number, "EX", 100_000 + number),
                 ("DEL", f"counter{name}"),
                 ("EVAL", "redis.call('INCR', KEYS[1]) return redis.call('SADD', KEYS[2], math.random())", 2, f"counter{name}", f"group{name}"),
             )
@@ -104,12 +110,24 @@ def replicate(primary, replica):
     return results, primary.info("stats")["sync_full"] + replica.info("stats")["sync_full"]
 
 
+def start_skewed(skew, scratch):
+    """Starts the cache with a wrong wall clock."""
+    libraries = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1") or sys.exit("install the package libfaketime")
+    environment = ["env", f"LD_PRELOAD={libraries[0]}", f"FAKETIME={skew:+}", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+    process, client = start_ours(f"{scratch}/data", scratch, environment)
+    if abs(client.time()[0] - time.time() - skew) > PATIENCE:
+        stop(process)
+        sys.exit("libfaketime has not changed the clock")
+    return process, client
+
+
 def main():
     failed = False
-    for binary in sys.argv[1:]:
-        for direction in ("to the cache", "from the cache"):
+    skews = SKEWS[1:] if "--quick" in sys.argv else SKEWS
+    for binary in (argument for argument in sys.argv[1:] if argument != "--quick"):
+        for direction, skew in itertools.product(("to the cache", "from the cache"), skews):
             with tempfile.TemporaryDirectory() as scratch:
-                our_process, ours = start_ours(f"{scratch}/data", scratch)
+                our_process, ours = start_skewed(skew, scratch)
                 their_process, theirs = start_theirs(binary, scratch, scratch)
                 facts = theirs.info("server")
                 name = f"{facts.get('server_name', 'redis')} {facts.get('valkey_version', facts['redis_version'])}"
@@ -118,7 +136,7 @@ def main():
                 results, transfers = replicate(*pair)
                 wrong = [key for _, keys in results for key in keys]
                 keys, seconds = results[0][0], time.monotonic() - began
-                print(f"{name}, {direction}: {keys} keys, {transfers} transfer of all keys, {len(wrong)} wrong, {seconds:.1f} s", *wrong[:10], sep="\n  ")
+                print(f"{name}, {direction}, clock {skew:+} s: {keys} keys, {transfers} transfer of all keys, {len(wrong)} wrong, {seconds:.1f} s", *wrong[:10], sep="\n  ")
                 failed |= bool(wrong) or keys < 15 or transfers != 1
                 stop(our_process)
                 stop(their_process)

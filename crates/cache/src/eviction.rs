@@ -17,6 +17,8 @@ use base::Rng;
 /// Maximum number of keys that one command can evict. If this does not free enough memory, the command is refused, but
 /// the keys stay evicted.
 const VICTIMS_MAX: usize = 16 * 1024;
+/// Number of keys that one turn evicts after the limit was lowered.
+const VICTIMS_PER_TURN: usize = 128;
 
 /// Minimum number of keys to compare, and maximum number of segments in which to search for them.
 const COMPARED_KEYS: usize = 16;
@@ -110,10 +112,12 @@ impl EvictionPolicy {
 }
 
 impl Store {
-    /// Limits the memory of keys and values, in bytes. `None` removes the limit.
+    /// Limits the memory of keys and values, in bytes. `None` removes the limit. If the keys exceed the new limit, the next
+    /// turns evict some.
     pub fn limit_memory(&mut self, max_memory: Option<usize>, policy: EvictionPolicy) {
         self.max_memory = max_memory.unwrap_or(usize::MAX);
         self.eviction = policy;
+        self.is_shrinking = self.heap_size() > self.max_memory;
         self.access = Access::new(self.now.instant, policy.counts_accesses());
     }
 
@@ -176,6 +180,20 @@ impl Store {
             }
         }
         if is_full(self) { Err(CommandError::OutOfMemory) } else { Ok(()) }
+    }
+
+    /// Evicts some keys after the limit was lowered, so that writes need not do it.
+    pub(crate) fn shrink(&mut self) {
+        for _ in 0..VICTIMS_PER_TURN {
+            self.is_shrinking = self.is_shrinking
+                && !self.is_replica
+                && self.heap_size() > self.max_memory
+                && self.evict();
+            if !self.is_shrinking {
+                return;
+            }
+            self.effects.end_group();
+        }
     }
 
     /// Evicts one key. Returns false if there is no key that the policy may evict.

@@ -52,6 +52,8 @@ pub struct Store {
     pub(crate) trash: Trash,
     pub(crate) max_memory: usize,
     pub(crate) eviction: EvictionPolicy,
+    /// Whether the keys exceed a limit that was lowered.
+    pub(crate) is_shrinking: bool,
     pub(crate) usage: Usage,
     /// Number of keys that have expired.
     pub expired_keys: u64,
@@ -82,6 +84,7 @@ impl Store {
             trash: Trash::default(),
             max_memory: usize::MAX,
             eviction: EvictionPolicy::default(),
+            is_shrinking: false,
             usage: Usage::default(),
             expired_keys: 0,
             evicted_keys: 0,
@@ -107,14 +110,16 @@ impl Store {
         if !self.is_loading {
             self.sweep();
             self.effects.end_group();
+            self.shrink();
         }
     }
 
     /// Time at which the next turn must begin, even if no client sends a command.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
-        let trash = (!self.trash.is_empty()).then_some(self.now.instant);
-        [self.waiting.deadline(), self.expiry_deadline(), trash].into_iter().flatten().min()
+        let has_work = !self.trash.is_empty() || self.is_shrinking && !self.is_loading;
+        let work = has_work.then_some(self.now.instant);
+        [self.waiting.deadline(), self.expiry_deadline(), work].into_iter().flatten().min()
     }
 
     /// Number of keys.

@@ -11,7 +11,7 @@ use crate::{
     session::{Replies, Session, Waits},
     tracking::{ForgottenKeys, Invalidation},
 };
-use base::{Instant, Now, Rng};
+use base::{Duration, Instant, Now, Rng};
 use cache::{ClientId, EvictionPolicy, Message, Protocol, Reply, Rights, Store, Subscription};
 use edge::CacheStatus;
 use lua::{Input, LogLevel};
@@ -195,6 +195,17 @@ impl Clients {
     /// Sets the clock that measures the duration of commands. Without a clock, all durations are zero.
     pub fn measure_time(&mut self, clock: impl Fn() -> Instant + 'static) {
         self.server.timing.clock = Some(Box::new(clock));
+    }
+
+    /// CPU time of the longest turn since the start, or since `CONFIG RESETSTAT`.
+    #[must_use]
+    pub fn longest_turn(&self) -> Duration {
+        self.server.timing.longest_turn
+    }
+
+    /// Reports the CPU time of a turn.
+    pub fn record_turn(&mut self, cpu: Duration) {
+        self.server.timing.longest_turn = self.longest_turn().max(cpu);
     }
 
     /// Next line that a script has written to the log.
@@ -422,6 +433,7 @@ impl Clients {
                 {
                     member.add_writer(client);
                 }
+                server.errors.observe(&reply);
                 output.extend_from_slice(&reply);
                 session.waits = None;
                 session.receive(&[], server, scratch, output);
@@ -529,7 +541,6 @@ fn write_message(message: &Message, reply: &mut Reply<'_>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use base::Duration;
 
     fn clients(login: bool) -> Clients {
         let facts = Facts { login, ..Facts::default() };
@@ -578,6 +589,21 @@ mod tests {
         next.receive(after, b"get k\r\n");
         let denied: &[u8] = b"-NOAUTH Authentication required.\r\n";
         assert_eq!(next.take_output(), Some((after, denied)));
+    }
+
+    #[test]
+    fn lowered_memory_limit_evicts_without_writes() {
+        let mut clients = clients(false);
+        let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+        for number in 0..1000 {
+            clients.receive(client, format!("set {number} {}\r\n", "x".repeat(1000)).as_bytes());
+        }
+        let limit = clients.server.store.heap_size() / 2;
+        clients.limit_memory(limit, EvictionPolicy::AllKeysLru);
+        while clients.deadline() == Some(Now::START.instant) {
+            clients.begin_turn(Now::START);
+        }
+        assert!((limit * 9 / 10..=limit).contains(&clients.server.store.heap_size()));
     }
 
     #[test]

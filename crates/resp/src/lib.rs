@@ -7,6 +7,7 @@ mod accounts;
 mod clients;
 mod cluster;
 mod commands;
+mod error_counts;
 mod inline;
 mod input;
 mod inspect;

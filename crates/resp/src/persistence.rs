@@ -185,8 +185,8 @@ impl crate::Clients {
     /// the file would contain only a part of its changes.
     #[must_use]
     pub fn snapshot(&mut self, request: SaveRequest) -> cache::SnapshotWriter {
-        let Server { persistence, store, facts, .. } = &mut self.server;
-        let mut about = vec![("redis-ver", facts.redis_version), ("redis-bits", "64")];
+        let Server { persistence, store, .. } = &mut self.server;
+        let mut about = Vec::new();
         let task = match request {
             SaveRequest::Dump => &mut persistence.dump,
             SaveRequest::Base => {
@@ -196,7 +196,7 @@ impl crate::Clients {
         };
         let (number, started) = (task.number + 1, store.now().instant);
         *task = SaveTask { number, started, changes: store.changes() };
-        store.snapshot(Dialect::default(), &about)
+        self.server.snapshot(Dialect::default(), &about)
     }
 
     /// Next file that a client has requested.

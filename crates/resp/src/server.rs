@@ -4,6 +4,7 @@ use crate::{
     accounts::{self, AccountRequest},
     cluster::Member,
     commands::Overrides,
+    error_counts::ErrorCounts,
     migration::{Migration, MigrationRequest, MigrationResult},
     pause::{Pause, PauseSource},
     persistence::Persistence,
@@ -14,7 +15,7 @@ use crate::{
     tracking::Tracking,
 };
 use base::{Duration, Instant, Now};
-use cache::{ClientId, CommandError, Rights, Store, command::Command};
+use cache::{ClientId, CommandError, Dialect, Rights, SnapshotWriter, Store, command::Command};
 use lua::LogLevel;
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -65,6 +66,7 @@ pub(crate) struct Server {
     pub started: Now,
     pub connections_accepted: u64,
     pub commands_processed: u64,
+    pub errors: ErrorCounts,
     /// Settings without effect that clients have changed.
     pub overrides: Overrides,
     pub persistence: Persistence,
@@ -103,6 +105,7 @@ impl Server {
             started: now,
             connections_accepted: 0,
             commands_processed: 0,
+            errors: ErrorCounts::default(),
             overrides: Overrides::new(),
             persistence: Persistence::default(),
             replication: Replication::new(seed),
@@ -122,7 +125,9 @@ impl Server {
 
     /// Whether some commands are refused. Checked for every command.
     pub fn refuses_commands(&self) -> bool {
-        self.persistence.refuses_commands() || self.replication.link.is_some()
+        self.persistence.refuses_commands()
+            || self.replication.link.is_some()
+            || self.replication.guards.replicas_min > 0
     }
 
     /// Checks whether a command can run in the present state of the store. `writes` is true for `EXEC` with a command
@@ -133,11 +138,31 @@ impl Server {
             if changes_role {
                 return Ok(());
             }
-            if writes || command.is_write {
-                return Err(READ_ONLY.into());
+            if !writes && !command.is_write && !command.flags.contains(&"stale") {
+                self.replication.check_freshness()?;
             }
         }
+        if writes || command.is_write {
+            self.check_write()?;
+        }
         self.persistence.check(command, writes)
+    }
+
+    /// Checks whether the state of the replication allows a write.
+    pub fn check_write(&self) -> Result<(), CommandError> {
+        if self.replication.link.is_some() {
+            return Err(READ_ONLY.into());
+        }
+        self.replication.check_replicas_min(self.store.now().instant)
+    }
+
+    /// Begins a file with all keys. `about` are further auxiliary fields of the file.
+    pub fn snapshot(&mut self, dialect: Dialect, about: &[(&str, &str)]) -> SnapshotWriter {
+        let started = self.timing.time();
+        let server = [("redis-ver", self.facts.redis_version), ("redis-bits", "64")];
+        let snapshot = self.store.snapshot(dialect, &[&server, about].concat());
+        self.timing.latest_snapshot = self.timing.time().since(started);
+        snapshot
     }
 
     /// Stores a log line of a script, unless there are already `LOG_LINES_MAX` lines.

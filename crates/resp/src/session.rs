@@ -208,6 +208,7 @@ impl Session {
             return;
         }
         server.commands_processed += 1;
+        let start = output.len();
         if let Some(command) = command
             && command.is_built()
             && self.is_plain()
@@ -223,14 +224,15 @@ impl Session {
             if let Some(started) = started {
                 self.end_timing(command, args, started, server);
             }
+            server.errors.observe(&output[start..]);
             return server.store.serve_waiting();
         }
-        let start = output.len();
         let result = self.dispatch(args, at, server, output);
         if let Err(error) = result {
             output.truncate(start);
             Reply::new(output, self.protocol()).error(&error);
         }
+        server.errors.observe(&output[start..]);
         if server.scripts.running.is_none() {
             self.suppress(start, output);
             server.store.serve_waiting();
@@ -297,25 +299,26 @@ impl Session {
         error: CommandError,
         server: &mut Server,
     ) -> CommandError {
-        if !self.fail_transaction(args, server) {
+        self.fail_transaction(args, server);
+        if !args[0].eq_ignore_ascii_case(b"exec") {
             return error;
         }
-        CommandError::Other(format!("EXECABORT Transaction discarded because of: {error}").into())
+        let error = error.to_string();
+        let reason = error.strip_prefix("ERR ").unwrap_or(&error);
+        CommandError::Other(format!("EXECABORT Transaction discarded because of: {reason}").into())
     }
 
-    /// Marks the transaction as failed because of a refused command. A refused `EXEC` ends the transaction: the result
-    /// is true then.
-    fn fail_transaction(&mut self, args: Arguments<'_>, server: &mut Server) -> bool {
-        let Some(transaction) = &mut self.transaction else { return false };
+    /// Marks the transaction as failed because of a refused command. A refused `EXEC` ends the transaction.
+    fn fail_transaction(&mut self, args: Arguments<'_>, server: &mut Server) {
+        let Some(transaction) = &mut self.transaction else { return };
         if !args[0].eq_ignore_ascii_case(b"exec") {
             transaction.is_broken = true;
-            return false;
+            return;
         }
         self.transaction = None;
         if mem::take(&mut self.watches) {
             server.store.unwatch(self.caller.client);
         }
-        true
     }
 
     /// Runs a command of the connection or of the store, and measures it.
@@ -426,6 +429,10 @@ impl Session {
         if server.refuses_commands() {
             let writes = command.name == "exec" && self.queued().any(|(queued, _)| queued.is_write);
             server.check_state(command, writes)?;
+            let needs_keys = |(queued, _): &(&Command, _)| !queued.flags.contains(&"stale");
+            if command.name == "exec" && self.queued().any(needs_keys) {
+                server.replication.check_freshness()?;
+            }
         }
         // Outside transactions, the store checks the memory limit.
         if let Some(transaction) = &self.transaction {
@@ -464,6 +471,7 @@ impl Session {
         self.waits = None;
         let command = server.scripts.running.as_mut().and_then(|running| running.command.take());
         continue_script(self, server, input, output);
+        server.errors.observe(&output[start..]);
         if let Some((command, args, started)) = command {
             if let Some(running) = &mut server.scripts.running {
                 running.command = Some((command, args, started));

@@ -94,6 +94,10 @@ pub(crate) struct Timing {
     /// Zero switches the latency monitor off.
     pub latency_after: Duration,
     pub events: BTreeMap<&'static str, LatencyEvent>,
+    /// CPU time of the longest turn of the thread.
+    pub longest_turn: Duration,
+    /// Time for which the latest snapshot has stopped the store.
+    pub latest_snapshot: Duration,
 }
 
 impl Default for Timing {
@@ -108,6 +112,8 @@ impl Default for Timing {
             last_slow: 0,
             latency_after: Duration::ZERO,
             events: BTreeMap::new(),
+            longest_turn: Duration::ZERO,
+            latest_snapshot: Duration::ZERO,
         }
     }
 }
@@ -196,9 +202,10 @@ impl Timing {
         self.slow_commands.truncate(entries);
     }
 
-    /// Resets the statistics of all commands.
+    /// Resets the statistics of all commands and turns.
     pub fn reset_statistics(&mut self) {
         self.commands.fill(CommandStatistics::default());
+        self.longest_turn = Duration::ZERO;
     }
 }
 

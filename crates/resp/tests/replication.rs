@@ -361,6 +361,41 @@ fn late_bytes_of_old_primary_are_ignored() {
 }
 
 /// While a replica reads or loads the file, the primary keeps the stream for it.
+/// Without `REPLCONF capa eof`, the length precedes the file, and the stream follows without a report of the replica.
+#[test]
+fn sync_without_mark_announces_length() {
+    let mut store = Store::new(1);
+    store.ask("set before 1");
+    let tool = store.clients.connect("10.0.0.2:9", "10.0.0.1:6379");
+    store.clients.receive(tool, b"sync\r\n");
+    let FullSync { mut snapshot, mark, .. } = store.clients.begin_full_sync().expect("a file");
+    store.ask("set after 2");
+    store.clients.take_log(&mut Vec::new());
+    let parts: Vec<Vec<u8>> = std::iter::from_fn(|| snapshot.next_part()).collect();
+    assert_eq!(parts[0], format!("${}\r\n", parts[1..].concat().len()).as_bytes());
+    assert_eq!(mark, "");
+    store.clients.end_full_sync(tool);
+    assert_eq!(store.clients.deadline(), Some(Now::START.instant));
+    store.clients.begin_turn(Now::START);
+    let stream = String::from_utf8_lossy(store.clients.take_output().expect("the stream").1);
+    let words = stream.lines().filter(|line| !line.starts_with(['*', '$'])).take(5);
+    assert_eq!(words.collect::<Vec<_>>(), ["SELECT", "0", "SET", "after", "2"]);
+}
+
+#[test]
+fn primary_refuses_writes_without_enough_replicas() {
+    let mut pair = Pair::new(1);
+    pair.primary.ask("config set min-replicas-to-write 1");
+    assert!(pair.primary.ask("set a 1").starts_with("-NOREPLICAS"));
+    assert_eq!(pair.primary.ask("get a"), "$-1\r\n");
+    pair.replica.ask("replicaof 10.0.0.1 6379");
+    (0..100).for_each(|_| pair.turn(&[]));
+    assert_eq!(pair.primary.ask("set a 1"), "+OK\r\n");
+    pair.primary.clients.begin_turn(pair.now.after(Duration::from_secs(11)));
+    while pair.primary.clients.take_output().is_some() {}
+    assert!(pair.primary.ask("set a 2").starts_with("-NOREPLICAS"), "the replica lags");
+}
+
 #[test]
 fn replica_without_progress_is_disconnected() {
     let mut store = Store::new(1);

@@ -23,13 +23,15 @@ impl<E> ManyKeys<E> {
         let first = numkeys + 1;
         let after = first.checked_add(keys).ok_or(CommandError::Syntax)?;
         let end = parse_end(call.arg(after)?)?;
-        let count = match call.args.len() - after {
-            1 => 1,
-            3 if call.is_word(after + 1, "count") => {
-                call.integer_from(after + 2, 1, "ERR count should be greater than 0")?
-            }
-            _ => return Err(CommandError::Syntax),
-        };
+        let options = call.args.len() - after - 1;
+        let has_count = options >= 2 && call.is_word(after + 1, "count");
+        let mut count = 1;
+        if has_count {
+            count = call.integer_from(after + 2, 1, "ERR count should be greater than 0")?;
+        }
+        if options > 2 * usize::from(has_count) {
+            return Err(CommandError::Syntax);
+        }
         Ok(Self { first, keys, end, count })
     }
 

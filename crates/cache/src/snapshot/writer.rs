@@ -12,6 +12,7 @@ const PART_BYTES: usize = 64 * 1024;
 
 /// Writes all keys as they were at one moment, while the store runs further commands. Until the file is complete,
 /// changed parts of the store are in memory twice.
+#[derive(Clone)]
 pub struct SnapshotWriter {
     /// Groups of slots that are not finished. The current group is the last element.
     tables: Vec<Tables>,
@@ -24,6 +25,8 @@ pub struct SnapshotWriter {
     dialect: Dialect,
     /// `None` after the last part.
     file: Option<FileWriter>,
+    /// Whether the next part is the length of the file.
+    announces_length: bool,
 }
 
 impl Store {
@@ -41,13 +44,32 @@ impl Store {
             element: None,
             dialect,
             file: Some(file),
+            announces_length: false,
         }
     }
 }
 
 impl SnapshotWriter {
+    /// Makes the first part `$LENGTH\r\n`, as before a string of RESP. To find the length without keeping the file in
+    /// memory, this part encodes all keys once more.
+    pub fn announce_length(&mut self) {
+        self.announces_length = true;
+    }
+
+    /// Whether the last part was returned.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        self.file.is_none()
+    }
+
     /// Returns the next part of the file, or `None` after the last one.
     pub fn next_part(&mut self) -> Option<Vec<u8>> {
+        if std::mem::take(&mut self.announces_length) {
+            let mut copy = self.clone();
+            let length: usize =
+                std::iter::from_fn(|| copy.next_part()).map(|part| part.len()).sum();
+            return Some(format!("${length}\r\n").into_bytes());
+        }
         let mut file = self.file.take()?;
         while let Some(tables) = self.tables.last() {
             let Some(table) = tables.get(self.slot) else {

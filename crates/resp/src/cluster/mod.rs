@@ -18,4 +18,4 @@ pub use traffic::LinkTraffic;
 pub(crate) use bus::ClusterView;
 pub(crate) use member::{Member, ip};
 pub(crate) use redirect::Redirect;
-pub(crate) use settings::ClusterRow;
+pub(crate) use settings::{ClusterRow, parse_yes_no, yes_no};

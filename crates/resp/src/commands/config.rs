@@ -2,7 +2,8 @@
 
 use super::{Context, Handler};
 use crate::{
-    cluster::{ClusterRow, Member},
+    cluster::{ClusterRow, Member, parse_yes_no, yes_no},
+    error_counts::ErrorCounts,
     server::Server,
     timing::SLOW_ENTRIES_MAX,
 };
@@ -58,7 +59,7 @@ const fn busy_after(name: &'static str) -> Number {
     }
 }
 
-const NUMBERS: [Number; 7] = [
+const NUMBERS: [Number; 10] = [
     busy_after("busy-reply-threshold"),
     busy_after("lua-time-limit"),
     Number {
@@ -66,6 +67,24 @@ const NUMBERS: [Number; 7] = [
         range: 0..=i64::MAX,
         get: |server| server.timing.latency_after.as_millis() as i64,
         set: |server, value| server.timing.latency_after = Duration::from_millis(value as u64),
+    },
+    Number {
+        name: "min-replicas-max-lag",
+        range: 0..=i32::MAX as i64,
+        get: |server| server.replication.guards.lag_max.as_secs() as i64,
+        set: |server, value| server.replication.guards.lag_max = Duration::from_secs(value as u64),
+    },
+    Number {
+        name: "min-replicas-to-write",
+        range: 0..=i32::MAX as i64,
+        get: |server| server.replication.guards.replicas_min as i64,
+        set: |server, value| server.replication.guards.replicas_min = value as usize,
+    },
+    Number {
+        name: "repl-ping-replica-period",
+        range: 1..=i32::MAX as i64,
+        get: |server| server.replication.ping_interval.as_secs() as i64,
+        set: |server, value| server.set_ping_interval(Duration::from_secs(value as u64)),
     },
     Number {
         name: "repl-backlog-size",
@@ -112,12 +131,13 @@ fn values(context: &Context<'_, '_>) -> BTreeMap<&'static str, String> {
     values.insert("notify-keyspace-events", server.store.event_selection().text());
     values.insert("port", server.facts.port.to_string());
     values.insert("proto-max-bulk-len", cache::request::BULK_BYTES_MAX.to_string());
+    values.insert("replica-serve-stale-data", yes_no(server.replication.guards.serves_stale));
     values.insert("timeout", "0".to_owned());
     let sync = server.persistence.sync;
-    values.insert("appendonly", if sync.is_some() { "yes" } else { "no" }.to_owned());
+    values.insert("appendonly", yes_no(sync.is_some()));
     values.insert("appendfsync", sync.unwrap_or("no").to_owned());
     values.insert("save", String::new());
-    values.insert("cluster-enabled", if server.cluster.is_some() { "yes" } else { "no" }.into());
+    values.insert("cluster-enabled", yes_no(server.cluster.is_some()));
     values.extend(server.cluster.iter().flat_map(Member::settings));
     values
 }
@@ -145,6 +165,7 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     }
     let known = values(context);
     let mut events = None;
+    let mut serves_stale = context.server.replication.guards.serves_stale;
     let mut limit = context.server.store.memory_limit();
     let mut overrides = context.server.overrides.clone();
     let mut numbers: Vec<(&Number, i64)> = Vec::new();
@@ -169,6 +190,9 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         } else if name == "maxmemory-policy" {
             let policy = EvictionPolicy::parse(&value);
             limit.1 = policy.ok_or_else(|| failed("argument must be an eviction policy"))?;
+        } else if name == "replica-serve-stale-data" {
+            serves_stale =
+                parse_yes_no(&value).ok_or_else(|| failed("argument must be 'yes' or 'no'"))?;
         } else if let Some(number) = NUMBERS.iter().find(|number| number.name == name) {
             let value = cache::parse_integer(value.as_bytes())
                 .ok_or_else(|| failed("argument couldn't be parsed into an integer"))?;
@@ -193,6 +217,7 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         }
     }
     context.server.overrides = overrides;
+    context.server.replication.guards.serves_stale = serves_stale;
     if let (Some(settings), Some(member)) = (cluster, &context.server.cluster) {
         member.configure(context.server.store.now(), settings);
     }
@@ -227,6 +252,7 @@ fn parse_size(text: &str) -> Option<usize> {
 fn reset_statistics(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     context.server.commands_processed = 0;
     context.server.connections_accepted = 0;
+    context.server.errors = ErrorCounts::default();
     context.server.timing.reset_statistics();
     context.server.store.reset_statistics();
     context.reply.ok();

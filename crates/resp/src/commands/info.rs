@@ -4,22 +4,24 @@ use super::{Context, Handler, replication};
 use crate::persistence::{Persistence, SaveRequest, SaveStatus};
 use base::Instant;
 use cache::CommandError;
-use std::fmt::Write as _;
+use std::fmt::{Display, Write as _};
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[("info", info)];
 
 type Fields = Vec<(&'static str, String)>;
-type Section = (&'static str, fn(&Context<'_, '_>) -> Fields);
+/// A section: its title, and a function that returns its lines.
+type Section = (&'static str, fn(&Context<'_, '_>) -> String);
 
 const SECTIONS: &[Section] = &[
-    ("Server", server),
-    ("Clients", clients),
-    ("Memory", memory),
-    ("Persistence", persistence),
-    ("Stats", statistics),
-    ("Replication", replication::info),
-    ("Cluster", |_| vec![("cluster_enabled", "1".to_owned())]),
-    ("Keyspace", keyspace),
+    ("Server", |context| lines(server(context))),
+    ("Clients", |context| lines(clients(context))),
+    ("Memory", |context| lines(memory(context))),
+    ("Persistence", |context| lines(persistence(context))),
+    ("Stats", |context| lines(statistics(context))),
+    ("Replication", |context| lines(replication::info(context))),
+    ("Errorstats", errors),
+    ("Cluster", |_| lines([("cluster_enabled", "1".to_owned())])),
+    ("Keyspace", |context| lines(keyspace(context))),
 ];
 
 /// `INFO [SECTION...]`
@@ -29,20 +31,24 @@ fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let all = wanted.is_empty()
         || wanted.iter().any(|name| ["all", "default", "everything"].contains(&name.as_str()));
     let mut text = String::new();
-    for (name, fields) in SECTIONS {
+    for (name, section) in SECTIONS {
         if !all && !wanted.contains(&name.to_lowercase()) {
             continue;
         }
         if !text.is_empty() {
             text += "\r\n";
         }
-        let _ = write!(text, "# {name}\r\n");
-        for (field, value) in fields(context) {
-            let _ = write!(text, "{field}:{value}\r\n");
-        }
+        let _ = write!(text, "# {name}\r\n{}", section(context));
     }
     context.reply.verbatim(&text);
     Ok(())
+}
+
+fn lines(fields: impl IntoIterator<Item = (impl Display, String)>) -> String {
+    fields.into_iter().fold(String::new(), |mut text, (field, value)| {
+        let _ = write!(text, "{field}:{value}\r\n");
+        text
+    })
 }
 
 fn server(context: &Context<'_, '_>) -> Fields {
@@ -147,6 +153,12 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
         ("keyspace_misses", lookups.misses.to_string()),
         ("expired_keys", context.server.store.expired_keys.to_string()),
         ("evicted_keys", context.server.store.evicted_keys.to_string()),
+        ("total_error_replies", context.server.errors.total.to_string()),
+        ("longest_turn_cpu_usec", context.server.timing.longest_turn.as_micros().to_string()),
+        // The store does not fork, but exporters know this field as the pause for a snapshot.
+        ("latest_fork_usec", context.server.timing.latest_snapshot.as_micros().to_string()),
+        // Each `MIGRATE` has a connection of its own.
+        ("migrate_cached_sockets", "0".to_owned()),
         ("sync_full", syncs.full.to_string()),
         ("sync_partial_ok", syncs.partial.to_string()),
         ("sync_partial_err", syncs.refused.to_string()),
@@ -155,6 +167,11 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
         ("tracking_total_items", items.to_string()),
         ("tracking_total_prefixes", prefixes.to_string()),
     ]
+}
+
+fn errors(context: &Context<'_, '_>) -> String {
+    let counts = context.server.errors.by_code.iter();
+    lines(counts.map(|(code, count)| (format!("errorstat_{code}"), format!("count={count}"))))
 }
 
 fn keyspace(context: &Context<'_, '_>) -> Fields {

@@ -95,11 +95,6 @@ fn begin_sync(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if replica(context).state != ReplicaState::Greeting {
         return Err("ERR this connection already receives the stream".into());
     }
-    if !replica(context).accepts_mark {
-        return Err(
-            "ERR the length of the file is not known in advance: send REPLCONF capa eof".into()
-        );
-    }
     context.session.is_replica = true;
     context.server.begin_stream();
     Ok(())
@@ -137,16 +132,17 @@ fn follow(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if context.server.cluster.is_some() {
         return Err("ERR REPLICAOF not allowed in cluster mode.".into());
     }
-    if !context.session.caller.may_wait {
-        return Err("ERR REPLICAOF is not allowed in transactions".into());
-    }
     let primary = if context.is_word(1, "no") && context.is_word(2, "one") {
         None
     } else {
         let port = context.integer(2).ok().and_then(|port| u16::try_from(port).ok());
         Some((context.text(1), port.ok_or(CommandError::from("ERR Invalid master port"))?))
     };
-    context.server.follow(primary);
+    if context.session.caller.may_wait {
+        context.server.follow(primary);
+    } else {
+        context.server.replication.role_after_exec = Some(primary);
+    }
     context.reply.ok();
     Ok(())
 }

@@ -81,6 +81,12 @@ fn run(
     if flags.refuses_cluster && server.cluster.is_some() {
         return Err("ERR Can not run script on cluster, 'no-cluster' flag is set.".into());
     }
+    if flags.are_declared && !flags.is_read_only {
+        server.check_write()?;
+    }
+    if !flags.allows_stale {
+        server.replication.check_freshness()?;
+    }
     if flags.are_declared && !flags.is_read_only && !flags.ignores_memory_limit {
         let refused = "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'";
         server.store.check_memory().map_err(|_| CommandError::from(refused))?;

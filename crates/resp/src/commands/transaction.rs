@@ -76,8 +76,16 @@ fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8
             output.truncate(start);
             Reply::new(output, session.protocol()).error(&error);
         }
+        server.errors.observe(&output[start..]);
     }
     session.caller.may_wait = true;
+    if !session.is_waiting()
+        && let Some(primary) = server.replication.role_after_exec.take()
+    {
+        // Completes the effects of the transaction, which belong to the stream of the former role.
+        server.store.serve_waiting();
+        server.follow(primary);
+    }
 }
 
 fn discard(context: &mut Context<'_, '_>) -> Result<(), CommandError> {

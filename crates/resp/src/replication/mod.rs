@@ -8,6 +8,7 @@
 //! old id of the stream stays valid up to the offset of the promotion, and replicas of the old primary can continue.
 
 mod backlog;
+mod guards;
 mod link;
 mod replicas;
 mod transfer;
@@ -16,16 +17,20 @@ pub use link::LinkRequest;
 pub use replicas::FullSync;
 pub(crate) use replicas::{Replica, ReplicaState, ReplicaWait};
 
-use crate::{Clients, server::Server, session::Waits};
+use crate::{Clients, pause::PauseSource, server::Server, session::Waits};
 use backlog::Backlog;
-use base::{Instant, Rng};
+use base::{Duration, Instant, Rng};
 use cache::ClientId;
+use guards::Guards;
 use link::Link;
 use std::{
     collections::{BTreeMap, VecDeque},
     fmt::Write as _,
     mem,
 };
+
+/// Default of `repl-ping-replica-period`, as in Redis.
+const PING_INTERVAL: Duration = Duration::from_secs(10);
 
 /// State of the replication, for the cluster bus.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -103,6 +108,13 @@ pub(crate) struct Replication {
     /// Connections of replicas that must be closed although they have unread output.
     dropped: Vec<ClientId>,
     next_ping: Instant,
+    /// Interval of `PING` in the stream, from which replicas conclude that the primary is alive.
+    pub ping_interval: Duration,
+    /// Whether the next effect must follow a `SELECT`. Readers of the stream expect one after the file with all keys.
+    needs_select: bool,
+    pub guards: Guards,
+    /// Argument of a `REPLICAOF` in the running transaction. The role changes after the last command.
+    pub role_after_exec: Option<Option<(String, u16)>>,
     /// Whether replicas must report their offsets, because a client waits for them.
     wants_offsets: bool,
     pub waits: Vec<ReplicaWait>,
@@ -135,6 +147,10 @@ impl Replication {
             replicas: BTreeMap::new(),
             dropped: Vec::new(),
             next_ping: Instant::default(),
+            ping_interval: PING_INTERVAL,
+            needs_select: false,
+            guards: Guards::default(),
+            role_after_exec: None,
             wants_offsets: false,
             waits: Vec::new(),
             has_offsets: false,
@@ -165,6 +181,16 @@ impl Replication {
     fn feed(&mut self, bytes: &[u8]) {
         self.backlog.push(bytes);
         self.unsent.extend_from_slice(bytes);
+    }
+
+    /// Appends a part of the log to the stream, and then the published messages.
+    fn feed_log(&mut self, log: &[u8]) {
+        let messages = mem::take(&mut self.messages);
+        if (!log.is_empty() || !messages.is_empty()) && mem::take(&mut self.needs_select) {
+            self.feed(b"*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n");
+        }
+        self.feed(log);
+        self.feed(&messages);
     }
 
     /// Sends no `PING` to replicas until this time.
@@ -210,10 +236,17 @@ impl Server {
         store.take_log(&mut replication.taken);
         if replication.writes_stream() {
             let log = replication.taken.split_off(start);
-            replication.feed(&log);
-            let messages = mem::take(&mut replication.messages);
-            replication.feed(&messages);
+            replication.feed_log(&log);
             replication.taken.extend_from_slice(&log);
+        }
+    }
+
+    /// Changes the interval of `PING` in the stream.
+    pub(crate) fn set_ping_interval(&mut self, interval: Duration) {
+        self.replication.ping_interval = interval;
+        // During a planned failover, the stream must not grow.
+        if !self.pauses.contains_key(&PauseSource::Failover) {
+            self.replication.next_ping = self.store.now().instant.after(interval);
         }
     }
 
@@ -365,6 +398,7 @@ impl Clients {
         let ping = has_listeners.then_some(replication.next_ping);
         let wait = replication.waits.iter().filter_map(|wait| wait.until).min();
         let link = replication.link.as_ref().and_then(Link::deadline);
-        [ping, wait, link].into_iter().flatten().min()
+        let offsets = replication.has_offsets.then_some(self.server.store.now().instant);
+        [ping, wait, link, offsets].into_iter().flatten().min()
     }
 }

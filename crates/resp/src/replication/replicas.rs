@@ -6,8 +6,6 @@ use base::{Duration, Instant};
 use cache::{ClientId, Dialect, Reply, SnapshotWriter};
 use std::mem;
 
-/// Interval of `PING` in the stream, from which replicas conclude that the primary is alive. As in Redis.
-const PING_INTERVAL: Duration = Duration::from_secs(10);
 /// Time without a message from a replica after which its connection is closed. As in Redis.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum size of the stream that is kept for a replica while it receives the file with all keys.
@@ -87,7 +85,7 @@ pub struct FullSync {
     pub client: ClientId,
     /// The file.
     pub snapshot: SnapshotWriter,
-    /// Bytes that follow the file, so that the replica finds its end.
+    /// Bytes that follow the file, so that the replica finds its end. Empty if the length precedes the file.
     pub mark: String,
 }
 
@@ -139,12 +137,10 @@ impl Clients {
         let may_ask = !server.pauses.contains_key(&PauseSource::Failover);
         let replication = &mut server.replication;
         if replication.writes_stream() {
-            replication.feed(&log[start..]);
-            let messages = mem::take(&mut replication.messages);
-            replication.feed(&messages);
+            replication.feed_log(&log[start..]);
             let now = server.store.now().instant;
             if !replication.replicas.is_empty() && now >= replication.next_ping {
-                replication.next_ping = now.after(PING_INTERVAL);
+                replication.next_ping = now.after(replication.ping_interval);
                 replication.feed(b"*1\r\n$4\r\nPING\r\n");
             }
             if may_ask && mem::take(&mut replication.wants_offsets) {
@@ -190,16 +186,23 @@ impl Clients {
         }
         let mut replicas = server.replication.replicas.iter_mut();
         let (client, replica) = replicas.find(|(_, it)| it.state == ReplicaState::Requested)?;
-        let (client, is_tool) = (*client, replica.is_tool);
+        let Replica { is_tool, accepts_mark, dialect, .. } = *replica;
+        let client = *client;
         replica.state = ReplicaState::Receiving;
         replica.last_message = server.store.now().instant;
-        let about = [("redis-ver", server.facts.redis_version), ("redis-bits", "64")];
-        let snapshot = server.store.snapshot(replica.dialect, &about);
-        let mark = new_id(&mut server.replication.rng);
+        let mut snapshot = server.snapshot(dialect, &[]);
+        server.replication.needs_select = true;
         server.replication.counts.full += 1;
         let (id, offset) = (&server.replication.id, server.replication.backlog.end);
-        let reply = if is_tool { String::new() } else { format!("+FULLRESYNC {id} {offset}\r\n") };
-        let header = format!("{reply}$EOF:{mark}\r\n");
+        let mut header =
+            if is_tool { String::new() } else { format!("+FULLRESYNC {id} {offset}\r\n") };
+        let mut mark = String::new();
+        if accepts_mark {
+            mark = new_id(&mut server.replication.rng);
+            header += &format!("$EOF:{mark}\r\n");
+        } else {
+            snapshot.announce_length();
+        }
         self.broadcast(&[client], header.as_bytes());
         Some(FullSync { client, snapshot, mark })
     }
@@ -214,7 +217,10 @@ impl Clients {
     /// Reports that the file and its mark were sent.
     pub fn end_full_sync(&mut self, client: ClientId) {
         if let Some(replica) = self.server.replication.replicas.get_mut(&client) {
-            replica.state = ReplicaState::Loading;
+            // A replica that knows the length of the file needs no gap before the stream.
+            replica.state =
+                if replica.accepts_mark { ReplicaState::Loading } else { ReplicaState::Loaded };
+            self.server.replication.has_offsets |= !replica.accepts_mark;
             replica.last_message = self.server.store.now().instant;
         }
     }
@@ -242,7 +248,10 @@ impl Clients {
             // Redis sends empty lines while it loads the file.
             let session = sessions.get(client).and_then(Option::as_ref);
             let received = session.map_or(now, |session| session.last_active.instant);
+            // `SYNC` is older than the reports of offsets.
+            let may_be_silent = replica.is_tool && replica.state == ReplicaState::Online;
             !matches!(replica.state, ReplicaState::Greeting | ReplicaState::Requested)
+                && !may_be_silent
                 && now.since(replica.last_message.max(received)) > TIMEOUT
         };
         let replicas = replication.replicas.iter();

@@ -102,11 +102,17 @@ fn admit(
     if command.is_write && server.replication.link.is_some() {
         return Err(READ_ONLY.into());
     }
+    if !command.flags.contains(&"stale") && server.replication.check_freshness().is_err() {
+        return Err("ERR Can not execute the command on a stale replica".into());
+    }
     let Some(running) = &mut server.scripts.running else { return Ok(command) };
     if running.is_read_only && (command.is_write || REPLICATED.contains(&command.name)) {
         return Err("ERR Write commands are not allowed from read-only scripts.".into());
     }
-    // A script that has already written ignores the memory limit, because it must be able to finish.
+    // A script that has already written ignores missing replicas and the memory limit, because it must be able to finish.
+    if command.is_write && !running.has_written {
+        server.replication.check_replicas_min(server.store.now().instant)?;
+    }
     session.caller.ignores_memory_limit = running.has_written || running.ignores_memory_limit;
     running.has_written |= command.is_write;
     server.scripts.has_read |= command.flags.contains(&"readonly");

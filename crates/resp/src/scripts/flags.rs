@@ -16,6 +16,8 @@ pub(crate) struct ScriptFlags {
     pub allows_slots: bool,
     /// `no-cluster`
     pub refuses_cluster: bool,
+    /// `allow-stale`
+    pub allows_stale: bool,
 }
 
 /// Reads the first line if it begins with `#!`, and returns the code after it. The line break stays, so that errors
@@ -41,8 +43,7 @@ pub(crate) fn split_shebang(text: &[u8]) -> Result<(ScriptFlags, &[u8]), Command
                 b"allow-oom" => flags.ignores_memory_limit = true,
                 b"allow-cross-slot-keys" => flags.allows_slots = true,
                 b"no-cluster" => flags.refuses_cluster = true,
-                // There are no replicas.
-                b"allow-stale" => {}
+                b"allow-stale" => flags.allows_stale = true,
                 _ => return Err(refuse("Unexpected flag in script shebang", name)),
             }
         }

@@ -15,6 +15,7 @@ mod replication;
 mod socket;
 mod store_thread;
 mod task;
+mod turn_meter;
 
 pub(crate) use bus::ClusterMember;
 pub(crate) use files::FileSettings;

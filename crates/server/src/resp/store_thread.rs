@@ -14,6 +14,7 @@ use super::{
     metrics::CacheMetrics,
     replication::{self, FileTransfers, PrimarySocket},
     socket::Socket,
+    turn_meter::TurnMeter,
 };
 use crate::{
     accept::{ConnectionPermit, ConnectionPermits, FailureLog},
@@ -187,6 +188,7 @@ struct Loop {
     /// Whether the last turn may have left mail unread.
     has_mail: bool,
     accept_errors: FailureLog,
+    meter: TurnMeter,
     context: StoreContext,
     requests: Requests,
 }
@@ -223,6 +225,7 @@ impl Loop {
             mail,
             has_mail: false,
             accept_errors: FailureLog::default(),
+            meter: TurnMeter::default(),
             context,
             requests,
         }
@@ -309,6 +312,7 @@ impl Loop {
             return ControlFlow::Break(Err(error));
         }
         let begin = self.context.clock.now();
+        self.meter.begin_turn(begin.instant);
         self.clients.begin_turn(begin);
         if self.read_mail() {
             return ControlFlow::Break(Ok(()));
@@ -350,9 +354,16 @@ impl Loop {
             self.close(client);
         }
         self.write_log();
-        let took = self.context.clock.now().instant.since(begin.instant);
-        self.context.metrics.end_turn(took, self.clients.status());
+        self.measure_turn(begin.instant);
         ControlFlow::Continue(())
+    }
+
+    fn measure_turn(&mut self, begin: base::Instant) {
+        let took = self.context.clock.now().instant.since(begin);
+        if let Some(cpu) = self.meter.end_turn(took, self.clients.longest_turn()) {
+            self.clients.record_turn(cpu);
+        }
+        self.context.metrics.end_turn(took, self.clients.status());
     }
 
     /// Paused clients whose replies are all sent.

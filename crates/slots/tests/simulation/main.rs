@@ -4,6 +4,7 @@ mod faults;
 mod host;
 mod laws;
 mod network;
+mod traffic;
 mod world;
 
 use base::Duration;

@@ -32,6 +32,8 @@ pub struct World {
     pub trace: DefaultHasher,
     /// Whether some messages are changed on their way.
     pub forge: bool,
+    /// Size of all frames that the hosts have sent.
+    pub bytes_sent: usize,
 }
 
 impl World {
@@ -51,6 +53,7 @@ impl World {
             next_event: 0,
             trace: DefaultHasher::new(),
             forge: false,
+            bytes_sent: 0,
         };
         (0..world.hosts.len()).for_each(|host| world.start(host));
         world
@@ -256,6 +259,7 @@ impl World {
         if !self.forge {
             self.laws.check_vote(&frame, self.connections[index].ends[1 - end].host);
         }
+        self.bytes_sent += frame.len();
         let arrival = self.now.after(self.latency());
         let connection = &mut self.connections[index];
         connection.frames[1 - end].push_back(frame);

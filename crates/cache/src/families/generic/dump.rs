@@ -99,8 +99,9 @@ pub fn restore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         call.store.set(call.at, key, value.content(), expires_at);
         call.store.restore_access(call.at, key, options.idle, options.frequency);
         let time = if ttl == 0 { 0 } else { expires_at }.to_string();
-        let effect = [b"RESTORE", key, time.as_bytes(), payload, b"REPLACE", b"ABSTTL"];
-        call.store.effects.name(effect);
+        let absolute = (ttl > 0 && !options.is_absolute).then_some(&b"ABSTTL"[..]);
+        let effect = [b"RESTORE", key, time.as_bytes()].into_iter().chain(call.args.iter_from(3));
+        call.store.effects.name(effect.chain(absolute));
         call.store.changed(key, Class::Generic, "restore");
     }
     call.reply.ok();

@@ -30,7 +30,7 @@ pub(super) fn spop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if drawn.is_empty() {
         return Ok(());
     }
-    if drawn.len() == set.len() {
+    if has_count && drawn.len() == set.len() {
         call.store.remove(call.at, key);
         call.store.effects.name([b"DEL", key]);
     } else {

@@ -73,13 +73,13 @@ impl Source {
         }
     }
 
-    /// Weighted score of a member.
+    /// Weighted score of a member. It can be NaN, as in Redis: `SUM` then gives 0, and `MIN` and `MAX` ignore it.
     fn score(&self, hasher: KeyHasher, member: &[u8]) -> Option<f64> {
         let score = match &self.members {
             Members::Plain(set) => set.contains(&hasher, member).then_some(1.0),
             Members::Sorted(set) => set.score(hasher, member),
         };
-        score.map(|score| zero_if_nan(score * self.weight))
+        score.map(|score| score * self.weight)
     }
 
     /// Members with their weighted scores.

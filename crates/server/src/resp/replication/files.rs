@@ -11,16 +11,20 @@ use std::{
     io,
     sync::{
         Arc,
-        mpsc::{Receiver, SyncSender, TryRecvError, sync_channel},
+        mpsc::{Receiver, TryRecvError, sync_channel},
     },
 };
 
 /// Maximum number of parts that wait for the socket. Most parts have 64 KiB.
 const PARTS_MAX: usize = 16;
 
+struct Part {
+    bytes: Vec<u8>,
+    is_last: bool,
+}
+
 struct Transfer {
-    /// Parts of the file. `None` follows the last one.
-    parts: Receiver<Option<Vec<u8>>>,
+    parts: Receiver<Part>,
     mark: String,
     /// Size of the output that the socket has not accepted.
     unsent: usize,
@@ -63,13 +67,14 @@ impl FileTransfers {
                     return true;
                 }
                 let is_sent = match transfer.parts.try_recv() {
-                    Ok(Some(part)) => {
+                    Ok(Part { bytes, is_last: false }) => {
                         clients.continue_full_sync(*client);
-                        connection.send(&part)
+                        connection.send(&bytes)
                     }
-                    Ok(None) => {
+                    Ok(Part { mut bytes, is_last: true }) => {
                         clients.end_full_sync(*client);
-                        if !connection.send(transfer.mark.as_bytes()) {
+                        bytes.extend_from_slice(transfer.mark.as_bytes());
+                        if !connection.send(&bytes) {
                             closed.push(*client);
                         }
                         return false;
@@ -90,17 +95,16 @@ impl FileTransfers {
     }
 }
 
-fn write(mut snapshot: SnapshotWriter, waker: Arc<Waker>) -> io::Result<Receiver<Option<Vec<u8>>>> {
+fn write(mut snapshot: SnapshotWriter, waker: Arc<Waker>) -> io::Result<Receiver<Part>> {
     let (sender, parts) = sync_channel(PARTS_MAX);
-    // Fails after the replica has disconnected.
-    let push = move |sender: &SyncSender<_>, part| sender.send(part).map(|()| waker.wake());
     std::thread::Builder::new().name("store-sync".to_owned()).spawn(move || {
-        while let Some(part) = snapshot.next_part() {
-            if push(&sender, Some(part)).is_err() {
+        while let Some(bytes) = snapshot.next_part() {
+            // Fails after the replica has disconnected.
+            if sender.send(Part { bytes, is_last: snapshot.is_complete() }).is_err() {
                 return;
             }
+            let _ = waker.wake();
         }
-        let _ = push(&sender, None);
     })?;
     Ok(parts)
 }

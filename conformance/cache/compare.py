@@ -1,0 +1,112 @@
+"""Sends the same random commands to Redis 7.0 and to the cache, in RESP2 and RESP3: `compare.py SERVER [SEED...]`.
+
+All replies must be equal byte for byte, except for the order of those in `UNORDERED`. commands.txt has the patterns of the
+commands. TRINE_BIN is the server's binary. `python/run --prepare` installs the client library into python/.venv.
+"""
+
+import pathlib
+import random
+import socket
+import sys
+import tempfile
+
+from exchange import FAR, start_ours, start_theirs, stop
+
+COMMANDS = 2000
+# Redis returns these elements in the order of a hash table with a random seed.
+UNORDERED = {"KEYS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "HGETALL", "HKEYS", "HVALS"}
+# Share of the commands that get a key of another type, and of those that get a wrong argument.
+WRONG_TYPE, WRONG_ARGUMENT = 0.05, 0.1
+TYPES = ("string", "list", "set", "zset", "hash", "counters")
+VALUES = {
+    "word": ["a", "b", "c", "d", "e", "7", "-3", "", "x" * 70],
+    "index": ["0", "1", "2", "5", "-1", "-2", "-100", "100"],
+    "count": ["0", "1", "2", "3", "10"],
+    "integer": ["0", "1", "-1", "42", "9223372036854775807", "-9223372036854775808"],
+    "score": ["0", "1", "1.5", "-2.25", "0.1", "1e10", "inf", "-inf"],
+    "float": ["1", "1.5", "-2.25", "0.1", "3e3"],
+    "bound": ["-inf", "+inf", "0", "(1", "1.5", "(0.1"],
+    "time": [str(FAR), str(FAR + 1500), "1"],
+    "wrong": ["", "nonsense", "-1", "1.5", "99999999999999999999"],
+}
+
+
+def draw(rng, patterns):
+    """A command: `<list>` becomes a key, `<word>` a value, `A|B` one of the words, and `[A,B]` both words or none."""
+    words = []
+    for part in rng.choice(patterns):
+        if part.startswith("[") and rng.random() < 0.5:
+            continue
+        for word in part.strip("[]").split(","):
+            word = rng.choice(word.split("|"))
+            name = word.strip("<>") if word.startswith("<") else None
+            if name in (*TYPES, "key"):
+                kind = rng.choice(TYPES) if name == "key" or rng.random() < WRONG_TYPE else name
+                word = f"{kind}{rng.randrange(3)}"
+            elif name:
+                word = rng.choice(VALUES[name])
+            words.append(word)
+    if rng.random() < WRONG_ARGUMENT:
+        place = rng.randrange(1, len(words) + 1)
+        words[place : place + 1] = rng.choice([[], [rng.choice(VALUES["wrong"])]])
+    return words
+
+
+class Connection:
+    def __init__(self, client, protocol):
+        self.stream = socket.create_connection(("127.0.0.1", client.connection_pool.connection_kwargs["port"]), 60).makefile("rwb")
+        self.ask(["HELLO", str(protocol)])
+        self.ask(["FLUSHALL"])
+
+    def ask(self, words):
+        self.stream.write("".join([f"*{len(words)}\r\n", *(f"${len(word)}\r\n{word}\r\n" for word in words)]).encode())
+        self.stream.flush()
+        return self.read(words[0])
+
+    def read(self, command=None):
+        """The bytes of one reply."""
+        line = self.stream.readline()
+        if line[:1] in b"$=" and int(line[1:]) >= 0:
+            return line + self.stream.read(int(line[1:]) + 2)
+        if line[:1] in b"*~%":
+            size = 2 if line[:1] == b"%" or command == "HGETALL" else 1
+            parts = [self.read() for _ in range(int(line[1:]) * (2 if line[:1] == b"%" else 1))]
+            elements = [b"".join(parts[first : first + size]) for first in range(0, len(parts), size)]
+            return line + b"".join(sorted(elements) if command in UNORDERED else elements)
+        return line
+
+
+def compare(ours, theirs, protocol, seed):
+    """Returns whether all replies are equal. Ends at the first difference, because later ones could be its consequence."""
+    lines = pathlib.Path(__file__).with_name("commands.txt").read_text().splitlines()
+    patterns = [line.split() for line in lines if line and not line.startswith("#")]
+    rng, names, errors = random.Random(seed), set(), 0
+    ours, theirs = Connection(ours, protocol), Connection(theirs, protocol)
+    for number in range(COMMANDS):
+        words = draw(rng, patterns)
+        found, expected = ours.ask(words), theirs.ask(words)
+        if found != expected:
+            print(f"RESP{protocol}, seed {seed}, command {number}: {words}\n  Redis: {expected}\n  cache: {found}")
+            return False
+        names.add(words[0])
+        errors += expected.startswith(b"-")
+    print(f"RESP{protocol}, seed {seed}: {COMMANDS} commands of {len(names)} kinds, {errors} errors, all replies equal")
+    return True
+
+
+def main(binary, *seeds):
+    with tempfile.TemporaryDirectory() as scratch:
+        trine, ours = start_ours(f"{scratch}/data", scratch)
+        other, theirs = start_theirs(binary, scratch, scratch, "--databases", "1")
+        try:
+            results = [compare(ours, theirs, protocol, int(seed)) for seed in seeds or [1] for protocol in (2, 3)]
+        finally:
+            stop(trine)
+            stop(other)
+    sys.exit(not all(results))
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2:
+        raise SystemExit(__doc__)
+    main(*sys.argv[1:])

@@ -1,0 +1,55 @@
+//! Numbers of error replies by their first word, for `INFO errorstats`.
+
+use std::collections::BTreeMap;
+
+/// Maximum number of different codes, and the length of one. Scripts can invent codes. Errors beyond these limits count
+/// only in the total.
+const CODES_MAX: usize = 128;
+const CODE_BYTES_MAX: usize = 32;
+
+#[derive(Debug, Default)]
+pub(crate) struct ErrorCounts {
+    pub total: u64,
+    pub by_code: BTreeMap<String, u64>,
+}
+
+impl ErrorCounts {
+    /// Counts an encoded reply if it is an error.
+    #[inline]
+    pub fn observe(&mut self, reply: &[u8]) {
+        if let [b'-', text @ ..] = reply {
+            self.count(text);
+        }
+    }
+
+    #[cold]
+    fn count(&mut self, text: &[u8]) {
+        self.total += 1;
+        let word = text.split(|byte| matches!(byte, b' ' | b'\r')).next().unwrap_or_default();
+        // Other characters could break the lines of `INFO`.
+        let is_code = (1..=CODE_BYTES_MAX).contains(&word.len())
+            && word.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'_');
+        let Some(code) = std::str::from_utf8(word).ok().filter(|_| is_code) else { return };
+        if let Some(count) = self.by_code.get_mut(code) {
+            *count += 1;
+        } else if self.by_code.len() < CODES_MAX {
+            self.by_code.insert(code.to_owned(), 1);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn invented_codes_are_bounded() {
+        let mut counts = ErrorCounts::default();
+        for reply in ["+OK\r\n", "-ERR a\r\n", "-ERR\r\n", "-a:b c\r\n"] {
+            counts.observe(reply.as_bytes());
+        }
+        assert_eq!(counts.by_code, BTreeMap::from([("ERR".to_owned(), 2)]));
+        (0..200).for_each(|number| counts.observe(format!("-E{number} a\r\n").as_bytes()));
+        assert_eq!((counts.total, counts.by_code.len()), (203, CODES_MAX));
+    }
+}

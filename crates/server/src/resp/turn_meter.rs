@@ -1,0 +1,51 @@
+//! CPU time of the turns of a store's thread. Unlike the elapsed time, it does not grow while other programs run.
+//!
+//! Reading the CPU clock is a system call, which costs as much as a pipelined command. So short turns share one
+//! reading, and the clock is read at the end of a turn only if the turn may be the longest so far.
+
+use base::{Duration, Instant};
+use rustix::time::{ClockId, clock_gettime};
+
+/// Maximum age of the reading at the beginning of a turn. A result is too high by at most this time.
+const READING_AGE_MAX: Duration = Duration::from_micros(250);
+
+#[derive(Default)]
+pub(super) struct TurnMeter {
+    /// CPU time of the thread at `read_at`.
+    cpu: Duration,
+    read_at: Option<Instant>,
+}
+
+impl TurnMeter {
+    pub fn begin_turn(&mut self, now: Instant) {
+        if self.read_at.is_none_or(|read_at| now.since(read_at) > READING_AGE_MAX) {
+            (self.cpu, self.read_at) = (thread_cpu(), Some(now));
+        }
+    }
+
+    /// CPU time of the turn that ends after `elapsed`. `None` if the turn cannot be longer than `longest`.
+    pub fn end_turn(&self, elapsed: Duration, longest: Duration) -> Option<Duration> {
+        (elapsed > longest).then(|| thread_cpu().saturating_sub(self.cpu).min(elapsed))
+    }
+}
+
+fn thread_cpu() -> Duration {
+    Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn turn_counts_work_but_not_waiting() {
+        let (work, hour) = (Duration::from_millis(2), Duration::from_secs(3600));
+        let mut meter = TurnMeter::default();
+        meter.begin_turn(Instant::START);
+        let begin = thread_cpu();
+        while thread_cpu() < begin + work {}
+        let measured = meter.end_turn(hour, Duration::ZERO).expect("it may be the longest");
+        assert!(work <= measured && measured <= thread_cpu());
+        assert_eq!(meter.end_turn(work, hour), None);
+    }
+}

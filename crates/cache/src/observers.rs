@@ -26,6 +26,8 @@ pub(crate) enum Class {
     Expired = 64,
     /// `e`
     Evicted = 128,
+    /// `n`: a key was created.
+    New = 2048,
 }
 
 /// Selection of the key events that are published, and of their channels.
@@ -39,8 +41,8 @@ pub struct EventSelection {
     pub(crate) classes: u16,
 }
 
-/// Letters of the classes. `A` stands for the first eight.
-const LETTERS: [(u8, u16); 9] = [
+/// Letters of the classes. `A` stands for all except `n`.
+const LETTERS: [(u8, u16); 10] = [
     (b'g', 1),
     (b'$', 2),
     (b'l', 4),
@@ -50,6 +52,7 @@ const LETTERS: [(u8, u16); 9] = [
     (b'x', 64),
     (b'e', 128),
     (b't', 1024),
+    (b'n', 2048),
 ];
 const ALL: u16 = 0b100_1111_1111;
 

@@ -334,7 +334,7 @@ impl Store {
             let mut collection = C::default();
             let result = change(&mut collection);
             if collection.len() > 0 {
-                self.keys.set(at, key, Content::Object(collection.wrap()), NEVER, self.access);
+                self.set(at, key, Content::Object(collection.wrap()), NEVER);
             }
             return Ok(result);
         }
@@ -358,8 +358,12 @@ impl Store {
         content: Content<'_, Value>,
         expires_at: u64,
     ) {
-        if let Some(Some(old)) = self.keys.set(at, key, content, expires_at, self.access) {
-            self.trash.add_value(old);
+        match self.keys.set(at, key, content, expires_at, self.access) {
+            Some(Some(old)) => self.trash.add_value(old),
+            None if !self.is_loading => {
+                self.observers.publish(&mut self.pubsub, Class::New, "new", key)
+            }
+            _ => {}
         }
     }
 

@@ -1,7 +1,7 @@
 //! Bytes on the bus of a quiet cluster. A measurement:
 //!
 //! ```sh
-//! cargo test -p slots --test simulation bus_bytes -- --ignored --nocapture
+//! cargo test --release -p slots --test simulation bus_bytes -- --ignored --nocapture
 //! ```
 
 use crate::{host::NODE_TIMEOUT, world::World};

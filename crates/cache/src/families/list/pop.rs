@@ -82,7 +82,8 @@ pub(super) fn pop_many(
     let Some((at, key)) = call.find_elements::<List>(lists.keys(call))? else {
         return Ok(false);
     };
-    let (command, count) = (lists.end.pop_command(), lists.count.to_string());
+    let len = call.store.collection::<List>(at, key)?.map_or(0, List::len);
+    let (command, count) = (lists.end.pop_command(), lists.count.min(len).to_string());
     call.store.effects.name([command, key, count.as_bytes()]);
     call.reply.array(2);
     call.reply.bulk(key);

@@ -24,7 +24,7 @@ impl NewFile {
     ///
     /// # Errors
     /// If the directory is not writable, or `path` is a device, a symbolic link or anything else but a regular file.
-    /// [`Self::publish`] would replace it.
+    /// Such a path is refused because [`Self::publish`] would replace the device or link.
     pub fn create(path: &Path) -> io::Result<Self> {
         match fs::symlink_metadata(path) {
             Ok(found) if !found.is_file() => return Err(not_regular(kind(found.file_type()))),

@@ -75,7 +75,8 @@ pub enum Input {
         address: Address,
         why: cluster::LinkRefusal,
     },
-    /// An unauthenticated node expects a member of its cluster here, while this node has no cluster secret.
+    /// Another node dialed this address and expected a member of its cluster. This node has no cluster secret, so it
+    /// could not authenticate that node.
     MemberExpected { by: IpAddr },
     /// The cluster secret, received from the node that accepted this node's join token.
     Welcome(cluster::Secret),

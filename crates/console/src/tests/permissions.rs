@@ -64,11 +64,14 @@ fn success(request: &Request) -> &'static str {
             CacheRequest::Set { .. } => "cache set",
             CacheRequest::HotKeys { .. } => "cache hot keys",
             CacheRequest::Slots { .. } => "cache slots",
+            CacheRequest::Explain(_) => "cache slot",
         },
         Request::Host(HostRequest::Pack(_)) => "packed",
         Request::Host(HostRequest::Inspect(_)) => "archive",
         Request::Host(HostRequest::Compare(_)) => "compared",
-        Request::Host(_) | Request::Read { .. } => panic!("`success` has no reply to {request:?}"),
+        Request::Lock(_) | Request::Host(_) | Request::Read { .. } => {
+            panic!("`success` has no reply to {request:?}")
+        }
     }
 }
 

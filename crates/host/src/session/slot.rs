@@ -144,7 +144,7 @@ impl<S: HostedSession> AnySlot for Slot<S> {
                 state.closed = true;
                 self.connection.close();
                 if self.connection.answers.is_some() {
-                    // Without a transport, nothing else removes the session.
+                    // This session answers a peer's query, so it has no client socket whose closing would remove it.
                     lock(&host.slots).remove(&self.id);
                 }
                 continue;

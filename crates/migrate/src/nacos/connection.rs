@@ -131,7 +131,7 @@ impl Connections {
         let stream = TcpStream::connect(to).await.map_err(|error| error.to_string())?;
         let handshake = http1::handshake(TokioIo::new(stream)).await;
         let (sender, connection) = handshake.map_err(|error| error.to_string())?;
-        // Requests report the errors of the connection.
+        // The result of the task is ignored, because a connection error also fails the request that uses it.
         tokio::spawn(connection);
         Ok(sender)
     }

@@ -13,6 +13,7 @@ use crate::{
     http::{connection::SharedState, listener::HttpListener, origins::OriginPolicy},
     load_report, log, machine_load,
     metrics::{self, MetricsAccess, requests::RequestCounters},
+    name_server::NameServer,
     password_reset,
     peer::{
         PeerContext, PeerLog, links,
@@ -25,12 +26,12 @@ use crate::{
     waker,
 };
 use base::Rng;
-use cache::RunningCache;
+use cache::StoreHandle;
 use edge::Login;
 use host::{Host, KeyName, StartedHost};
 use reload::Reloader;
 pub use reload::SettingsSource;
-use std::{net::SocketAddr, sync::Arc, time::Duration};
+use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
 use storage::Location;
 use tokio::{
     net::TcpListener,
@@ -92,7 +93,9 @@ pub struct RunningServer {
     pub peer: Option<SocketAddr>,
     /// Listen address for metrics only, if open.
     pub metrics: Option<SocketAddr>,
-    cache: Option<RunningCache>,
+    /// Listen address for DNS, if open.
+    pub dns: Option<SocketAddr>,
+    stores: Vec<StoreHandle>,
     phase: watch::Sender<Phase>,
     stop_timeout: Duration,
     rng: Rng,
@@ -130,7 +133,7 @@ impl BoundServer {
         let tls = self.tls()?;
         let client_tls = self.client_tls()?;
         let listen_addresses = self.listen_addresses();
-        let Self { settings, source, api, grpc, metrics, udp, peer, cache } = self;
+        let Self { settings, source, api, grpc, metrics, udp, dns, peer, cache } = self;
         metrics::record_start();
         let clock = Clock::start();
         let mut rng = Rng::from_seed(random_seed()?);
@@ -151,9 +154,10 @@ impl BoundServer {
             grpc: grpc.as_ref().map(|listener| listener.address),
             peer: peer.as_ref().and_then(|socket| socket.local_addr().ok()),
             metrics: metrics.as_ref().map(|listener| listener.address),
+            dns: dns.as_ref().map(|server| server.address),
             host: host.clone(),
             clock,
-            cache: None,
+            stores: Vec::new(),
             phase: phase_sender,
             stop_timeout: settings.stop_timeout,
             rng: shutdown_rng,
@@ -166,21 +170,18 @@ impl BoundServer {
             span: tracing::error_span!("node", node = %host.id()),
         };
         let span = server.span.clone();
-        if let Some(data) = data {
-            span.in_scope(|| log::log_permissions(data, mode_before));
-            let resets = password_reset::run(data.to_owned(), host.clone(), clock, phase.clone());
-            server.tasks.push(tokio::spawn(resets.instrument(span.clone())));
-        }
-        server.spawn_tasks(udp, &phase);
+        data.inspect(|data| span.in_scope(|| log::log_permissions(data, mode_before)));
+        server.spawn_tasks(udp, data, &phase);
         let follow = follow_certificates(certificates.clone(), phase.clone());
         server.tasks.push(tokio::spawn(follow.instrument(span.clone())));
         let peer_log = Arc::new(PeerLog::default());
         let peers = PeerContext::new(host.clone(), clock, tls, peer_log.clone(), &settings.limits);
         span.in_scope(|| server.spawn_peer_tasks(peers, peer, settings.listen.peer, &phase));
         let permits = ConnectionPermits::new(&settings.limits);
+        server.spawn_name_server(dns, &permits, &phase);
         let store_settings = server.start_cache(cache, &settings, &client_tls, &permits, &phase);
         let shared = SharedState {
-            cache: server.cache.as_ref().map(|cache| cache.metrics.clone()),
+            stores: server.stores.iter().map(|store| store.metrics.clone()).collect(),
             tls: client_tls,
             certificates: certificates.clone(),
             ..shared_state(&settings, host.clone(), clock, peer_log)
@@ -231,7 +232,7 @@ fn shared_state(
         metrics_access: MetricsAccess::new(None),
         origin_policy: Arc::new(OriginPolicy { allowed: Vec::new(), login: true }),
         peer_log,
-        cache: None,
+        stores: Arc::default(),
         tls: None,
         plaintext: Plaintext::Allow,
         login: Login::Required,
@@ -259,8 +260,17 @@ pub(crate) fn random_seed() -> Result<[u8; 32], StartError> {
 
 impl RunningServer {
     /// Starts the tasks that are independent of connections and links.
-    fn spawn_tasks(&mut self, udp: Option<Udp>, phase: &watch::Receiver<Phase>) {
+    fn spawn_tasks(
+        &mut self,
+        udp: Option<Udp>,
+        data: Option<&Path>,
+        phase: &watch::Receiver<Phase>,
+    ) {
         let host = || self.host.clone();
+        let resets = data.map(|data| {
+            let task = password_reset::run(data.to_owned(), host(), self.clock, phase.clone());
+            tokio::spawn(task.instrument(self.span.clone()))
+        });
         let notices = log::run_notices(host(), phase.clone()).instrument(self.span.clone());
         let denials = log::run_denials(host(), phase.clone()).instrument(self.span.clone());
         let udp = udp.map(|udp| tokio::spawn(udp.run(host(), self.clock, phase.clone())));
@@ -271,7 +281,18 @@ impl RunningServer {
             tokio::spawn(notices),
             tokio::spawn(denials),
         ];
-        self.tasks.extend(tasks.into_iter().chain(udp));
+        self.tasks.extend(tasks.into_iter().chain(udp).chain(resets));
+    }
+
+    fn spawn_name_server(
+        &mut self,
+        server: Option<NameServer>,
+        permits: &Arc<ConnectionPermits>,
+        phase: &watch::Receiver<Phase>,
+    ) {
+        let Some(server) = server else { return };
+        let task = server.run(self.host.clone(), permits.clone(), self.rng.fork(), phase.clone());
+        self.tasks.push(tokio::spawn(task));
     }
 
     /// Starts to accept clients. Returns the sender of the state for new connections.

@@ -58,19 +58,37 @@ pub struct Flags {
     /// Serve only metrics on this address, without a login unless --metrics-token-file is set [default: disabled]
     #[arg(long, value_name = "ADDR", env = "TRINE_LISTEN_METRICS")]
     pub listen_metrics: Option<String>,
+    /// Answer DNS queries for services on this address, without a login; the port is 5353 unless given [default: disabled]
+    #[arg(long, value_name = "ADDR", env = "TRINE_LISTEN_DNS")]
+    pub listen_dns: Option<String>,
+    /// List services in the DNS below this domain [default: nacos]
+    #[arg(long, value_name = "DOMAIN", env = "TRINE_DNS_DOMAIN")]
+    pub dns_domain: Option<String>,
+    /// List the services of this namespace in the DNS [default: public]
+    #[arg(long, value_name = "ID", env = "TRINE_DNS_NAMESPACE")]
+    pub dns_namespace: Option<String>,
+    /// Look for DNS names without a group in this group [default: DEFAULT_GROUP]
+    #[arg(long, value_name = "GROUP", env = "TRINE_DNS_GROUP")]
+    pub dns_group: Option<String>,
+    /// Let resolvers keep DNS answers for this time [default: 5s]
+    #[arg(long, value_name = "TIME", env = "TRINE_DNS_TTL")]
+    pub dns_ttl: Option<String>,
     /// Serve Redis clients on this address, if there is a cache; "" disables it [default: 0.0.0.0:6379]
     #[arg(long, value_name = "ADDR", env = "TRINE_LISTEN_REDIS")]
     pub listen_redis: Option<String>,
     /// Run a cache for Redis clients on this node [default: off]
     #[arg(long, value_enum, env = "TRINE_CACHE_CLUSTER")]
     pub cache_cluster: Option<CacheCluster>,
+    /// Run this many stores, each with a thread and a port of its own; above 1 only in a Redis Cluster [default: 1]
+    #[arg(long, value_name = "COUNT", env = "TRINE_CACHE_STORES")]
+    pub cache_stores: Option<u16>,
     /// Suspect another store of a Redis Cluster after this time without an answer [default: 15s]
     #[arg(long, value_name = "TIME", env = "TRINE_CACHE_NODE_TIMEOUT")]
     pub cache_node_timeout: Option<String>,
     /// When changes of keys in the cache are durable; with --memory never [default: everysec]
     #[arg(long, value_enum, value_name = "WHEN", env = "TRINE_CACHE_PERSIST")]
     pub cache_persist: Option<CachePersist>,
-    /// Use at most this much memory for keys and values of the cache [default: 512MiB]
+    /// Use at most this much memory for keys and values of the cache, in equal parts for its stores [default: 512MiB]
     #[arg(long, value_name = "SIZE", env = "TRINE_CACHE_MAX_MEMORY")]
     pub cache_max_memory: Option<String>,
     /// Remove these keys when the memory of the cache is full [default: volatile-lru]

@@ -14,6 +14,7 @@ mod laws;
 mod links;
 mod machine;
 mod network;
+mod partitions;
 mod planted;
 mod process;
 mod traffic;
@@ -51,9 +52,7 @@ fn run_with_faults(seed: u64, bug: Option<PlantedBug>) {
     } else {
         world.survive_faults(20);
     }
-    let lost = world.check_all();
-    let confirmed = world.laws.confirmed();
-    println!("seed {seed}: {primaries} primaries, {confirmed} writes confirmed, {lost} lost");
+    world.check_and_print(&format!("seed {seed}"));
 }
 
 #[test]
@@ -158,19 +157,18 @@ fn planned_failover_loses_nothing() {
     assert_eq!(world.check_all(), 0);
 }
 
-/// Both forms promote a store although its primary works. The promise of one writer does not apply.
+/// `FORCE` and `TAKEOVER` promote a replica while its primary still runs, so both may acknowledge writes for a while.
 #[test]
 fn forced_failover_ends_with_equal_stores() {
     for order in ["CLUSTER FAILOVER FORCE\r\n", "CLUSTER FAILOVER TAKEOVER\r\n"] {
         let mut world = World::new(7, 3, CLIENTS, None);
         world.pass(Duration::from_secs(5));
-        world.laws.has_forced_failover = true;
+        world.laws.forced_failovers += 1;
         world.process(3).order = Some(order);
         world.wake_store(3);
         world.pass_until(Duration::from_secs(5), |world| world.laws.promotions.contains_key(&3));
         world.survive_faults(0);
-        let (lost, contradictions) = (world.check_all(), world.laws.contradictions);
-        println!("{}: {lost} lost, {contradictions} contradictions", order.trim_end());
+        world.check_and_print(order.trim_end());
     }
 }
 

@@ -98,10 +98,13 @@ fn print_listeners(settings: &Settings, running: &RunningServer) {
         let host = if api.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { api.ip() };
         print_line!("  console   {scheme}://{}/", SocketAddr::new(host, api.port()));
     }
+    if let Some(dns) = running.dns {
+        print_line!("  dns       {dns}");
+    }
     if let Some(grpc) = running.grpc {
         print_line!("  grpc      {grpc}");
     }
-    if let Some(redis) = running.redis() {
+    for redis in running.store_addresses() {
         print_line!("  redis     {redis}   (cache for Redis clients)");
     }
     if let Some(peer) = running.peer {

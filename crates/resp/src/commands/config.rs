@@ -49,6 +49,19 @@ struct Number {
     set: fn(&mut Server, i64),
 }
 
+impl Number {
+    /// Reads a new value. The error is the reason for refusing it.
+    fn parse(&self, text: &str) -> Result<i64, String> {
+        let value = cache::parse_integer(text.as_bytes());
+        let value = value.ok_or("argument couldn't be parsed into an integer")?;
+        if !self.range.contains(&value) {
+            let (min, max) = (self.range.start(), self.range.end());
+            return Err(format!("argument must be between {min} and {max} inclusive"));
+        }
+        Ok(value)
+    }
+}
+
 /// Running time of a script after which other clients receive errors instead of waiting. The setting has two names.
 const fn busy_after(name: &'static str) -> Number {
     Number {
@@ -194,13 +207,7 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             serves_stale =
                 parse_yes_no(&value).ok_or_else(|| failed("argument must be 'yes' or 'no'"))?;
         } else if let Some(number) = NUMBERS.iter().find(|number| number.name == name) {
-            let value = cache::parse_integer(value.as_bytes())
-                .ok_or_else(|| failed("argument couldn't be parsed into an integer"))?;
-            if !number.range.contains(&value) {
-                let (min, max) = (number.range.start(), number.range.end());
-                return Err(failed(&format!("argument must be between {min} and {max} inclusive")));
-            }
-            numbers.push((number, value));
+            numbers.push((number, number.parse(&value).map_err(|reason| failed(&reason))?));
         } else if let Some(settings) = &mut cluster
             && let Some(row) = ClusterRow::find(&name)
         {

@@ -272,7 +272,8 @@ impl Links {
         self.inbounds.close(inbound);
     }
 
-    /// Closes connections from nodes that the cluster no longer admits. They dial again and then receive the reason.
+    /// Closes connections from nodes that the cluster no longer admits. Such a node dials again, and the refusal then
+    /// gives it the reason.
     fn review_inbounds(&mut self, view: &cluster::View) {
         for inbound in self.inbounds.unwelcome(|peer| view.admits(peer).is_ok()) {
             self.close_inbound(inbound);
@@ -315,7 +316,7 @@ impl Host {
                 return links.counters.unsent();
             }
         }
-        // A queued message has no other effects, so `with_links` is not needed.
+        // Queuing a message adds nothing to `links.effects`, so `with_links` is not needed.
         let result = links.queue_message(to, message.lane(), queued);
         drop(links);
         if let Err(link) = result {

@@ -11,8 +11,8 @@ use crate::{
     session::{Replies, Session, Waits},
     tracking::{ForgottenKeys, Invalidation},
 };
-use base::{Instant, Now, Rng};
-use cache::{ClientId, EvictionPolicy, Message, Protocol, Reply, Rights, Store, Subscription};
+use base::{Duration, Instant, Now, Rng};
+use cache::{ClientId, EvictionPolicy, Message, Protocol, Reply, Rights, Store, Subscription, Use};
 use edge::CacheStatus;
 use lua::{Input, LogLevel};
 use std::{
@@ -93,7 +93,7 @@ impl Clients {
         self.paused.remove(&client);
         let runs_script = self.server.scripts.client() == Some(client);
         if runs_script && let Some(Some(session)) = self.server.sessions.get_mut(&client) {
-            // Stopping the script now could leave only a part of its changes.
+            // The session is kept until its script ends, because stopping the script could leave its changes half done.
             return session.is_disconnected = true;
         }
         if let Some(mut session) = self.server.sessions.remove(&client).flatten() {
@@ -204,6 +204,17 @@ impl Clients {
         self.server.timing.clock = Some(Box::new(clock));
     }
 
+    /// CPU time of the longest turn since the start, or since `CONFIG RESETSTAT`.
+    #[must_use]
+    pub fn longest_turn(&self) -> Duration {
+        self.server.timing.longest_turn
+    }
+
+    /// Reports the CPU time of a turn.
+    pub fn record_turn(&mut self, cpu: Duration) {
+        self.server.timing.longest_turn = self.longest_turn().max(cpu);
+    }
+
     /// Next line that a script has written to the log.
     pub fn take_log_line(&mut self) -> Option<(LogLevel, String)> {
         self.server.log.pop_front()
@@ -303,8 +314,8 @@ impl Clients {
     pub fn resume(&mut self, client: ClientId) {
         if self.paused.remove(&client) {
             self.step(client, |session, server, scratch, output| {
-                // The rest of a partial request may have arrived during the pause. If its command waits for another
-                // reason, it must keep waiting.
+                // Only a wait for output ends here. A partial request may have been completed during the pause, and its
+                // command may be waiting for something else.
                 if session.waits == Some(Waits::Output) {
                     session.waits = None;
                 }
@@ -345,7 +356,8 @@ impl Clients {
         self.deliver();
     }
 
-    /// Applies new users and permissions. Connections of users who no longer exist are closed.
+    /// Applies new users and permissions. Connections of users who no longer exist are closed. If a user loses a
+    /// permission, so are connections that receive data without a new command, because only commands are checked.
     pub fn set_access(&mut self, view: Arc<access::View>) {
         self.server.access = Some(view);
         if !self.server.facts.login {
@@ -356,7 +368,11 @@ impl Clients {
         for session in sessions.values_mut().flatten() {
             let Some(user) = &session.user else { continue };
             let rights = known.entry(user.clone()).or_insert_with(|| self.server.rights(user));
-            match rights {
+            let receives_data = session.is_replica
+                || session.waits == Some(Waits::Key)
+                || !session.subscriptions.is_empty();
+            match rights.as_ref().filter(|it| !receives_data || it.include(&session.caller.rights))
+            {
                 Some(rights) => session.caller.rights = rights.clone(),
                 None => {
                     session.close();
@@ -422,13 +438,14 @@ impl Clients {
         }
         while let Some((client, reply)) = self.server.store.take_reply() {
             self.step(client, |session, server, scratch, output| {
-                // The reply can confirm a write, for example that of `BLPOP`.
+                // The reply of a blocking command such as `BLPOP` can confirm a write, so it needs the write lease.
                 if let Some(member) = &mut server.cluster
                     && member.view.map.has_slots()
                     && !reply.starts_with(b"-")
                 {
                     member.add_writer(client);
                 }
+                server.errors.observe(&reply);
                 output.extend_from_slice(&reply);
                 session.waits = None;
                 session.receive(&[], server, scratch, output);
@@ -497,6 +514,13 @@ fn write_invalidation(
     session: &Session,
     output: &mut Vec<u8>,
 ) {
+    // A prefix can match keys whose names the user must not learn.
+    let is_readable = |key: &&[u8]| session.caller.rights.allow(key, Use::READ);
+    let keys: Option<Vec<&[u8]>> =
+        keys.as_ref().map(|keys| keys.iter().map(|key| &**key).filter(is_readable).collect());
+    if keys.as_ref().is_some_and(Vec::is_empty) {
+        return;
+    }
     let mut reply = Reply::new(output, session.protocol());
     if session.protocol() == Protocol::V3 {
         reply.push(2);
@@ -536,7 +560,6 @@ fn write_message(message: &Message, reply: &mut Reply<'_>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use base::Duration;
 
     fn clients(login: bool) -> Clients {
         let facts = Facts { login, ..Facts::default() };
@@ -572,7 +595,7 @@ mod tests {
         assert_eq!((hot.0, &*hot.1[0].key), (1, &b"a"[..]), "the first command is sampled");
     }
 
-    /// The node may still check a password for a connection of the store that has panicked.
+    /// The node may still be checking a password for a connection of the store that has panicked.
     #[test]
     fn late_login_does_not_reach_the_next_store() {
         let mut clients = clients(true);
@@ -585,6 +608,21 @@ mod tests {
         next.receive(after, b"get k\r\n");
         let denied: &[u8] = b"-NOAUTH Authentication required.\r\n";
         assert_eq!(next.take_output(), Some((after, denied)));
+    }
+
+    #[test]
+    fn lowered_memory_limit_evicts_without_writes() {
+        let mut clients = clients(false);
+        let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+        for number in 0..1000 {
+            clients.receive(client, format!("set {number} {}\r\n", "x".repeat(1000)).as_bytes());
+        }
+        let limit = clients.server.store.heap_size() / 2;
+        clients.limit_memory(limit, EvictionPolicy::AllKeysLru);
+        while clients.deadline() == Some(Now::START.instant) {
+            clients.begin_turn(Now::START);
+        }
+        assert!((limit * 9 / 10..=limit).contains(&clients.server.store.heap_size()));
     }
 
     #[test]

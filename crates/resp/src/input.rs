@@ -29,7 +29,7 @@ struct Pending {
     command: Option<&'static Command>,
     /// Index of the first argument after this request.
     end: usize,
-    /// Bytes of the batch up to the end of this request.
+    /// Offset in the input of the batch at which this request ends.
     bytes: usize,
     at: KeyLocation,
 }
@@ -148,8 +148,8 @@ impl Session {
         self.unhandled = Some(Box::new(Unhandled::Held { bytes, handled }));
     }
 
-    /// Handles requests until a command waits, and keeps a part of a request for later. Returns the number of bytes that
-    /// are handled or kept.
+    /// Runs the requests in `input` until the connection must wait. If `input` ends with an incomplete request, saves
+    /// that request in `self.unhandled`. Returns the number of consumed bytes, including the saved ones.
     fn serve(
         &mut self,
         input: &[u8],
@@ -274,7 +274,8 @@ fn parse_batch(
             Err(error) => return (used, End::Invalid(error)),
         }
         if limits == RequestLimits::ANONYMOUS {
-            // The next request may follow a login, which raises the limits.
+            // The batch ends after each request of an anonymous client, because this request may be a login, which
+            // raises the limits for the next request.
             return (used, End::Full);
         }
     }

@@ -312,3 +312,22 @@ fn regained_slot_has_none_of_its_former_keys() {
     assert_eq!(cluster.ask(0, &format!("cluster setslot {slot} importing {}", IDS[1])), "+OK");
     assert_eq!(cluster.ask(0, "dbsize"), ":0");
 }
+
+/// A store that has lost its disk returns at the same address, with another id and without keys.
+#[test]
+fn replica_synchronises_only_with_the_id_of_its_primary() {
+    for (id, is_accepted) in [(IDS[1], true), (IDS[0], false)] {
+        let mut cluster = Cluster::start();
+        let primary = StoreId::parse(IDS[1].as_bytes()).expect("an id");
+        let address = NodeAddress { ip: Some(ADDRESS), port: 2, plain_port: 0, bus_port: 2 };
+        let clients = &mut cluster.stores[0].clients;
+        clients.follow_bus(Output::Follow { primary, address });
+        clients.open_link();
+        clients.receive_from_primary(
+            format!("+PONG\r\n+OK\r\n+OK\r\n+OK\r\n$40\r\n{id}\r\n").as_bytes(),
+        );
+        let mut sent = Vec::new();
+        clients.take_link_output(&mut sent);
+        assert_eq!(String::from_utf8_lossy(&sent).contains("PSYNC"), is_accepted);
+    }
+}

@@ -58,6 +58,8 @@ pub(crate) struct Member {
     /// Role that waits until the store has read its files or its script has ended: the primary to follow, or
     /// `Some(None)` to become a primary.
     pub next_role: Option<Option<(String, u16)>>,
+    /// Primary that the cluster has assigned last.
+    pub primary: Option<slots::StoreId>,
     /// Slots that this store has lost. Their keys must be deleted.
     pub lost_slots: SlotSet,
     /// Clients that have written. Their replies of this turn need a valid lease.
@@ -172,6 +174,7 @@ impl Clients {
             last_command: 0,
             commanders: Vec::new(),
             next_role: None,
+            primary: None,
             lost_slots: SlotSet::default(),
             writers: Vec::new(),
         };

@@ -17,7 +17,10 @@ impl Clients {
     pub fn follow_bus(&mut self, output: Output) {
         match output {
             Output::SlotMapChanged => self.follow_slot_map(),
-            Output::Follow { address, .. } => {
+            Output::Follow { primary, address } => {
+                if let Some(member) = &mut self.server.cluster {
+                    member.primary = Some(primary);
+                }
                 self.take_role(address.ip.map(|ip| (ip.to_string(), address.port)));
             }
             Output::Lead => self.take_role(None),

@@ -4,6 +4,7 @@ use super::{ReplicationEvent, transfer::Transfer, write_command};
 use crate::{Clients, SaveRequest, server::Server};
 use base::{Duration, Instant};
 use cache::{ClientId, LogError, LogReader};
+use slots::StoreId;
 use std::mem;
 
 /// Pause before the next attempt to connect.
@@ -35,6 +36,9 @@ enum Question {
     Ping,
     /// An option of `REPLCONF`. An error reply is ignored, because old servers do not know all options.
     Option,
+    /// `CLUSTER MYID`. Another store can have the address of the primary, for example after the loss of its disk. A
+    /// full synchronisation with that store would delete the last copy of the keys.
+    Id(StoreId),
     Sync,
 }
 
@@ -205,7 +209,7 @@ impl Clients {
 
     /// Greets the primary after the connection was opened.
     pub fn open_link(&mut self) {
-        let Server { replication, facts, store, .. } = &mut self.server;
+        let Server { replication, facts, store, cluster, .. } = &mut self.server;
         let Some(link) = &mut replication.link else { return };
         link.input.clear();
         let mut questions =
@@ -218,6 +222,10 @@ impl Clients {
         link.ask(&[b"REPLCONF", b"listening-port", facts.port.to_string().as_bytes()]);
         link.ask(&[b"REPLCONF", b"capa", b"eof", b"capa", b"psync2"]);
         link.ask(&[b"REPLCONF", b"version", VALKEY_VERSION]);
+        if let Some(primary) = cluster.as_ref().and_then(|member| member.primary) {
+            questions.push(Question::Id(primary));
+            link.ask(&[b"CLUSTER", b"MYID"]);
+        }
         questions.reverse();
         link.state = State::Greeting(questions);
         link.active_at = store.now().instant;
@@ -332,6 +340,11 @@ impl Server {
         match question {
             Question::Sync => return self.begin_sync(line),
             Question::Option => {}
+            // The id follows its length in a line of its own.
+            Question::Id(_) if line.starts_with('$') => return Ok(()),
+            // The user may have the right to replicate, but not to send `CLUSTER MYID`.
+            Question::Id(id) if line == id.to_string() || line.starts_with("-NOPERM") => {}
+            Question::Id(id) => return Err(format!("it is not the store {id}, but {line}").into()),
             Question::Login if line.starts_with('+') => {}
             Question::Login => return Err(format!("it refuses the login: {line}").into()),
             Question::Ping if line.starts_with("-NOAUTH") => {

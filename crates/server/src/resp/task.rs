@@ -161,7 +161,7 @@ impl CacheTask {
 
     fn prepare_bus(&mut self, listener: std::net::TcpListener) -> std::io::Result<PreparedBus> {
         tracing::warn!(
-            allowed = ?self.bus.allow,
+            allowed = self.bus.allow.iter().map(ToString::to_string).collect::<Vec<_>>().join(","),
             "the cluster bus has no authentication: every process at these addresses can join the cluster of the cache"
         );
         let directory = self.context.files.as_ref().map(|files| files.directory.as_path());

@@ -13,7 +13,10 @@ const DELAY: Duration = Duration::from_millis(500);
 const DELAY_PER_RANK: Duration = Duration::from_secs(1);
 /// Additional delay for each failed primary with a smaller id. A voter votes once per epoch, so the candidates of
 /// several shards would split the votes.
-const DELAY_PER_SHARD: Duration = Duration::from_millis(100);
+const DELAY_PER_SHARD: Duration = Duration::from_millis(50);
+/// Minimum time that a candidate still waits for votes after it has seen a competing request. It doubles with each
+/// attempt, so that a slow network cannot prevent every election.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 /// Interval at which Redis primaries ping their replicas over the replication connection.
 const REPLICATION_PING_INTERVAL: Duration = Duration::from_secs(10);
@@ -21,14 +24,28 @@ const REPLICATION_PING_INTERVAL: Duration = Duration::from_secs(10);
 /// The latest election in which this store is the candidate.
 #[derive(Clone, Debug, Default)]
 pub struct Election {
-    /// Time at which this store requests votes.
-    start: Option<Instant>,
+    scheduled: Option<Instant>,
+    /// Time from `scheduled` until this store requests votes.
     delay: Duration,
+    /// Time at which this store requests votes again, because another candidate may have received some of them.
+    retry: Option<Instant>,
+    retries: u32,
     /// Epoch of the election, once this store has requested votes.
     epoch: Option<u64>,
     votes: BTreeSet<StoreId>,
     /// Number of votes needed to win, at the time of the request.
     quorum: usize,
+}
+
+impl Election {
+    fn start(&self) -> Option<Instant> {
+        self.scheduled.map(|scheduled| scheduled.after(self.delay))
+    }
+
+    /// Next time after `now` at which this store requests votes.
+    pub(super) fn next_request(&self, now: Instant) -> Option<Instant> {
+        self.retry.or(self.start()).filter(|time| now < *time)
+    }
 }
 
 impl Bus {
@@ -44,12 +61,13 @@ impl Bus {
         let Some(primary) = self.replaceable_primary() else { return };
         let (now, timeout) = (self.now.instant, self.election_timeout());
         let expired = |start: Instant| now.since(start) > timeout * 2;
-        if self.election.start.is_none_or(expired) {
+        if self.election.start().is_none_or(expired) {
             self.schedule_election(primary);
         } else if self.election.epoch.is_none() && !self.manual_failover.can_start() {
-            self.extend_delay(primary);
+            // Waits longer if a better replica or another failed primary has become known.
+            self.election.delay = self.election.delay.max(self.election_delay(primary));
         }
-        let start = self.election.start.unwrap_or(now);
+        let start = self.election.start().unwrap_or(now);
         if now < start || now.since(start) > timeout {
             return;
         }
@@ -64,6 +82,23 @@ impl Bus {
             } else {
                 OwnerCause::Failover
             });
+        } else if self.election.retry.take_if(|retry| *retry <= now).is_some() {
+            self.election.retries += 1;
+            self.election.votes.clear();
+            self.request_votes();
+        }
+    }
+
+    /// Schedules another attempt if the request of a candidate from another shard competes with that of this store.
+    /// Redis waits four node timeouts after such a split vote. The delay is random, so that both do not collide again.
+    pub(super) fn notice_competitor(&mut self, header: &Header) {
+        let Election { epoch, retry, retries, .. } = self.election;
+        let competes = epoch.is_some_and(|epoch| header.current_epoch >= epoch)
+            && header.primary != self.members.me().primary;
+        if competes && retry.is_none() {
+            let delay = RETRY_DELAY * 2u32.pow(retries.min(8));
+            let extra = Duration::from_micros(self.rng.below(2 * delay.as_micros() as u64));
+            self.election.retry = Some(self.now.instant.after(delay + extra));
         }
     }
 
@@ -87,22 +122,11 @@ impl Bus {
     fn schedule_election(&mut self, primary: StoreId) {
         let manual = self.manual_failover.can_start();
         let delay = if manual { Duration::ZERO } else { self.election_delay(primary) };
-        let start = Some(self.now.instant.after(delay));
-        self.election = Election { start, delay, ..Election::default() };
+        self.election =
+            Election { scheduled: Some(self.now.instant), delay, ..Election::default() };
         self.log(format!("election scheduled delay_ms={} primary={primary}", delay.as_millis()));
         // The pong contains the offset of this store, with which the other replicas compare their own.
         self.broadcast_pong(|bus, id| id == primary || bus.members[id].primary == Some(primary));
-    }
-
-    /// Waits longer if a better replica or another failed primary became known.
-    fn extend_delay(&mut self, primary: StoreId) {
-        let delay = self.election_delay(primary);
-        if let (Some(start), Some(more)) =
-            (self.election.start, delay.checked_sub(self.election.delay))
-        {
-            self.election.start = Some(start.after(more));
-            self.election.delay = delay;
-        }
     }
 
     fn election_delay(&self, primary: StoreId) -> Duration {

@@ -32,11 +32,25 @@ impl Bus {
         let own_report = usize::from(self.members.me().is_primary());
         let suspected = self.members[id].flags.any(NodeFlags::PFAIL);
         if suspected && self.count_reports(id) + own_report >= self.members.quorum() {
-            self.set_failed(id);
-            self.log(format!("node failed node={id}"));
-            let header = self.header(MessageFlags::default());
-            self.broadcast(&Message { header, body: Body::Fail(id) }, |_| true);
+            self.declare_failure(id);
         }
+    }
+
+    /// Declares the failure of a store whose address has belonged to another store for a node timeout, for example
+    /// after the loss of its disk. Gossip omits stores without an address, so no majority could confirm this failure.
+    pub(super) fn check_store_without_address(&mut self, id: StoreId) {
+        let (now, member) = (self.now.instant, &mut self.members[id]);
+        let since = *member.ping_sent.get_or_insert(now);
+        if !member.has_failed() && now.since(since) > self.settings.node_timeout {
+            self.declare_failure(id);
+        }
+    }
+
+    fn declare_failure(&mut self, id: StoreId) {
+        self.set_failed(id);
+        self.log(format!("node failed node={id}"));
+        let header = self.header(MessageFlags::default());
+        self.broadcast(&Message { header, body: Body::Fail(id) }, |_| true);
     }
 
     pub(super) fn receive_failure(&mut self, sender: StoreId, id: StoreId) {

@@ -71,6 +71,7 @@ impl Bus {
         let member = &mut self.members[expected];
         member.flags.set(NodeFlags::NO_ADDRESS, true);
         member.address = NodeAddress::default();
+        member.ping_sent = Some(self.now.instant);
         self.disconnect(Some(id));
         self.changed();
         false

@@ -33,8 +33,8 @@ pub struct Member {
     pub failed: Option<Instant>,
     /// Time at which this replica became a primary.
     pub promoted: Option<Instant>,
-    /// Time at which this store last voted for a replica of this member.
-    pub voted: Option<Instant>,
+    /// Time at which this store last voted for a replica of this member, and that replica.
+    pub voted: Option<(Instant, StoreId)>,
     /// Time since which this primary has had no working replica.
     pub orphaned: Option<Instant>,
     /// Primaries that suspect this member, with the times of their latest reports.

@@ -31,6 +31,9 @@ impl Bus {
         if self.members.me().is_replica() {
             self.proceed_with_failover();
             self.migrate_to_orphan();
+            // The delays that separate the candidates of several shards are shorter than a tick.
+            let request = self.election.next_request(now.instant);
+            self.next_tick = request.map_or(self.next_tick, |time| time.min(self.next_tick));
         }
         if !self.availability.is_ok() {
             self.update_availability();
@@ -75,8 +78,11 @@ impl Bus {
     fn check_member(&mut self, id: StoreId) {
         let timeout = self.settings.node_timeout;
         let member = &self.members[id];
-        if member.flags.any(NodeFlags::NO_ADDRESS | NodeFlags::HANDSHAKE) {
+        if member.in_handshake() {
             return;
+        }
+        if member.flags.any(NodeFlags::NO_ADDRESS) {
+            return self.check_store_without_address(id);
         }
         // Time since an event. An event that never happened is infinitely old.
         let age =

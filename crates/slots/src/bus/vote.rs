@@ -8,7 +8,7 @@ use alloc::format;
 impl Bus {
     pub(super) fn receive_vote_request(&mut self, candidate: StoreId, header: &Header) {
         if !self.members.me().is_voter() {
-            return;
+            return self.notice_competitor(header);
         }
         match self.check_vote(candidate, header) {
             Ok(primary) => self.vote(candidate, primary, header),
@@ -45,8 +45,9 @@ impl Bus {
                 return Err("its primary may have a write lease");
             }
         }
-        if recent(primary.voted, timeout * 2) {
-            return Err("already voted for a replica of this primary");
+        let voted_for_other = primary.voted.filter(|(_, chosen)| *chosen != candidate.id);
+        if recent(voted_for_other.map(|(time, _)| time), timeout * 2) {
+            return Err("already voted for another replica of this primary");
         }
         let newer = self.newer_owner(candidate.id, header).is_some();
         if newer { Err("its slots have a newer owner") } else { Ok(primary.id) }
@@ -54,7 +55,7 @@ impl Bus {
 
     fn vote(&mut self, candidate: StoreId, primary: StoreId, header: &Header) {
         self.last_vote_epoch = self.current_epoch;
-        self.members[primary].voted = Some(self.now.instant);
+        self.members[primary].voted = Some((self.now.instant, candidate));
         let settled = self.now.instant.after(self.election_timeout());
         self.open_votes.add(primary, candidate, self.current_epoch, header.slots.clone(), settled);
         self.log(format!("vote granted candidate={candidate} epoch={}", self.current_epoch));

@@ -96,6 +96,10 @@ impl Host {
         self.stopped_until = None;
     }
 
+    pub fn lose_disk(&mut self) {
+        (self.disk, self.cached) = (None, None);
+    }
+
     /// Carries out an output that does not concern the network.
     pub fn carry_out(&mut self, output: Output) {
         match output {

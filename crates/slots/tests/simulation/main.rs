@@ -189,16 +189,30 @@ fn simultaneous_candidates_share_no_voter() {
 /// Redis needs about 9 s more for several shards than for one, because their candidates split the votes.
 #[test]
 fn many_lost_primaries_are_replaced_in_order() {
-    let time = |lost: usize| {
-        let mut world = World::new(9, 12);
-        world.form_cluster(6);
-        (0..lost).for_each(|host| world.kill(host, false));
-        world.pass_until(Duration::from_secs(20), |world| {
-            (0..lost).all(|host| world.hosts[6 + host].lease.is_some())
-        })
-    };
-    let (one, two) = (time(1), time(2));
-    assert!(two < one + Duration::from_secs(1), "one: {one:?}, two: {two:?}");
+    for seed in 0..2 {
+        let time = |lost: usize| {
+            let mut world = World::new(seed, 36);
+            world.form_cluster(18);
+            (0..lost).for_each(|host| world.kill(host, false));
+            world.pass_until(Duration::from_secs(20), |world| {
+                (0..lost).all(|host| world.hosts[18 + host].lease.is_some())
+            })
+        };
+        // Each candidate needs the votes of all ten remaining primaries.
+        let (one, eight) = (time(1), time(8));
+        println!("seed {seed}: one: {one:?}, eight: {eight:?}");
+        assert!(eight < one + Duration::from_secs(1));
+    }
+}
+
+#[test]
+fn primary_that_returns_without_its_disk_is_replaced() {
+    let mut world = World::new(19, 6);
+    world.form_cluster(3);
+    world.kill(0, false);
+    world.hosts[0].lose_disk();
+    world.start(0);
+    world.pass_until(Duration::from_secs(4), |world| world.hosts[3].lease.is_some());
 }
 
 #[test]

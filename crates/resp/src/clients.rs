@@ -452,6 +452,12 @@ impl Clients {
             });
         }
         for client in mem::take(&mut self.server.killed) {
+            // The socket closes later. Until then, a subscriber or blocked client must not receive anything.
+            self.step(client, |session, server, _, _| {
+                if session.is_closing() {
+                    session.end(server);
+                }
+            });
             self.replies.push_back((client, 0..0));
         }
         while let Some(message) = self.server.store.pubsub.take_message() {

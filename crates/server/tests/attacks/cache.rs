@@ -60,7 +60,7 @@ async fn redis_clients_log_in_with_accounts_of_the_cluster() {
     assert_eq!(ask(&mut reader, "").await, "1");
     assert_eq!(ask(&mut reader, "set a 2").await, denied);
     for command in
-        ["flushall", "keys *", "sort a by *", "config set maxmemory 1", "client kill id 1"]
+        ["flushall", "keys *", "script flush", "config set maxmemory 1", "client kill id 1"]
     {
         let reply = ask(&mut reader, command).await;
         assert!(reply.starts_with("-NOPERM only an administrator"), "{command}: {reply}");

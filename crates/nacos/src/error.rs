@@ -46,6 +46,9 @@ pub(crate) enum ErrorCode {
     NamespaceExists,
     StateIllegal,
     ServerError,
+    McpServerUnknown,
+    McpVersionUnknown,
+    McpServerExists,
 }
 
 impl ErrorCode {
@@ -70,6 +73,9 @@ impl ErrorCode {
             Self::NamespaceExists => (22_002, "namespace already exist"),
             Self::StateIllegal => (23_000, "illegal state"),
             Self::ServerError => (30_000, "server error"),
+            Self::McpServerUnknown => (50_000, "MCP server not found"),
+            Self::McpVersionUnknown => (50_001, "MCP server version not found"),
+            Self::McpServerExists => (50_002, "MCP server has existed"),
         }
     }
 

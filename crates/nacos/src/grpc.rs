@@ -2,12 +2,14 @@
 
 use crate::{
     Payload,
+    ai_ops::*,
     config_ops::*,
     error::{ApiError, ErrorFormat},
     json::{self, JsonError},
     lock_ops::*,
     naming_ops::*,
     operation::Operation,
+    routes::reason,
     server_ops::*,
 };
 use http::StatusCode;
@@ -17,11 +19,14 @@ use serde::Deserialize;
 enum Handler {
     /// Supported: the response type, and the function that parses the request.
     Served(&'static str, fn(&[u8]) -> Result<Operation, ApiError>),
+    /// For a kind of the AI registry that Trine does not have. Refused in a response of this type, because SDKs
+    /// treat an `ErrorResponse` as a connection error.
+    UnsupportedAi(&'static str),
     /// Only sent between Nacos servers. SDKs must not use it.
     ServersOnly,
 }
 
-use Handler::{Served, ServersOnly};
+use Handler::{Served, ServersOnly, UnsupportedAi};
 
 /// All known request types.
 const TYPES: &[(&str, Handler)] = &[
@@ -34,11 +39,27 @@ const TYPES: &[(&str, Handler)] = &[
     ("HealthCheckRequest", Served("HealthCheckResponse", HealthCheck::from_grpc)),
     ("InstanceRequest", Served("InstanceResponse", instance_request)),
     ("LockOperationRequest", Served("LockOperationResponse", LockOperation::from_grpc)),
+    ("McpServerEndpointRequest", Served("McpServerEndpointResponse", ChangeMcpEndpoint::from_grpc)),
     ("NamingFuzzyWatchRequest", Served("NamingFuzzyWatchResponse", WatchServices::from_grpc)),
     ("PersistentInstanceRequest", Served("InstanceResponse", persistent_request)),
+    ("QueryMcpServerRequest", Served("QueryMcpServerResponse", QueryMcpServer::from_grpc)),
+    ("ReleaseMcpServerRequest", Served("ReleaseMcpServerResponse", PublishMcpServer::from_grpc)),
     ("ServiceListRequest", Served("ServiceListResponse", ListServices::from_grpc)),
     ("ServiceQueryRequest", Served("QueryServiceResponse", QueryService::from_grpc)),
     ("SubscribeServiceRequest", Served("SubscribeServiceResponse", Subscribe::from_grpc)),
+    ("AgentDiscoveryRpcRequest", UnsupportedAi("AgentDiscoveryResponse")),
+    ("AgentEndpointDeregisterRpcRequest", UnsupportedAi("AgentEndpointOperationResponse")),
+    ("AgentEndpointRegisterRpcRequest", UnsupportedAi("AgentEndpointOperationResponse")),
+    ("AgentEndpointRequest", UnsupportedAi("AgentEndpointResponse")),
+    ("AgentPublishRpcRequest", UnsupportedAi("AgentPublishRpcResponse")),
+    ("AgentSearchRpcRequest", UnsupportedAi("AgentSearchResponse")),
+    ("AgentSubscribeRpcRequest", UnsupportedAi("AgentSubscribeRpcResponse")),
+    ("AgentUnsubscribeRpcRequest", UnsupportedAi("AgentUnsubscribeRpcResponse")),
+    ("BatchAgentEndpointRequest", UnsupportedAi("AgentEndpointResponse")),
+    ("QueryAgentCardRequest", UnsupportedAi("QueryAgentCardResponse")),
+    ("QueryPromptRequest", UnsupportedAi("QueryPromptResponse")),
+    ("ReleaseAgentCardRequest", UnsupportedAi("ReleaseAgentCardResponse")),
+    ("AiResourceChangeClusterRequest", ServersOnly),
     ("ConfigChangeClusterSyncRequest", ServersOnly),
     ("DistroDataRequest", ServersOnly),
     ("MemberReportRequest", ServersOnly),
@@ -111,6 +132,10 @@ pub(crate) fn route(
         ServersOnly => {
             let text = format!(" invoke {kind} from sdk is forbidden");
             Err(error(StatusCode::FORBIDDEN, 502, text))
+        }
+        UnsupportedAi(response) => {
+            let text = format!("not supported: {kind}: {}", reason::AI_KINDS);
+            Ok(Route { response, operation: Err(ApiError::unsupported(text)) })
         }
         Served(..) if !registered => {
             let text = "Connection is unregistered.".to_owned();

@@ -56,13 +56,14 @@
 //!
 //! # Left out
 //!
-//! MySQL health checks, and calls for parts of Nacos that Trine does not have, such as JRaft and SQL. They return typed
-//! errors with the reason; `apis.txt` lists them.
+//! MySQL health checks, and calls for parts of Nacos that Trine does not have, such as JRaft, SQL and AI agents. They
+//! return typed errors with the reason; `apis.txt` lists them.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
 
 mod access_ops;
+mod ai_ops;
 mod all_nodes;
 mod api;
 mod call;

@@ -6,7 +6,7 @@ mod catalog;
 mod clients;
 mod cluster;
 mod deregister;
-mod fields;
+pub(crate) mod fields;
 mod fuzzy_watch;
 mod health;
 mod instance_detail;

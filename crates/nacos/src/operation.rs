@@ -4,6 +4,7 @@
 use crate::{
     Facts,
     access_ops::*,
+    ai_ops::*,
     call::client_ip,
     client::Client,
     config_ops::*,
@@ -251,4 +252,15 @@ operations!(
     ClusterNodes,
     Loader,
     LockOperation,
+    ShowCapabilities,
+    QueryMcpServer,
+    ListMcpServers,
+    PublishMcpServer,
+    RemoveMcpServer,
+    ChangeMcpEndpoint,
+    ReadMcpRegistry,
+    ShowSkills,
+    DownloadSkill,
+    UploadSkill,
+    EditSkill,
 );

@@ -59,13 +59,16 @@ pub(crate) enum Envelope {
 }
 
 /// Paths whose operations create the whole body of a successful response.
-const OWN_FORMAT_PATHS: [&str; 10] = [
+const OWN_FORMAT_PATHS: [&str; 13] = [
     "/nacos/v2/ns/instance/beat",
     "/nacos/v2/cs/config/searchDetail",
+    "/nacos/v3/admin/ai/skills/version/download",
     "/nacos/v3/admin/cs/config/clone",
     "/nacos/v3/admin/cs/config/export",
     "/nacos/v3/admin/cs/config/import",
     "/nacos/v3/auth/user/admin",
+    "/nacos/v3/client/ai/skills",
+    "/nacos/v3/console/ai/skills/version/download",
     "/nacos/v3/console/cs/config/clone",
     "/nacos/v3/console/cs/config/export2",
     "/nacos/v3/console/cs/config/import",
@@ -78,6 +81,7 @@ impl Envelope {
         let path = path.strip_suffix('/').unwrap_or(path);
         let wrapped = path.starts_with("/nacos/v2/")
             || path.starts_with("/nacos/v3/client/ns/")
+            || path.starts_with("/nacos/v3/client/ai/")
             || path.starts_with("/nacos/v3/admin/")
             || (path.starts_with("/nacos/v3/auth/") && path != "/nacos/v3/auth/user/login")
             || path.starts_with("/nacos/v3/console/");

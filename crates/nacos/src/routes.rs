@@ -1,11 +1,12 @@
 //! Nacos's HTTP API: every path that this edge knows, and how it is handled.
 
-mod reason;
+pub(crate) mod reason;
 mod unversioned;
 mod v1;
 mod v2;
 mod v3;
 mod v3_admin;
+mod v3_ai;
 mod v3_console;
 
 use crate::{
@@ -37,12 +38,14 @@ pub fn serves(path: &str) -> bool {
 /// Whether request bodies for this path can contain configs. They have a higher size limit.
 #[must_use]
 pub fn accepts_configs(path: &str) -> bool {
-    const PATHS: [&str; 7] = [
+    const PATHS: [&str; 9] = [
         "/v1/cs/configs",
         "/v2/cs/config",
+        "/v3/admin/ai/skills/upload",
         "/v3/admin/cs/config",
         "/v3/admin/cs/config/gray",
         "/v3/admin/cs/config/import",
+        "/v3/console/ai/skills/upload",
         "/v3/console/cs/config",
         "/v3/console/cs/config/import",
     ];
@@ -65,6 +68,8 @@ enum Handler {
     ForWriters(Parse),
     /// The last part of the path is a value, which this function parses.
     PathValue(fn(&str) -> Result<Operation, ApiError>),
+    /// Like `PathValue`, with parameters.
+    PathValueAndForm(fn(&str, &Form) -> Result<Operation, ApiError>),
     /// Exists in Nacos, and is refused for this reason.
     Refused(&'static str),
 }
@@ -73,9 +78,12 @@ enum Handler {
 type Route = (&'static str, &'static str, Handler);
 
 /// Routes by the start of their paths. The first matching prefix decides.
-const TABLES: [(&str, &[Route]); 6] = [
+const TABLES: [(&str, &[Route]); 9] = [
     ("/v1/", v1::ROUTES),
     ("/v2/", v2::ROUTES),
+    ("/v3/admin/ai/", v3_ai::ADMIN_ROUTES),
+    ("/v3/client/ai/", v3_ai::CLIENT_ROUTES),
+    ("/v3/console/ai/", v3_ai::CONSOLE_ROUTES),
     ("/v3/admin/", v3_admin::ROUTES),
     ("/v3/console/", v3_console::ROUTES),
     ("/v3/", v3::ROUTES),
@@ -145,6 +153,9 @@ pub(crate) fn route(method: &Method, path: &str, form: &Form) -> Result<Operatio
                     Handler::ForWriters(parse) => filtered(parse).map(Restricted::to_writers),
                     Handler::PathValue(parse) => {
                         parse(&decode_path_value(value.flatten().unwrap_or_default()))
+                    }
+                    Handler::PathValueAndForm(parse) => {
+                        parse(&decode_path_value(value.flatten().unwrap_or_default()), form)
                     }
                     Handler::Refused(reason) => Err(ApiError::unsupported(format!(
                         "not supported: {method} {path}: {reason}"

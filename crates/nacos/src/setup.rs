@@ -105,7 +105,8 @@ pub(crate) fn server_request(
     )
 }
 
-/// Informs the client of the server's abilities.
+/// Informs the client of the server's abilities. It names the unsupported ones too, because SDKs treat a missing
+/// name as unknown and send the request anyway.
 pub(crate) fn abilities(request: u64) -> Payload {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
@@ -114,6 +115,11 @@ pub(crate) fn abilities(request: u64) -> Payload {
         fuzzy_watch: bool,
         lock: bool,
         mcp: bool,
+        mcp_draft_release: bool,
+        agent: bool,
+        agent_card_v1: bool,
+        rad_v1: bool,
+        rad_watch_v1: bool,
     }
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
@@ -124,7 +130,12 @@ pub(crate) fn abilities(request: u64) -> Payload {
         support_persistent_instance_by_grpc: true,
         fuzzy_watch: true,
         lock: true,
-        mcp: false,
+        mcp: true,
+        mcp_draft_release: false,
+        agent: false,
+        agent_card_v1: false,
+        rad_v1: false,
+        rad_watch_v1: false,
     };
     internal_request("SetupAckRequest", request, Abilities { ability_table })
 }

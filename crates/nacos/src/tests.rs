@@ -8,6 +8,7 @@
 //! `drain`. Further commands set the content of the views: `service …`, `config …`, `gray RULE …` (`beta:ADDRESSES`,
 //! `tag:TAG` or `labels:NAME/PRIORITY/EXPRESSION`, then as `config`), `state …`, `user …`, `namespace ID`. A `#` starts a comment.
 
+mod ai;
 mod apis;
 mod auth;
 mod bad_input;

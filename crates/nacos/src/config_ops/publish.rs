@@ -200,7 +200,7 @@ impl Operate for PublishConfig {
 }
 
 /// Ends an operation with the outcome of its publish.
-pub(super) fn outcome_step(transport: &Transport, event: Event) -> Step {
+pub(crate) fn outcome_step(transport: &Transport, event: Event) -> Step {
     match event {
         Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Published(_)))) => {
             Step::Respond(success_response(transport))

@@ -1,5 +1,10 @@
 //! Reasons why calls of Nacos are refused, each with the alternative in Trine. Clients receive these texts.
 
+pub(super) const AI_IMPORT: &str = "the server does not connect to addresses that a request names; send the tools as `toolSpecification`";
+pub(crate) const AI_KINDS: &str = "the AI registry of Trine has MCP servers and skills, but no prompts, agents, A2A cards, agent specs, pipelines or imports; store such data as configs";
+pub(crate) const AI_LIFECYCLE: &str = "there are no drafts, reviews, labels, scopes or imports of MCP servers; create or update a version, which is online at once, and read the server for its versions";
+pub(super) const AI_SEARCH: &str =
+    "there is no search by keywords; use `list` of the admin API, or `/nacos/v0/servers`";
 pub(super) const CLIENT_METRICS: &str = "the server does not query the caches of clients; the listeners of a config show the md5 of each client";
 pub(super) const COPILOT: &str = "Trine has no assistant, and sends no data to a language model";
 pub(super) const ID_GENERATORS: &str =
@@ -10,12 +15,14 @@ pub(super) const LOCAL_CACHE: &str =
     "each node reads its own replica of the configs, so there is no cache to refresh";
 pub(super) const LOG_LEVEL: &str =
     "Trine has no Java loggers; set `log.level` and reload the settings";
+pub(super) const MCP_HEARTBEATS: &str = "endpoints of MCP servers end with a connection, not by heartbeats; use the gRPC transport, which is the default of the SDK";
 pub(super) const MEMBERS: &str =
     "members change through the Raft log; add and remove them with `trine cluster`";
 pub(super) const PLUGINS: &str = "Trine has no plugins; its features are turned on by settings";
 pub(super) const PUSH_STATE: &str = "the counters of pushes are in `/metrics`";
 pub(super) const QUOTAS: &str =
     "there are no quotas per group or namespace, so the change would have no effect";
+pub(super) const SKILL_PARTS: &str = "a skill is uploaded and downloaded as one zip file, and is online at once; there are no drafts, reviews, scopes, tags or batches";
 pub(super) const SQL: &str = "Trine has no SQL database; use export and import, or `trine backup`";
 pub(super) const VISIBILITY: &str =
     "there are no private resources; grant access with roles and permissions";

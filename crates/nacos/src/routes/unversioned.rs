@@ -1,11 +1,13 @@
-//! Routes without a version in their path.
+//! Routes outside the versions of the Nacos API.
 
 use super::{Handler::*, Route};
-use crate::{naming_ops::*, server_ops::*};
+use crate::{ai_ops::*, naming_ops::*, server_ops::*};
 
 pub(super) const ROUTES: &[Route] = &[
     ("GET", "/actuator/health", Served(Probe::actuator)),
     ("GET", "/serverlist", Served(ServerList::from_http)),
     ("GET", "/prometheus", Served(ListTargets::all)),
     ("GET", "/prometheus/namespaceId/{key}", PathValue(ListTargets::within)),
+    ("GET", "/v0/servers", Served(ReadMcpRegistry::servers)),
+    ("GET", "/v0/servers/{key}", PathValueAndForm(ReadMcpRegistry::of_server)),
 ];

@@ -16,12 +16,14 @@ const SAMPLE: &str = "serviceName=G%40%40s&groupName=G&protectThreshold=0.1&ip=1
     &namespaceShowName=n&nid=1&id=1&healthy=true&instances=%5B%5D&metadata=a%3Db&Listening-Configs=a%02G%021%01\
     &tenant=n1&clusterName=c&beat=&key=a%40%40b&clientId=c&entry=pushEnabled&value=true&checkPort=1&useInstancePort4Check=true\
     &healthChecker=%7B%22type%22%3A%22NONE%22%7D&count=1&connectionId=c&targetNamespaceId=n1\
-    &grayName=g&grayVersion=1&grayRuleExp=a%3Db&pluginType=t&pluginName=p";
+    &grayName=g&grayVersion=1&grayRuleExp=a%3Db&pluginType=t&pluginName=p&mcpName=m&skillName=k&name=k&labels=%7B%7D\
+    &serverSpecification=%7B%22name%22%3A%22m%22%2C%22version%22%3A%221%22%7D";
 
 /// Body with which every gRPC request can be parsed.
 const BODY: &str = r#"{"serviceName":"s","groupName":"G","namespace":"n1","type":"registerInstance","instance":{"ip":"1.1.1.1","port":1},
     "instances":[{"ip":"1.1.1.1","port":1}],"dataId":"a","group":"G","tenant":"n1","content":"x","pageNo":1,"pageSize":9,
     "groupKeyPattern":"n1>>G>>a","watchType":"WATCH","subscribe":true,
+    "mcpName":"m","address":"1.1.1.1","port":1,"serverSpecification":{"name":"m","version":"1"},
     "lockInstance":{"key":"a","lockType":"NACOS_LOCK"},"lockOperationEnum":"RELEASE",
     "configListenContexts":[{"dataId":"a","group":"G","tenant":"n1","md5":""}]}"#;
 
@@ -112,7 +114,11 @@ fn routed(line: &Line) -> (String, String) {
 
 fn body_of(kind: &str) -> String {
     let body = BODY.replace('\n', " ");
-    if kind.starts_with("Batch") { body.replace("registerInst", "batchRegisterInst") } else { body }
+    match kind {
+        "BatchInstanceRequest" => body.replace("registerInst", "batchRegisterInst"),
+        "McpServerEndpointRequest" => body.replace("registerInstance", "registerEndpoint"),
+        _ => body,
+    }
 }
 
 fn routed_grpc(kind: &str) -> (String, String) {
@@ -123,6 +129,7 @@ fn routed_grpc(kind: &str) -> (String, String) {
     match grpc::route(&payload(&format!("{kind} {}", body_of(kind))), Ok(()), true) {
         Ok(parsed) => match parsed.operation {
             Ok(operation) => ("served".into(), permitted_users(&operation.requirement())),
+            Err(error) if error.grpc_code == 501 => ("refused".into(), "–".into()),
             Err(error) => (format!("{}", error.text), "–".into()),
         },
         Err(error) if error.grpc_code == 302 => ("later".into(), "–".into()),

@@ -41,6 +41,7 @@ public final class Locks {
         }
         Suite suite = new Suite();
         Locks locks = new Locks();
+        suite.step("mcp", 60, Mcp::run);
         suite.step("old_api", 30, locks::oldApi);
         suite.step("reentrant", 30, locks::reentrant);
         suite.step("non_reentrant", 30, locks::nonReentrant);
@@ -55,7 +56,7 @@ public final class Locks {
         return (NacosLockService) NacosLockFactory.createLockService(Suite.settings(address, Suite.env("TRINE_PASSWORD")));
     }
 
-    private static void require(boolean condition, String problem) throws Unmet {
+    static void require(boolean condition, String problem) throws Unmet {
         if (!condition) {
             throw new Unmet(problem);
         }

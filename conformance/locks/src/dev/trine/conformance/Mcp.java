@@ -1,0 +1,83 @@
+package dev.trine.conformance;
+
+import static dev.trine.conformance.Locks.require;
+
+import com.alibaba.nacos.api.ai.AiFactory;
+import com.alibaba.nacos.api.ai.AiService;
+import com.alibaba.nacos.api.ai.model.mcp.McpServerBasicInfo;
+import com.alibaba.nacos.api.ai.model.mcp.McpServerDetailInfo;
+import com.alibaba.nacos.api.ai.model.mcp.McpTool;
+import com.alibaba.nacos.api.ai.model.mcp.McpToolSpecification;
+import com.alibaba.nacos.api.ai.model.mcp.registry.ServerVersionDetail;
+import com.alibaba.nacos.api.exception.NacosException;
+import com.alibaba.nacos.api.exception.runtime.NacosRuntimeException;
+import java.util.List;
+import java.util.concurrent.Callable;
+
+/** The step `mcp`, described in ../README.md. It is in this suite because it needs nacos-client 3.3, too. */
+final class Mcp {
+
+    private Mcp() {
+    }
+
+    static void run() throws Exception {
+        AiService first = service(Suite.address());
+        AiService second = service(Suite.checkAddress());
+        String name = Suite.name("mcp");
+        require(errorCode(() -> second.getMcpServer(name)) == 404, "an unknown server is not 404");
+
+        String id = release(first, name);
+        McpServerDetailInfo found = second.getMcpServer(name);
+        require(found.getId().equals(id), "another client reads the id " + found.getId());
+        require(found.getToolSpec().getTools().get(0).getName().equals("forecast"), "the tool is missing");
+        require(errorCode(() -> release(second, name)) == 409, "a second release of the version is not 409");
+
+        first.registerMcpServerEndpoint(name, "10.0.0.7", 8080, "1.0.0");
+        awaitEndpoints(second, name, List.of("10.0.0.7:8080"));
+        first.deregisterMcpServerEndpoint(name, "10.0.0.7", 8080);
+        awaitEndpoints(second, name, List.of());
+
+        require(errorCode(() -> first.getAgentCard(name)) == 501, "an agent call is not 501");
+        require(errorCode(() -> first.getPrompt(name)) == 501, "a prompt call is not 501");
+        first.shutdown();
+        second.shutdown();
+    }
+
+    private static AiService service(String address) throws Exception {
+        return AiFactory.createAiService(Suite.settings(address, Suite.env("TRINE_PASSWORD")));
+    }
+
+    private static String release(AiService service, String name) throws NacosException {
+        ServerVersionDetail version = new ServerVersionDetail();
+        version.setVersion("1.0.0");
+        McpServerBasicInfo server = new McpServerBasicInfo();
+        server.setName(name);
+        server.setProtocol("mcp-sse");
+        server.setVersionDetail(version);
+        McpTool tool = new McpTool();
+        tool.setName("forecast");
+        McpToolSpecification tools = new McpToolSpecification();
+        tools.setTools(List.of(tool));
+        return service.releaseMcpServer(server, tools);
+    }
+
+    private static void awaitEndpoints(AiService service, String name, List<String> expected) throws Exception {
+        Suite.await(Suite.SETTLE_TIME, () -> {
+            List<String> endpoints = service.getMcpServer(name).getBackendEndpoints().stream()
+                    .map(endpoint -> endpoint.getAddress() + ":" + endpoint.getPort()).toList();
+            require(endpoints.equals(expected), "the endpoints are " + endpoints);
+        });
+    }
+
+    /** Error code of a call; 0 if it succeeds. */
+    private static int errorCode(Callable<?> call) throws Exception {
+        try {
+            call.call();
+            return 0;
+        } catch (NacosException error) {
+            return error.getErrCode();
+        } catch (NacosRuntimeException error) {
+            return error.getErrCode();
+        }
+    }
+}

@@ -1,0 +1,24 @@
+//! MCP servers, stored as Nacos stores them, because gateways such as Higress read these configs and services.
+//!
+//! | group | data id or service | content |
+//! |---|---|---|
+//! | `mcp-server-versions` | `ID-mcp-versions.json` | index: name, versions, latest version |
+//! | `mcp-server` | `ID-VERSION-mcp-server.json` | specification, with a reference to the endpoint service |
+//! | `mcp-tools`, `mcp-resources` | `ID-VERSION-mcp-tools.json`, `ID-VERSION-mcp-resources.json` | tools, resources |
+//! | `mcp-endpoints` | `NAME::VERSION` | endpoints, unless the specification refers to another service |
+
+mod endpoint;
+mod list;
+mod model;
+mod publish;
+mod query;
+mod registry_api;
+mod remove;
+mod server;
+
+pub(crate) use endpoint::ChangeMcpEndpoint;
+pub(crate) use list::ListMcpServers;
+pub(crate) use publish::PublishMcpServer;
+pub(crate) use query::QueryMcpServer;
+pub(crate) use registry_api::ReadMcpRegistry;
+pub(crate) use remove::RemoveMcpServer;

@@ -1,0 +1,135 @@
+//! Registers or deregisters an endpoint of an MCP server: gRPC `McpServerEndpointRequest`. The endpoint is an
+//! ephemeral instance of the service that the server refers to, and ends with the connection.
+
+use super::{model::ServiceRef, server::Target};
+use crate::{
+    ai_ops::store,
+    check,
+    error::ApiError,
+    form::DEFAULT_CLUSTER,
+    grpc,
+    naming_ops::fields::{outcome, resource, success_response},
+    operation::{Context, Event, Operate, Operation, Requirement, Step},
+};
+use access::Action;
+use naming::{ClientId, Instance, Request, ServiceKey};
+use serde::Deserialize;
+use std::collections::{BTreeMap, BTreeSet};
+
+const REGISTER: &str = "registerEndpoint";
+const DEREGISTER: &str = "deregisterEndpoint";
+
+#[derive(Debug)]
+pub(crate) struct ChangeMcpEndpoint {
+    target: Target,
+    /// `REGISTER` or `DEREGISTER`.
+    kind: &'static str,
+    version: Option<String>,
+    instance: Instance,
+    /// Services that are not changed yet.
+    remaining: BTreeSet<ServiceKey>,
+}
+
+/// Instance for an endpoint.
+pub(super) fn instance(ip: &str, port: Option<i64>, ephemeral: bool) -> Result<Instance, ApiError> {
+    if ip.is_empty() {
+        return Err(ApiError::required("address"));
+    }
+    check::ip(ip)?;
+    Ok(Instance {
+        ip: ip.into(),
+        port: check::port(port)?,
+        cluster_name: DEFAULT_CLUSTER.into(),
+        weight: 1.0,
+        healthy: true,
+        enabled: true,
+        ephemeral,
+        metadata: BTreeMap::new(),
+        instance_id: None,
+    })
+}
+
+impl ChangeMcpEndpoint {
+    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
+        #[derive(Deserialize)]
+        #[serde(rename_all = "camelCase")]
+        struct Body {
+            namespace_id: Option<String>,
+            mcp_name: Option<String>,
+            version: Option<String>,
+            address: Option<String>,
+            port: Option<i64>,
+            r#type: Option<String>,
+        }
+        let body: Body = grpc::read(body)?;
+        let target = Target::named(body.namespace_id.as_deref(), body.mcp_name.as_deref())?;
+        let kind = [REGISTER, DEREGISTER].into_iter().find(|it| body.r#type.as_deref() == Some(it));
+        let kind = kind.ok_or_else(|| {
+            ApiError::plain(format!("the type is unknown: use {REGISTER} or {DEREGISTER}"))
+        })?;
+        let instance = instance(body.address.unwrap_or_default().trim(), body.port, true)?;
+        let version = body.version.filter(|version| !version.is_empty());
+        Ok(Self { target, kind, version, instance, remaining: BTreeSet::new() }.into())
+    }
+
+    fn services(&self, context: &Context<'_>) -> Result<BTreeSet<ServiceKey>, ApiError> {
+        let server = self.target.read(context)?;
+        let service_of = |version: &str| {
+            server.specification(context, version).map(|it| it.service().map(ServiceRef::key))
+        };
+        let mut services = BTreeSet::new();
+        if self.kind == DEREGISTER && self.version.is_none() {
+            // SDKs send no version here, and the endpoint need not belong to the latest one.
+            for detail in &server.index.version_details {
+                services.extend(service_of(&detail.version)?.filter(|it| self.is_in(context, it)));
+            }
+        } else {
+            let service = service_of(&server.version(self.version.as_deref())?.version)?;
+            let text = "the MCP server runs as a local process, so it has no endpoints";
+            services.insert(service.ok_or_else(|| ApiError::plain(text))?);
+        }
+        for service in &services {
+            store::authorize(context, Action::Write, &resource(service))?;
+        }
+        Ok(services)
+    }
+
+    fn is_in(&self, context: &Context<'_>, service: &ServiceKey) -> bool {
+        let Instance { ip, port, .. } = &self.instance;
+        let view = context.views.service(service);
+        view.is_some_and(|view| view.instances.iter().any(|it| it.ip == *ip && it.port == *port))
+    }
+
+    fn next(&mut self, context: &Context<'_>) -> Step {
+        let Some(service) = self.remaining.pop_first() else {
+            return Step::Respond(success_response(context.transport, self.kind));
+        };
+        let client = ClientId::Connection(context.facts.connection);
+        let instance = self.instance.clone();
+        Step::Request(edge::Request::Naming(if self.kind == REGISTER {
+            Request::Register { client, service, instance }
+        } else {
+            let Instance { ip, port, cluster_name, .. } = instance;
+            Request::Deregister { client, service, ip, port, cluster_name }
+        }))
+    }
+}
+
+impl Operate for ChangeMcpEndpoint {
+    /// The service is not known before the server is read. `services` checks the permission to write it.
+    fn requirement(&self) -> Requirement {
+        self.target.requirement(Action::Read)
+    }
+
+    fn run(&mut self, context: &mut Context<'_>) -> Step {
+        match self.services(context) {
+            Ok(services) => self.remaining = services,
+            Err(error) => return Step::Fail(error),
+        }
+        self.next(context)
+    }
+
+    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
+        outcome(event).map_or_else(Step::Fail, |()| self.next(context))
+    }
+}

@@ -1,0 +1,297 @@
+//! Stores one version of an MCP server: gRPC `ReleaseMcpServerRequest`, `POST /v3/client/ai/mcp`, and `POST` and `PUT
+//! ai/mcp` of the admin and console APIs.
+
+use super::{
+    endpoint::instance,
+    model::{Object, ServiceRef, Specification, Version},
+    server::{self, RESOURCES, SPECIFICATION, Server, TOOLS, Target},
+};
+use crate::{
+    ai_ops::{
+        commit::{Commit, Plan},
+        store,
+    },
+    check, dates,
+    error::{ApiError, ErrorCode},
+    form::{DEFAULT_GROUP, Form},
+    grpc, json,
+    naming_ops::fields::resource,
+    operation::{Context, Event, Operate, Operation, Requirement, Step},
+    response::{Response, Transport},
+    routes::reason,
+};
+use access::Action;
+use config::Change;
+use naming::{Instance, Request};
+use serde::{Deserialize, de::DeserializeOwned};
+use serde_json::json;
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::Arc,
+};
+
+/// Protocol of servers that run as a local process, and so have no endpoints.
+const STDIO: &str = "stdio";
+const PROTOCOLS: [&str; 6] = [STDIO, "mcp-sse", "mcp-streamable", "http", "https", "dubbo"];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Mode {
+    /// The server must not exist.
+    Create,
+    /// The server must exist. `overrides` removes the earlier direct endpoints of the version.
+    Update { is_latest: bool, overrides: bool },
+    /// The version must not exist. Without an endpoint, the instances of the server register themselves later.
+    Release,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct Body {
+    namespace_id: Option<String>,
+    server_specification: Option<Specification>,
+    tool_specification: Option<Object>,
+    resource_specification: Option<Object>,
+    endpoint_specification: Option<EndpointSpecification>,
+    create_draft: Option<bool>,
+}
+
+#[derive(Debug, Deserialize)]
+struct EndpointSpecification {
+    r#type: String,
+    #[serde(deserialize_with = "json::texts")]
+    data: BTreeMap<Arc<str>, Arc<str>>,
+}
+
+#[derive(Debug)]
+pub(crate) struct PublishMcpServer {
+    mode: Mode,
+    target: Target,
+    version: String,
+    specification: Box<Specification>,
+    body: Box<Body>,
+    commit: Commit,
+}
+
+fn json_parameter<T: DeserializeOwned>(form: &Form, name: &str) -> Result<Option<T>, ApiError> {
+    let Some(text) = form.non_blank(name) else { return Ok(None) };
+    json::read(text.as_bytes())
+        .map_err(|error| ApiError::plain(format!("Param '{name}' is illegal: {error}")))
+}
+
+impl PublishMcpServer {
+    pub(crate) fn create(form: &Form) -> Result<Operation, ApiError> {
+        Self::from_http(form, Mode::Create)
+    }
+
+    pub(crate) fn update(form: &Form) -> Result<Operation, ApiError> {
+        let is_latest = form.flag("latest", true)?;
+        let overrides = form.flag("overrideExisting", false)?;
+        Self::from_http(form, Mode::Update { is_latest, overrides })
+    }
+
+    pub(crate) fn from_client(form: &Form) -> Result<Operation, ApiError> {
+        Self::from_http(form, Mode::Release)
+    }
+
+    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
+        Self::from_body(grpc::read(body)?, Mode::Release)
+    }
+
+    fn from_http(form: &Form, mode: Mode) -> Result<Operation, ApiError> {
+        let body = Body {
+            namespace_id: form.get("namespaceId").map(str::to_owned),
+            server_specification: json_parameter(form, "serverSpecification")?,
+            tool_specification: json_parameter(form, "toolSpecification")?,
+            resource_specification: json_parameter(form, "resourceSpecification")?,
+            endpoint_specification: json_parameter(form, "endpointSpecification")?,
+            create_draft: form.boolean("createDraft")?,
+        };
+        Self::from_body(body, mode)
+    }
+
+    fn from_body(mut body: Body, mode: Mode) -> Result<Operation, ApiError> {
+        if body.create_draft == Some(true) {
+            let text = format!("not supported: createDraft: {}", reason::AI_LIFECYCLE);
+            return Err(ApiError::unsupported(text));
+        }
+        let specification = body.server_specification.take();
+        let specification =
+            Box::new(specification.ok_or_else(|| ApiError::required("serverSpecification"))?);
+        let target = Target::named(body.namespace_id.as_deref(), Some(&specification.name))?;
+        let detailed = specification.version_detail.as_ref().map(|detail| &detail.version);
+        let version = detailed.filter(|it| !it.is_empty()).or(specification.version.as_ref());
+        let version = version.ok_or_else(|| ApiError::required("versionDetail.version"))?.clone();
+        store::check_version(&version)?;
+        check::service(&format!("{}::{version}", specification.name))?;
+        if !PROTOCOLS.contains(&specification.protocol.as_deref().unwrap_or(STDIO)) {
+            let text = format!("the protocol is unknown: use one of {}", PROTOCOLS.join(", "));
+            return Err(ApiError::plain(text));
+        }
+        let (body, commit) = (Box::new(body), Commit::default());
+        Ok(Self { mode, target, version, specification, body, commit }.into())
+    }
+
+    /// The stored server or a new one, if the mode allows the change.
+    fn server(&self, context: &Context<'_>) -> Result<Server, ApiError> {
+        let (name, version) = (&self.specification.name, &self.version);
+        let exists = |text| Err(store::conflict(text).with_code(ErrorCode::McpServerExists));
+        let server = match (self.target.find(context)?, self.mode) {
+            (None, Mode::Update { .. }) => return Err(self.target.not_found()),
+            (None, Mode::Create | Mode::Release) => self.target.new_server(name),
+            (Some(_), Mode::Create) => {
+                return exists(format!("MCP server `{name}` already exists: update it instead"));
+            }
+            (Some(server), Mode::Release) if server.index.version(Some(version)).is_some() => {
+                return exists(format!(
+                    "version `{version}` of MCP server `{name}` already exists"
+                ));
+            }
+            (Some(server), Mode::Update { .. } | Mode::Release) => server,
+        };
+        match &self.specification.id {
+            Some(id) if !id.is_empty() && *id != server.index.id => Err(ApiError::plain(format!(
+                "the id of MCP server `{name}` is {}, and cannot be chosen: leave `id` out",
+                server.index.id
+            ))),
+            Some(_) | None => Ok(server),
+        }
+    }
+
+    /// Service of the endpoints, and the direct endpoint to register in it. `None` for a server without endpoints.
+    fn backend(&self, server: &Server) -> Result<Option<(ServiceRef, Option<Instance>)>, ApiError> {
+        if self.specification.protocol.as_deref().unwrap_or(STDIO) == STDIO {
+            return Ok(None);
+        }
+        let own = server.own_service(&self.version);
+        let Some(EndpointSpecification { r#type, data }) = &self.body.endpoint_specification else {
+            return match self.mode {
+                Mode::Release => Ok(Some((own, None))),
+                Mode::Create | Mode::Update { .. } => {
+                    Err(ApiError::required("endpointSpecification"))
+                }
+            };
+        };
+        let field = |name: &str| data.get(name).map(|it| it.trim()).filter(|it| !it.is_empty());
+        let required = |name| field(name).ok_or_else(|| ApiError::required(name));
+        let transport_protocol = field("transportProtocol").map(str::to_owned);
+        match r#type.to_ascii_uppercase().as_str() {
+            "DIRECT" => {
+                let direct = instance(required("address")?, required("port")?.parse().ok(), false)?;
+                Ok(Some((ServiceRef { transport_protocol, ..own }, Some(direct))))
+            }
+            "REF" => {
+                let service = ServiceRef {
+                    namespace_id: field("namespaceId").unwrap_or(&server.namespace).to_owned(),
+                    group_name: field("groupName").unwrap_or(DEFAULT_GROUP).to_owned(),
+                    service_name: required("serviceName")?.to_owned(),
+                    transport_protocol,
+                };
+                check::namespace(&service.namespace_id)?;
+                check::group(&service.group_name)?;
+                check::service(&service.service_name)?;
+                Ok(Some((service, None)))
+            }
+            _ => Err(ApiError::plain("the type of the endpoint is unknown: use DIRECT or REF")),
+        }
+    }
+
+    /// Changes of the tools and resources. Adds their references to the specification.
+    fn parts(
+        &self,
+        context: &Context<'_>,
+        server: &Server,
+        specification: &mut Specification,
+    ) -> Vec<Change> {
+        let (mut changes, mut capabilities) = (Vec::new(), Vec::new());
+        for (group, content, reference, capability) in [
+            (TOOLS, &self.body.tool_specification, "toolsDescriptionRef", "TOOL"),
+            (RESOURCES, &self.body.resource_specification, "resourceDescriptionRef", "RESOURCE"),
+        ] {
+            let key = server.key(group, &self.version);
+            specification.other.remove(reference);
+            if let Some(content) = content {
+                specification.other.insert(reference.to_owned(), json!(&*key.data_id));
+                capabilities.push(capability);
+                changes.push(server::put(key, content));
+            } else if context.views.config(&key).is_some() {
+                changes.push(store::remove(key));
+            }
+        }
+        specification.other.insert("capabilities".to_owned(), json!(capabilities));
+        changes
+    }
+
+    /// Completes the specification, and enters its version into the index.
+    fn enter(&self, server: &mut Server, specification: &mut Specification, unix_ms: u64) {
+        let index = &mut server.index;
+        let requested = specification.version_detail.as_ref().and_then(|detail| detail.is_latest);
+        let is_latest = match self.mode {
+            Mode::Update { is_latest, .. } => is_latest,
+            Mode::Create | Mode::Release => requested.unwrap_or(true),
+        };
+        let (version, release_date) = (self.version.clone(), Some(dates::iso(unix_ms)));
+        let detail = Version { version, release_date, is_latest: None };
+        // The new date also changes the md5 of the index, so that concurrent changes of this version conflict.
+        match index.version_details.iter_mut().find(|known| known.version == self.version) {
+            Some(known) => known.clone_from(&detail),
+            None => index.version_details.push(detail.clone()),
+        }
+        specification.id = Some(index.id.clone());
+        specification.version = Some(self.version.clone());
+        specification.version_detail = Some(detail);
+        specification.enabled.get_or_insert(true);
+        let protocol = specification.protocol.get_or_insert_with(|| STDIO.to_owned()).clone();
+        specification.front_protocol.get_or_insert(protocol);
+        if is_latest || index.latest_published_version.as_ref().is_none_or(|it| *it == self.version)
+        {
+            index.set_latest(&self.version, specification);
+        }
+    }
+
+    fn plan(&self, context: &Context<'_>) -> Result<Plan, ApiError> {
+        let mut server = self.server(context)?;
+        if server.index.version(Some(&self.version)).is_none() {
+            store::check_version_count(server.index.version_details.len())?;
+        }
+        let mut specification = Specification::clone(&self.specification);
+        let mut instances = VecDeque::new();
+        if let Some((reference, direct)) = self.backend(&server)? {
+            if let Some(instance) = direct {
+                let service = reference.key();
+                store::authorize(context, Action::Write, &resource(&service))?;
+                if matches!(self.mode, Mode::Update { overrides: true, .. }) {
+                    let kept = Some((&*instance.ip, instance.port));
+                    instances.extend(server::deregistrations(context, &service, kept)?);
+                }
+                instances.push_front(Request::RegisterPersistent { service, instance });
+            }
+            specification.remote_server_config.get_or_insert_default().service_ref =
+                Some(reference);
+        }
+        let mut changes = self.parts(context, &server, &mut specification);
+        self.enter(&mut server, &mut specification, context.now.unix_ms);
+        changes.push(server::put(server.key(SPECIFICATION, &self.version), &specification));
+        changes.push(server.index_change());
+        let response = match (context.transport, self.mode) {
+            (Transport::Grpc { .. }, _) => context.transport.ok(json!({"mcpId": server.index.id})),
+            (Transport::Http { .. }, Mode::Update { .. }) => Response::text("ok"),
+            (Transport::Http { .. }, _) => Response::text(server.index.id),
+        };
+        Ok(Plan { changes, instances, response })
+    }
+}
+
+impl Operate for PublishMcpServer {
+    fn requirement(&self) -> Requirement {
+        self.target.requirement(Action::Write)
+    }
+
+    fn run(&mut self, context: &mut Context<'_>) -> Step {
+        let plan = self.plan(context);
+        self.commit.begin(context, plan)
+    }
+
+    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
+        self.commit.resume(context, event).unwrap_or_else(|| self.run(context))
+    }
+}

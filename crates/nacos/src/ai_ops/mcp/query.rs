@@ -1,0 +1,85 @@
+//! Reads one version of an MCP server with its tools and endpoints: gRPC `QueryMcpServerRequest`, and `GET ai/mcp` of
+//! the admin, console and client APIs.
+
+use super::{
+    model::{Object, object},
+    server::{RESOURCES, TOOLS, Target, endpoints},
+};
+use crate::{
+    ai_ops::store,
+    error::ApiError,
+    form::Form,
+    grpc,
+    operation::{Context, Operate, Operation, Requirement, Step},
+    response::{Response, Transport},
+};
+use access::Action;
+use serde::Deserialize;
+use serde_json::json;
+
+#[derive(Debug)]
+pub(crate) struct QueryMcpServer {
+    target: Target,
+    /// `None` means the latest one.
+    version: Option<String>,
+}
+
+impl QueryMcpServer {
+    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+        let version = form.non_blank("version").map(str::to_owned);
+        Ok(Self { target: Target::from_http(form)?, version }.into())
+    }
+
+    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
+        #[derive(Deserialize)]
+        #[serde(rename_all = "camelCase")]
+        struct Body {
+            namespace_id: Option<String>,
+            mcp_name: Option<String>,
+            version: Option<String>,
+        }
+        let Body { namespace_id, mcp_name, version } = grpc::read(body)?;
+        let target = Target::named(namespace_id.as_deref(), mcp_name.as_deref())?;
+        Ok(Self { target, version }.into())
+    }
+
+    /// `McpServerDetailInfo` of Nacos.
+    fn detail(&self, context: &Context<'_>) -> Result<Object, ApiError> {
+        let server = self.target.read(context)?;
+        let version = server.version(self.version.as_deref())?;
+        let specification = server.specification(context, &version.version)?;
+        let (backends, frontends) = endpoints(context, &specification)?;
+        let mut detail = object(&specification);
+        detail.extend(object(&json!({
+            "namespaceId": &*server.namespace,
+            "version": version.version,
+            "versionDetail": version,
+            "allVersions": server.index.version_details,
+            "backendEndpoints": backends,
+            "frontendEndpoints": frontends,
+        })));
+        for (field, group) in [("toolSpec", TOOLS), ("resourceSpec", RESOURCES)] {
+            let key = server.key(group, &version.version);
+            if context.views.config(&key).is_some()
+                && let Some(entry) = store::read(context, &key)?
+            {
+                detail.insert(field.to_owned(), store::parse(&entry)?);
+            }
+        }
+        Ok(detail)
+    }
+}
+
+impl Operate for QueryMcpServer {
+    fn requirement(&self) -> Requirement {
+        self.target.requirement(Action::Read)
+    }
+
+    fn run(&mut self, context: &mut Context<'_>) -> Step {
+        let respond = |detail| match context.transport {
+            Transport::Http { .. } => Response::json(&detail),
+            Transport::Grpc { .. } => context.transport.ok(json!({"mcpServerDetailInfo": detail})),
+        };
+        self.detail(context).map(respond).map_or_else(Step::Fail, Step::Respond)
+    }
+}

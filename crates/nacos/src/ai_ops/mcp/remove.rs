@@ -1,0 +1,75 @@
+//! Removes one version of an MCP server, or all, with their direct endpoints: `DELETE ai/mcp` of the admin and console
+//! APIs.
+
+use super::server::{RESOURCES, SPECIFICATION, TOOLS, Target, deregistrations};
+use crate::{
+    ai_ops::{
+        commit::{Commit, Plan},
+        store,
+    },
+    error::ApiError,
+    form::Form,
+    operation::{Context, Event, Operate, Operation, Requirement, Step},
+    response::Response,
+};
+use access::Action;
+
+#[derive(Debug)]
+pub(crate) struct RemoveMcpServer {
+    target: Target,
+    /// `None` means all versions.
+    version: Option<String>,
+    commit: Commit,
+}
+
+impl RemoveMcpServer {
+    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+        let version = form.non_blank("version").map(str::to_owned);
+        Ok(Self { target: Target::from_http(form)?, version, commit: Commit::default() }.into())
+    }
+
+    fn plan(&self, context: &Context<'_>) -> Result<Plan, ApiError> {
+        let mut server = self.target.find(context)?.ok_or_else(|| self.target.not_found())?;
+        let removed = match &self.version {
+            Some(name) => vec![server.version(Some(name))?.clone()],
+            None => server.index.version_details.clone(),
+        };
+        let versions = &mut server.index.version_details;
+        versions.retain(|kept| removed.iter().all(|it| it.version != kept.version));
+        // The newest remaining version replaces a removed latest one.
+        if server.index.version(None).is_none()
+            && let Some(newest) = server.index.version_details.last().cloned()
+        {
+            let specification = server.specification(context, &newest.version)?;
+            server.index.set_latest(&newest.version, &specification);
+        }
+        let mut plan = Plan::new(vec![server.index_change()], Response::text("ok"));
+        for version in removed.iter().map(|detail| &detail.version) {
+            let keys = [SPECIFICATION, TOOLS, RESOURCES].map(|group| server.key(group, version));
+            let stored = keys.into_iter().filter(|key| context.views.config(key).is_some());
+            plan.changes.extend(stored.map(store::remove));
+            let service = server.own_service(version).key();
+            let direct = deregistrations(context, &service, None)?;
+            // An empty persistent service would refuse the ephemeral endpoints of a later server with this name.
+            let removal =
+                (!direct.is_empty()).then_some(naming::Request::RemoveService { service });
+            plan.instances.extend(direct.into_iter().chain(removal));
+        }
+        Ok(plan)
+    }
+}
+
+impl Operate for RemoveMcpServer {
+    fn requirement(&self) -> Requirement {
+        self.target.requirement(Action::Write)
+    }
+
+    fn run(&mut self, context: &mut Context<'_>) -> Step {
+        let plan = self.plan(context);
+        self.commit.begin(context, plan)
+    }
+
+    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
+        self.commit.resume(context, event).unwrap_or_else(|| self.run(context))
+    }
+}

@@ -1,0 +1,258 @@
+//! Finds a stored MCP server, and reads its configs and endpoints.
+
+use super::model::{Endpoint, FrontEndpoint, Index, ServiceRef, Specification, Version};
+use crate::{
+    ai_ops::store,
+    check, config_ops,
+    error::{ApiError, ErrorCode},
+    form::{self, Form},
+    naming_ops::fields::resource,
+    operation::{Context, Requirement},
+};
+use access::Action;
+use config::{Change, ConfigKey, Entry};
+use md5::{Digest, Md5};
+use naming::{Request, ServiceKey};
+use serde::Deserialize;
+use serde_json::Value;
+use std::sync::Arc;
+
+const INDEX_GROUP: &str = "mcp-server-versions";
+const ENDPOINT_GROUP: &str = "mcp-endpoints";
+const TAG: &str = "nacos.internal.config=mcp";
+
+/// Groups of the configs of a version. Their data ids end with the group.
+pub(super) const SPECIFICATION: &str = "mcp-server";
+pub(super) const TOOLS: &str = "mcp-tools";
+pub(super) const RESOURCES: &str = "mcp-resources";
+
+/// Id of a new server, in the format of a UUID. It depends only on the name, so that concurrent creations of one name
+/// compete for the same index config.
+fn id_of(name: &str) -> String {
+    let hex = format!("{:032x}", u128::from_be_bytes(Md5::digest(name).into()));
+    format!("{}-{}-3{}-8{}-{}", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
+}
+
+fn index_key(namespace: &Arc<str>, id: &str) -> ConfigKey {
+    store::key(namespace, INDEX_GROUP, &format!("{id}-mcp-versions.json"))
+}
+
+pub(super) fn put(key: ConfigKey, content: &impl serde::Serialize) -> Change {
+    store::put(key, store::to_text(content), "json", TAG)
+}
+
+/// Server that a request names.
+#[derive(Debug)]
+pub(super) struct Target {
+    pub(super) namespace: Arc<str>,
+    /// `None` if the request has only the id.
+    name: Option<String>,
+    id: String,
+}
+
+impl Target {
+    pub(super) fn named(namespace: Option<&str>, name: Option<&str>) -> Result<Self, ApiError> {
+        let name = name.filter(|name| !name.trim().is_empty());
+        let name = name.ok_or_else(|| ApiError::required("mcpName"))?;
+        let namespace = form::canonical(namespace);
+        check::namespace(&namespace)?;
+        Ok(Self { namespace, name: Some(name.to_owned()), id: id_of(name) })
+    }
+
+    pub(super) fn from_http(form: &Form) -> Result<Self, ApiError> {
+        let namespace = form.get("namespaceId");
+        match (form.non_blank("mcpName"), form.non_blank("mcpId")) {
+            (None, Some(id)) => {
+                Ok(Self { namespace: form::canonical(namespace), name: None, id: id.to_owned() })
+            }
+            (name, _) => Self::named(namespace, name),
+        }
+    }
+
+    pub(super) fn requirement(&self, action: Action) -> Requirement {
+        store::requirement(action, &index_key(&self.namespace, &self.id))
+    }
+
+    pub(super) fn find(&self, context: &Context<'_>) -> Result<Option<Server>, ApiError> {
+        let entry = store::find(context, &index_key(&self.namespace, &self.id))?;
+        let found = entry.map(|entry| Server::of(&entry)).transpose()?;
+        let Some(name) = &self.name else { return Ok(found) };
+        let is_named = |server: &Server| server.index.name == *name;
+        if found.as_ref().is_some_and(is_named) {
+            return Ok(found);
+        }
+        // Servers that were migrated from Nacos have random ids.
+        Ok(Server::all(context, &self.namespace)?.into_iter().find(is_named))
+    }
+
+    /// Like `find`, for a server that must exist, and that the caller may read.
+    pub(super) fn read(&self, context: &Context<'_>) -> Result<Server, ApiError> {
+        let server = self.find(context)?.ok_or_else(|| self.not_found())?;
+        let key = index_key(&self.namespace, &server.index.id);
+        store::authorize(context, Action::Read, &config_ops::fields::resource(&key))?;
+        Ok(server)
+    }
+
+    pub(super) fn not_found(&self) -> ApiError {
+        let (name, namespace) = (self.name.as_ref().unwrap_or(&self.id), &self.namespace);
+        ApiError::not_found(format!("MCP server `{name}` not found in namespace `{namespace}`"))
+            .with_code(ErrorCode::McpServerUnknown)
+    }
+
+    /// Server without versions, which is not stored yet.
+    pub(super) fn new_server(&self, name: &str) -> Server {
+        let index = Index { id: self.id.clone(), name: name.to_owned(), ..Index::default() };
+        Server { namespace: self.namespace.clone(), index, md5: "".into() }
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Server {
+    pub(super) namespace: Arc<str>,
+    pub(super) index: Index,
+    /// MD5 of the stored index; empty for a new server.
+    md5: Arc<str>,
+}
+
+impl Server {
+    fn of(entry: &Entry) -> Result<Self, ApiError> {
+        let mut index: Index = store::parse(entry)?;
+        // Permissions are checked by keys, so the content must not lead to the configs of another server.
+        if index_key(&entry.key.namespace, &index.id) != entry.key {
+            return Err(store::damaged(&entry.key, "its `id` differs from its data id"));
+        }
+        index.mark_latest();
+        Ok(Self { namespace: entry.key.namespace.clone(), index, md5: entry.md5.clone() })
+    }
+
+    /// Requires the permission to list the servers of a namespace.
+    pub(super) fn list_requirement(namespace: &Arc<str>) -> Requirement {
+        store::requirement(Action::Read, &store::key(namespace, INDEX_GROUP, "*"))
+    }
+
+    /// Servers of a namespace, ordered by id. Configs that are not a valid index are skipped.
+    pub(super) fn all(context: &Context<'_>, namespace: &str) -> Result<Vec<Self>, ApiError> {
+        let entries = store::group(context, namespace, INDEX_GROUP)?;
+        Ok(entries.iter().filter_map(|entry| Self::of(entry).ok()).collect())
+    }
+
+    /// Key of one config of a version.
+    pub(super) fn key(&self, group: &str, version: &str) -> ConfigKey {
+        store::key(&self.namespace, group, &format!("{}-{version}-{group}.json", self.index.id))
+    }
+
+    /// Stores the index, or removes it if it has no versions. Fails if the stored index has changed meanwhile.
+    pub(super) fn index_change(&mut self) -> Change {
+        self.index.mark_latest();
+        let key = index_key(&self.namespace, &self.index.id);
+        let is_empty = self.index.version_details.is_empty();
+        let change = if is_empty { store::remove(key) } else { put(key, &self.index) };
+        Change { cas_md5: Some(self.md5.clone()), ..change }
+    }
+
+    /// The version with this name, or else the latest one.
+    pub(super) fn version(&self, name: Option<&str>) -> Result<&Version, ApiError> {
+        let name = name.filter(|name| !name.is_empty() && *name != store::LATEST);
+        self.index.version(name).ok_or_else(|| {
+            let (server, name) = (&self.index.name, name.unwrap_or(store::LATEST));
+            ApiError::not_found(format!("MCP server `{server}` has no version `{name}`"))
+                .with_code(ErrorCode::McpVersionUnknown)
+        })
+    }
+
+    pub(super) fn specification(
+        &self,
+        context: &Context<'_>,
+        version: &str,
+    ) -> Result<Specification, ApiError> {
+        let key = self.key(SPECIFICATION, version);
+        let entry = store::read(context, &key)?;
+        store::parse(entry.as_deref().ok_or_else(|| store::damaged(&key, "it is missing"))?)
+    }
+
+    /// Service for the endpoints of a version that refers to no other service.
+    pub(super) fn own_service(&self, version: &str) -> ServiceRef {
+        ServiceRef {
+            namespace_id: self.namespace.to_string(),
+            group_name: ENDPOINT_GROUP.to_owned(),
+            service_name: format!("{}::{version}", self.index.name),
+            transport_protocol: None,
+        }
+    }
+}
+
+/// Requests that remove the persistent instances of a service, except the one at `kept`.
+pub(super) fn deregistrations(
+    context: &Context<'_>,
+    service: &ServiceKey,
+    kept: Option<(&str, u16)>,
+) -> Result<Vec<Request>, ApiError> {
+    let view = context.views.service(service);
+    let instances = view.iter().flat_map(|view| view.instances.iter());
+    let removed = instances.filter(|it| !it.ephemeral && kept != Some((&*it.ip, it.port)));
+    removed
+        .map(|instance| {
+            store::authorize(context, Action::Write, &resource(service))?;
+            let (service, ip, port) = (service.clone(), instance.ip.clone(), instance.port);
+            Ok(Request::DeregisterPersistent { service, ip, port })
+        })
+        .collect()
+}
+
+/// Enabled instances of a service, as endpoints with this path.
+fn endpoints_of(
+    context: &Context<'_>,
+    service: &ServiceRef,
+    path: Option<&String>,
+) -> Result<Vec<Endpoint>, ApiError> {
+    let key = service.key();
+    store::authorize(context, Action::Read, &resource(&key))?;
+    let view = context.views.service(&key);
+    let enabled = view.iter().flat_map(|view| view.instances.iter()).filter(|it| it.enabled);
+    let endpoints = enabled.map(|instance| Endpoint {
+        protocol: service.transport_protocol.clone(),
+        address: instance.ip.to_string(),
+        port: instance.port,
+        path: path.cloned(),
+        headers: None,
+    });
+    Ok(endpoints.collect())
+}
+
+/// Backend endpoints and frontend endpoints of a version.
+pub(super) fn endpoints(
+    context: &Context<'_>,
+    specification: &Specification,
+) -> Result<(Vec<Endpoint>, Vec<Endpoint>), ApiError> {
+    let (mut backends, mut frontends) = (Vec::new(), Vec::new());
+    let Some(remote) = &specification.remote_server_config else {
+        return Ok((backends, frontends));
+    };
+    if let Some(service) = &remote.service_ref {
+        backends = endpoints_of(context, service, remote.export_path.as_ref())?;
+    }
+    for front in remote.front_endpoint_config_list.iter().flatten() {
+        let found = match &front.endpoint_data {
+            Value::String(address) if !address.is_empty() => vec![at_address(front, address)],
+            data => match ServiceRef::deserialize(data) {
+                Ok(service) => endpoints_of(context, &service, None)?,
+                Err(_) => backends.clone(),
+            },
+        };
+        frontends.extend(found.into_iter().map(|endpoint| Endpoint {
+            protocol: front.protocol.clone().or(endpoint.protocol),
+            path: front.path.clone().or(endpoint.path),
+            headers: front.headers.clone(),
+            ..endpoint
+        }));
+    }
+    Ok((backends, frontends))
+}
+
+/// Endpoint at `HOST[:PORT]`.
+fn at_address(front: &FrontEndpoint, address: &str) -> Endpoint {
+    let default_port = if front.protocol.as_deref() == Some("https") { 443 } else { 80 };
+    let split = address.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse().ok()?)));
+    let (host, port) = split.unwrap_or((address, default_port));
+    Endpoint { protocol: None, address: host.to_owned(), port, path: None, headers: None }
+}

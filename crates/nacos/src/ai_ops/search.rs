@@ -1,0 +1,61 @@
+//! Search by name in the lists of the AI registry.
+
+use crate::{
+    error::ApiError,
+    form::{self, Form},
+    paging::Paging,
+    response::Response,
+};
+use serde::Serialize;
+use std::sync::Arc;
+
+/// Larger pages are reduced to this size.
+const PAGE_SIZE_MAX: usize = 500;
+
+#[derive(Debug)]
+pub(super) struct Search {
+    pub(super) namespace: Arc<str>,
+    /// Empty to list everything.
+    name: String,
+    /// Whether a part of the name suffices.
+    is_blurred: bool,
+    paging: Paging,
+}
+
+impl Search {
+    pub(super) fn from_http(form: &Form, name: &str) -> Result<Self, ApiError> {
+        let is_blurred = match form.non_blank("search") {
+            Some("blur") => true,
+            None | Some("accurate") => false,
+            Some(_) => {
+                let text = "Param 'search' is illegal, it should be blur or accurate.";
+                return Err(ApiError::plain(text));
+            }
+        };
+        Ok(Self {
+            namespace: form::canonical(form.get("namespaceId")),
+            name: form.non_blank(name).unwrap_or_default().to_owned(),
+            is_blurred,
+            paging: form.paging(PAGE_SIZE_MAX, PAGE_SIZE_MAX)?,
+        })
+    }
+
+    /// The requested page of the matching entries, ordered by name.
+    pub(super) fn page<T, I: Serialize>(
+        &self,
+        mut entries: Vec<T>,
+        name: fn(&T) -> &String,
+        item: impl Fn(&T) -> I,
+    ) -> Response {
+        let pattern = format!("*{}*", self.name);
+        entries.retain(|entry| {
+            if self.is_blurred || self.name.is_empty() {
+                base::matches_pattern(&pattern, name(entry))
+            } else {
+                *name(entry) == self.name
+            }
+        });
+        entries.sort_by(|a, b| name(a).cmp(name(b)));
+        Response::json(&self.paging.page(entries.len(), self.paging.of(&entries).map(item)))
+    }
+}

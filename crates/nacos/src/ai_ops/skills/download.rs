@@ -1,0 +1,75 @@
+//! Returns the zip file of a skill: `GET /v3/client/ai/skills`, and `ai/skills/version/download` of the admin and
+//! console APIs.
+
+use super::index::{self, Index};
+use crate::{
+    ai_ops::store,
+    error::ApiError,
+    form::Form,
+    operation::{Context, Operate, Operation, Requirement, Step},
+    response::{self, Response, add_header},
+};
+use access::Action;
+use base64::{Engine, engine::general_purpose::STANDARD};
+use config::ConfigKey;
+use http::StatusCode;
+
+#[derive(Debug)]
+pub(crate) struct DownloadSkill {
+    key: ConfigKey,
+    /// Has priority over the label.
+    version: Option<String>,
+    label: String,
+    /// MD5 from an earlier response. It is that of the stored config, so a 304 needs no decoding.
+    md5: Option<String>,
+}
+
+impl DownloadSkill {
+    pub(crate) fn from_client(form: &Form) -> Result<Operation, ApiError> {
+        Ok(Self::new(index::key_of_form(form, "name")?, form).into())
+    }
+
+    pub(crate) fn from_admin(form: &Form) -> Result<Operation, ApiError> {
+        Ok(Self::new(index::key_of_form(form, "skillName")?, form).into())
+    }
+
+    fn new(key: ConfigKey, form: &Form) -> Self {
+        let owned = |name| form.non_blank(name).map(str::to_owned);
+        let label = form.non_blank("label").unwrap_or(store::LATEST).to_owned();
+        Self { key, version: owned("version"), label, md5: owned("md5") }
+    }
+
+    fn download(&self, context: &Context<'_>) -> Result<Response, ApiError> {
+        let index = Index::read(context, &self.key)?;
+        let version = match &self.version {
+            Some(version) => &index.version(version)?.version,
+            None => &index.labeled(&self.label)?.version,
+        };
+        let key = index::archive_key(&self.key, version);
+        let entry = store::read(context, &key)?;
+        let entry = entry.ok_or_else(|| store::damaged(&key, "it is missing"))?;
+        let mut response = if self.md5.as_deref() == Some(&*entry.md5) {
+            response::http(StatusCode::NOT_MODIFIED, None, "")
+        } else {
+            let zip = STANDARD.decode(&*entry.content);
+            let zip = zip.map_err(|_| store::damaged(&key, "it is not Base64"))?;
+            response::http(StatusCode::OK, Some("application/zip"), zip)
+        };
+        let disposition = format!("attachment;filename={}.zip", self.key.data_id);
+        add_header(&mut response, "content-disposition", &disposition);
+        add_header(&mut response, "etag", &format!("\"{}\"", entry.md5));
+        add_header(&mut response, "x-nacos-skill-md5", &entry.md5);
+        add_header(&mut response, "x-nacos-skill-resolved-version", version);
+        Ok(Response::Http(response))
+    }
+}
+
+impl Operate for DownloadSkill {
+    fn requirement(&self) -> Requirement {
+        store::requirement(Action::Read, &self.key)
+    }
+
+    fn run(&mut self, context: &mut Context<'_>) -> Step {
+        self.download(context).map_or_else(Step::Fail, Step::Respond)
+    }
+}

@@ -1,0 +1,94 @@
+//! Removes versions of a skill, or replaces its labels: `DELETE ai/skills` and `PUT ai/skills/labels` of the admin and
+//! console APIs.
+
+use super::index::{self, Index};
+use crate::{
+    ai_ops::{
+        commit::{Commit, Plan},
+        store,
+    },
+    error::ApiError,
+    form::Form,
+    json,
+    operation::{Context, Event, Operate, Operation, Requirement, Step},
+    response::Response,
+};
+use access::Action;
+use config::ConfigKey;
+use std::collections::BTreeMap;
+
+/// Maximum size of the labels of a skill, as JSON.
+const LABELS_BYTES_MAX: usize = 4096;
+
+#[derive(Debug)]
+pub(crate) struct EditSkill {
+    key: ConfigKey,
+    edit: Edit,
+    commit: Commit,
+}
+
+#[derive(Debug)]
+enum Edit {
+    /// Removes one version with its labels, or all versions.
+    Remove(Option<String>),
+    /// Replaces all labels. `latest` stays unless it is among the new ones.
+    Labels(BTreeMap<String, String>),
+}
+
+impl EditSkill {
+    pub(crate) fn remove(form: &Form) -> Result<Operation, ApiError> {
+        Self::from_http(form, Edit::Remove(form.non_blank("version").map(str::to_owned)))
+    }
+
+    pub(crate) fn labels(form: &Form) -> Result<Operation, ApiError> {
+        let text = Some(form.required("labels")?).filter(|text| text.len() <= LABELS_BYTES_MAX);
+        let labels = text.and_then(|text| json::read(text.as_bytes()).ok()).ok_or_else(|| {
+            ApiError::plain(format!(
+                "Param 'labels' is illegal, it should be a JSON object of versions, of at most {LABELS_BYTES_MAX} bytes."
+            ))
+        })?;
+        Self::from_http(form, Edit::Labels(labels))
+    }
+
+    fn from_http(form: &Form, edit: Edit) -> Result<Operation, ApiError> {
+        let key = index::key_of_form(form, "skillName")?;
+        Ok(Self { key, edit, commit: Commit::default() }.into())
+    }
+
+    fn plan(&self, context: &Context<'_>) -> Result<Plan, ApiError> {
+        let mut index = Index::read(context, &self.key)?;
+        let mut removals = Vec::new();
+        match &self.edit {
+            Edit::Remove(selected) => {
+                selected.as_ref().map(|version| index.version(version)).transpose()?;
+                let is_removed = |it: &String| selected.as_ref().is_none_or(|one| one == it);
+                let removed = index.versions.extract_if(.., |it| is_removed(&it.version));
+                removals.extend(removed.map(|it| index::archive_key(&self.key, &it.version)));
+                index.labels.retain(|_, version| !is_removed(version));
+            }
+            Edit::Labels(labels) => {
+                labels.values().try_for_each(|version| index.version(version).map(drop))?;
+                index.labels.retain(|label, _| label == store::LATEST);
+                index.labels.extend(labels.clone());
+            }
+        }
+        let mut changes = vec![index.change(self.key.clone())];
+        changes.extend(removals.into_iter().map(store::remove));
+        Ok(Plan::new(changes, Response::text("ok")))
+    }
+}
+
+impl Operate for EditSkill {
+    fn requirement(&self) -> Requirement {
+        store::requirement(Action::Write, &self.key)
+    }
+
+    fn run(&mut self, context: &mut Context<'_>) -> Step {
+        let plan = self.plan(context);
+        self.commit.begin(context, plan)
+    }
+
+    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
+        self.commit.resume(context, event).unwrap_or_else(|| self.run(context))
+    }
+}

@@ -1,0 +1,63 @@
+//! Shows skills with their versions and labels: `GET ai/skills` and `ai/skills/list` of the admin and console APIs.
+
+use super::index::{self, INDEX_GROUP, Index};
+use crate::{
+    ai_ops::{search::Search, store},
+    error::ApiError,
+    form::Form,
+    operation::{Context, Operate, Operation, Requirement, Step},
+    response::Response,
+};
+use access::Action;
+use config::ConfigKey;
+use serde_json::{Value, json};
+
+#[derive(Debug)]
+pub(crate) struct ShowSkills {
+    /// Key of the index. For a list, its data id is `*`.
+    key: ConfigKey,
+    search: Option<Search>,
+}
+
+impl ShowSkills {
+    pub(crate) fn one(form: &Form) -> Result<Operation, ApiError> {
+        Ok(Self { key: index::key_of_form(form, "skillName")?, search: None }.into())
+    }
+
+    pub(crate) fn list(form: &Form) -> Result<Operation, ApiError> {
+        let search = Search::from_http(form, "skillName")?;
+        let key = store::key(&search.namespace, INDEX_GROUP, "*");
+        Ok(Self { key, search: Some(search) }.into())
+    }
+
+    fn item(&self, index: &Index) -> Value {
+        let latest = index.labeled(store::LATEST).ok();
+        json!({
+            "namespaceId": &*self.key.namespace,
+            "name": index.name,
+            "description": latest.map(|latest| &latest.description),
+            "updateTime": latest.map(|latest| latest.update_time),
+            "labels": index.labels,
+            "versions": index.versions,
+        })
+    }
+
+    fn show(&self, context: &Context<'_>) -> Result<Response, ApiError> {
+        let Some(search) = &self.search else {
+            return Ok(Response::json(&self.item(&Index::read(context, &self.key)?)));
+        };
+        let entries = store::group(context, &self.key.namespace, INDEX_GROUP)?;
+        let skills: Vec<Index> = entries.iter().filter_map(|entry| Index::of(entry).ok()).collect();
+        Ok(search.page(skills, |index| &index.name, |index| self.item(index)))
+    }
+}
+
+impl Operate for ShowSkills {
+    fn requirement(&self) -> Requirement {
+        store::requirement(Action::Read, &self.key)
+    }
+
+    fn run(&mut self, context: &mut Context<'_>) -> Step {
+        self.show(context).map_or_else(Step::Fail, Step::Respond)
+    }
+}

@@ -1,0 +1,188 @@
+//! Stores a zip file as the latest version of a skill: `POST ai/skills/upload` of the admin and console APIs.
+//!
+//! Clients unpack the file, so a worker thread first inspects it (`Archive`) for unsafe paths, links and zip bombs.
+
+use super::index::{self, Index, TAG, Version};
+use crate::{
+    ai_ops::{
+        commit::{Commit, Plan},
+        store,
+    },
+    config_ops::fields::resource,
+    error::ApiError,
+    form::{self, ARCHIVE_PART, Form},
+    multipart,
+    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    response::Response,
+};
+use access::Action;
+use base::Consistency;
+use base64::{Engine, engine::general_purpose::STANDARD};
+use bytes::Bytes;
+use edge::Archive;
+use std::sync::Arc;
+
+/// Maximum size of the zip file. In Base64 it must fit into a config.
+const SKILL_BYTES_MAX: usize = 7 << 20;
+/// Maximum number of files in a skill, as in Nacos.
+const SKILL_FILES_MAX: usize = 500;
+/// Lists show at most this part of a description or a commit message.
+const TEXT_CHARS_MAX: usize = 1024;
+
+#[derive(Debug)]
+pub(crate) struct UploadSkill {
+    namespace: Arc<str>,
+    /// Empty if the form has no file.
+    zip: Bytes,
+    version: Option<String>,
+    message: String,
+    /// Whether an existing version may be replaced.
+    overwrites: bool,
+    /// Known after the inspection.
+    manifest: Option<Manifest>,
+    commit: Commit,
+}
+
+/// Front matter of `SKILL.md`.
+#[derive(Debug)]
+struct Manifest {
+    name: String,
+    description: String,
+    version: Option<String>,
+}
+
+impl Manifest {
+    fn read(archive: &Archive) -> Result<Self, ApiError> {
+        if archive.names().count() > SKILL_FILES_MAX {
+            return Err(ApiError::plain(format!(
+                "a skill can have {SKILL_FILES_MAX} files at most"
+            )));
+        }
+        let at_top = archive.names().position(|name| &**name == "SKILL.md");
+        let is_in_folder = |name: &Arc<str>| matches!(name.split_once('/'), Some((_, "SKILL.md")));
+        let position = at_top.or_else(|| archive.names().position(is_in_folder));
+        let text = position.and_then(|position| archive.content(position)).ok_or_else(|| {
+            ApiError::plain(
+                "the archive has no SKILL.md in UTF-8: put it at the top, or into a folder there",
+            )
+        })?;
+        let name = field(&text, "name").ok_or_else(|| {
+            ApiError::plain(
+                "SKILL.md has no name: begin it with the lines `---`, `name: NAME` and `---`",
+            )
+        })?;
+        let description = field(&text, "description").unwrap_or_default();
+        Ok(Self { name, description, version: field(&text, "version") })
+    }
+}
+
+/// Text of a top-level field in the YAML front matter. Indented lines continue it.
+fn field(text: &str, name: &str) -> Option<String> {
+    let mut lines = text.trim_start_matches('\u{feff}').lines();
+    lines.next().filter(|first| first.trim_end() == "---")?;
+    let mut lines = lines.take_while(|line| line.trim_end() != "---");
+    let first = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))?.trim();
+    let first = Some(first).filter(|first| !first.starts_with(['|', '>']));
+    let continued = lines.take_while(|line| line.starts_with(' ')).map(str::trim);
+    let value = first.into_iter().chain(continued).collect::<Vec<_>>().join(" ");
+    Some(shortened(value.trim().trim_matches(['"', '\'']))).filter(|value| !value.is_empty())
+}
+
+fn shortened(text: &str) -> String {
+    text.chars().take(TEXT_CHARS_MAX).collect()
+}
+
+/// Version for an upload that names none: `0.0.N`, above all such versions.
+fn next_version(index: &Index) -> String {
+    let number = |known: &Version| known.version.strip_prefix("0.0.")?.parse::<u32>().ok();
+    format!("0.0.{}", u64::from(index.versions.iter().filter_map(number).max().unwrap_or(0)) + 1)
+}
+
+impl UploadSkill {
+    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+        let parts = match form.header("content-type") {
+            Some(kind) if !form.body.is_empty() => multipart::read(kind, &form.body)?,
+            Some(_) | None => Vec::new(),
+        };
+        let file = parts.into_iter().rfind(|part| part.name == ARCHIVE_PART);
+        Ok(Self {
+            namespace: form::canonical(form.get("namespaceId")),
+            zip: file.map(|file| file.content).unwrap_or_default(),
+            version: form.non_blank("targetVersion").map(str::to_owned),
+            message: shortened(form.non_blank("commitMsg").unwrap_or_default()),
+            overwrites: form.flag("overwrite", false)?,
+            manifest: None,
+            commit: Commit::default(),
+        }
+        .into())
+    }
+
+    fn plan(&self, context: &Context<'_>, manifest: &Manifest) -> Result<Plan, ApiError> {
+        let Manifest { name, description, version } = manifest;
+        let key = index::key(&self.namespace, name)?;
+        store::authorize(context, Action::Write, &resource(&key))?;
+        let stored = store::find(context, &key)?;
+        let mut index = stored.map_or_else(|| Ok(Index::new(name)), |entry| Index::of(&entry))?;
+        let version = self.version.clone().or_else(|| version.clone());
+        let version = version.unwrap_or_else(|| next_version(&index));
+        store::check_version(&version)?;
+        if index.version(&version).is_ok() && !self.overwrites {
+            return Err(store::conflict(format!(
+                "version `{version}` of skill `{name}` already exists: choose another, or set overwrite=true"
+            )));
+        }
+        index.versions.retain(|known| known.version != version);
+        store::check_version_count(index.versions.len())?;
+        let content = STANDARD.encode(&self.zip);
+        let archive = store::put(index::archive_key(&key, &version), content, "text", TAG);
+        index.labels.insert(store::LATEST.to_owned(), version.clone());
+        index.versions.push(Version {
+            version,
+            description: description.clone(),
+            commit_msg: self.message.clone(),
+            update_time: context.now.unix_ms,
+        });
+        Ok(Plan::new(vec![archive, index.change(key)], Response::text(name.clone())))
+    }
+
+    fn publish(&mut self, context: &Context<'_>, manifest: Manifest) -> Step {
+        let plan = self.plan(context, &manifest);
+        self.manifest = Some(manifest);
+        self.commit.begin(context, plan)
+    }
+}
+
+impl Operate for UploadSkill {
+    /// The name is not known before the archive is read, so this only requires a login. `plan` checks the permission.
+    fn requirement(&self) -> Requirement {
+        let consistency = Consistency::Linearizable;
+        Requirement::Permission { action: Action::Write, resources: Vec::new(), consistency }
+    }
+
+    fn run(&mut self, _: &mut Context<'_>) -> Step {
+        match self.zip.len() {
+            0 => Step::Fail(ApiError::required(ARCHIVE_PART)),
+            1..=SKILL_BYTES_MAX => {
+                Step::Request(edge::HostRequest::Inspect(self.zip.clone()).into())
+            }
+            bytes => Step::Fail(ApiError::plain(format!(
+                "a skill of {bytes} bytes is over the limit of {SKILL_BYTES_MAX}: remove files from it"
+            ))),
+        }
+    }
+
+    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
+        match (self.manifest.take(), event) {
+            (None, Event::Reply(edge::Reply::Host(edge::HostReply::Inspected(archive)))) => {
+                let archive = archive.map_err(|error| ApiError::plain(error.to_string()));
+                let manifest = archive.and_then(|archive| Manifest::read(&archive));
+                manifest.map_or_else(Step::Fail, |manifest| self.publish(context, manifest))
+            }
+            (None, event) => fail(event),
+            (Some(manifest), event) => self
+                .commit
+                .resume(context, event)
+                .unwrap_or_else(|| self.publish(context, manifest)),
+        }
+    }
+}

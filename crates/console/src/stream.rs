@@ -55,12 +55,13 @@ pub(crate) enum Watch {
 #[derive(Debug)]
 pub(crate) struct Stream {
     pub(crate) watch: Watch,
-    /// Checked before each chunk. If the token has expired or the right was revoked, the stream ends.
+    /// Login token, checked before each chunk. If the token has expired or the right was revoked, the stream ends.
     pub(crate) token: Option<Arc<str>>,
     pub(crate) right: Right,
     pub(crate) location: String,
     pub(crate) sending: bool,
-    /// Time of the next keep-alive comment. For a download: time at which it ends if the client still accepts nothing.
+    /// Time of the next keep-alive comment. A download has no such comments: it is aborted at this time if its
+    /// current chunk is still waiting to be sent.
     pub(crate) keep_alive_at: Instant,
 }
 
@@ -121,7 +122,8 @@ impl Watch {
         }
     }
 
-    /// Next event, if the client has not received the newest state. A task has no single events.
+    /// Next event, if the client has not received the newest state. Always `None` for a task, whose events come from
+    /// `RunningTask::take_events`.
     pub(crate) fn next_event(&mut self, views: &dyn Views) -> Option<ServerEvent> {
         match self {
             Self::Service { clusters, newest, sent, key: _ } => {
@@ -196,7 +198,8 @@ impl Stream {
         }
     }
 
-    /// Whether a task waits for a reply. Its events must not wait for a keep-alive comment.
+    /// Whether a task waits for a reply. No keep-alive comment is sent meanwhile, because a comment in flight would
+    /// delay the next events of the task.
     pub(crate) fn awaits_reply(&self) -> bool {
         matches!(&self.watch, Watch::Task(running) if running.awaits_reply())
     }

@@ -40,7 +40,7 @@ pub struct Zone {
     pub domain: String,
     /// Namespace of all services.
     pub namespace: Arc<str>,
-    /// Group of services whose name contains none.
+    /// Group that is used if a queried name has no group label, as in `orders.nacos`.
     pub default_group: Arc<str>,
     /// Seconds for which resolvers may keep an answer, also a negative one.
     pub ttl_s: u32,
@@ -67,7 +67,7 @@ impl Default for Zone {
             domain: "nacos".to_owned(),
             namespace: "public".into(),
             default_group: "DEFAULT_GROUP".into(),
-            // Nacos uses 60 s, for which a resolver then returns the address of a dead instance.
+            // Nacos uses 60 s, so resolvers can return the address of a dead instance for that long.
             ttl_s: 5,
         }
     }

@@ -20,14 +20,14 @@ const FORGOTTEN_MAX: usize = 1000;
 /// Tracking mode of a client. Determines which reads of the client are remembered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Mode {
-    /// Always.
+    /// All reads of the client.
     #[default]
     All,
-    /// Only after `CLIENT CACHING YES`.
+    /// Only reads after `CLIENT CACHING YES`.
     OptIn,
-    /// Except after `CLIENT CACHING NO`.
+    /// All reads, except after `CLIENT CACHING NO`.
     OptOut,
-    /// Never, because the client receives the changes of all keys with its prefixes.
+    /// No reads, because the client receives the changes of all keys with its prefixes.
     Broadcast,
 }
 
@@ -129,7 +129,8 @@ impl Tracking {
     pub fn disable(&mut self, client: ClientId, options: &TrackingOptions) {
         self.clients.remove(&client);
         if self.clients.is_empty() {
-            // Without tracking clients, changes are not recorded, so the table would become outdated.
+            // Clears `readers`, because it would become outdated: key changes are not recorded while no client has
+            // tracking enabled.
             (self.readers, self.items) = (BTreeMap::new(), 0);
         }
         for prefix in &options.prefixes {

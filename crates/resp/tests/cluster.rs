@@ -300,8 +300,8 @@ fn publications_beyond_limit_are_dropped() {
     assert!(bus.admit_publication(&publication), "the store has taken one");
 }
 
-/// The keys of a lost slot are deleted in parts. If the store gets the slot back before the end, clients must not read the
-/// rest.
+/// The keys of a lost slot are deleted over several turns. If the store regains the slot meanwhile, clients must not
+/// read the remaining keys.
 #[test]
 fn regained_slot_has_none_of_its_former_keys() {
     let mut cluster = Cluster::start();
@@ -311,4 +311,23 @@ fn regained_slot_has_none_of_its_former_keys() {
     let slot = cluster.move_slot();
     assert_eq!(cluster.ask(0, &format!("cluster setslot {slot} importing {}", IDS[1])), "+OK");
     assert_eq!(cluster.ask(0, "dbsize"), ":0");
+}
+
+/// A store that has lost its disk returns at the same address, with another id and without keys.
+#[test]
+fn replica_synchronises_only_with_the_id_of_its_primary() {
+    for (id, is_accepted) in [(IDS[1], true), (IDS[0], false)] {
+        let mut cluster = Cluster::start();
+        let primary = StoreId::parse(IDS[1].as_bytes()).expect("an id");
+        let address = NodeAddress { ip: Some(ADDRESS), port: 2, plain_port: 0, bus_port: 2 };
+        let clients = &mut cluster.stores[0].clients;
+        clients.follow_bus(Output::Follow { primary, address });
+        clients.open_link();
+        clients.receive_from_primary(
+            format!("+PONG\r\n+OK\r\n+OK\r\n+OK\r\n$40\r\n{id}\r\n").as_bytes(),
+        );
+        let mut sent = Vec::new();
+        clients.take_link_output(&mut sent);
+        assert_eq!(String::from_utf8_lossy(&sent).contains("PSYNC"), is_accepted);
+    }
 }

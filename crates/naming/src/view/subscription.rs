@@ -29,7 +29,8 @@ pub(super) struct SubscriberConnection {
     /// Time of the opening, on the clock that issues the versions of views.
     opened_at: u64,
     subscriptions: BTreeSet<ServiceRef>,
-    /// The last description that the client sent. Subscriptions share it, because they usually have the same one.
+    /// Address, agent, application and transport from the client's latest subscription. They rarely differ between
+    /// the subscriptions of a connection, so equal ones share this `Arc`.
     subscriber: Option<Arc<Subscriber>>,
 }
 
@@ -98,7 +99,8 @@ impl Views {
         let connection = self.connections.get_mut(&from).expect("looked up above");
         connection.subscriptions.insert(key.clone());
         let subscriber = connection.share(subscriber);
-        // A new subscriber also gets the view as a push, as in Nacos. This makes up for a lost reply.
+        // A new subscriber also gets the view as a push, as in Nacos. So it gets the view even if the reply to its
+        // subscription is lost.
         let subscription = Subscription { clusters, subscriber, pushed: 0, acknowledged: 0 };
         let service = self.services.get_mut(&key).expect("interned above");
         service.subscribers.insert(from, subscription);

@@ -17,7 +17,10 @@ impl Clients {
     pub fn follow_bus(&mut self, output: Output) {
         match output {
             Output::SlotMapChanged => self.follow_slot_map(),
-            Output::Follow { address, .. } => {
+            Output::Follow { primary, address } => {
+                if let Some(member) = &mut self.server.cluster {
+                    member.primary = Some(primary);
+                }
                 self.take_role(address.ip.map(|ip| (ip.to_string(), address.port)));
             }
             Output::Lead => self.take_role(None),
@@ -29,7 +32,8 @@ impl Clients {
             Output::PauseWrites(until) => {
                 let pause = Pause { until, only_writes: true };
                 self.server.set_pause(PauseSource::Failover, Some(pause));
-                // A `PING` would extend the stream, whose present end the replica must reach first.
+                // A `PING` would raise the offset of the stream, and the replica must reach the final offset before it
+                // takes over.
                 self.server.replication.delay_ping(until);
                 self.report_to_cluster();
             }
@@ -45,7 +49,7 @@ impl Clients {
                 let kind = if sharded { Subscription::Shard } else { Subscription::Channel };
                 self.server.store.pubsub.publish(kind, &channel, &message);
             }
-            // The task of the bus carries out the others.
+            // The bus task carries out these outputs.
             Output::Save { .. }
             | Output::Connect { .. }
             | Output::Disconnect(_)
@@ -75,7 +79,8 @@ impl Clients {
         }
     }
 
-    /// Proves to the cluster bus that the store works.
+    /// Reports the replication offset and the pause state to the cluster bus. The report also shows that the store is
+    /// not hung.
     pub fn report_to_cluster(&mut self) {
         // The offset must include all effects of earlier commands.
         self.server.flush_log();

@@ -4,6 +4,7 @@ use super::{ReplicationEvent, transfer::Transfer, write_command};
 use crate::{Clients, SaveRequest, server::Server};
 use base::{Duration, Instant};
 use cache::{ClientId, LogError, LogReader};
+use slots::StoreId;
 use std::mem;
 
 /// Pause before the next attempt to connect.
@@ -14,7 +15,7 @@ const RETRY_UNSUPPORTED: Duration = Duration::from_secs(60);
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Interval at which the primary learns the offset of its replica. As in Redis.
 const OFFSET_INTERVAL: Duration = Duration::from_secs(1);
-/// Maximum length of a reply to the greeting.
+/// Maximum length of a reply during the handshake with the primary.
 const LINE_BYTES_MAX: usize = 64 * 1024;
 /// Version that Valkey 9 requires before it sends hashes whose fields expire.
 const VALKEY_VERSION: &[u8] = b"9.0.0";
@@ -28,13 +29,16 @@ pub enum LinkRequest {
     Connect(String, u16),
 }
 
-/// A command of the greeting whose reply has not arrived.
+/// A command of the handshake whose reply has not arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Question {
     Login,
     Ping,
-    /// Old servers do not know some options. Their errors do not matter.
+    /// An option of `REPLCONF`. An error reply is ignored, because old servers do not know all options.
     Option,
+    /// `CLUSTER MYID`. Another store can have the address of the primary, for example after the loss of its disk. A
+    /// full synchronisation with that store would delete the last copy of the keys.
+    Id(StoreId),
     Sync,
 }
 
@@ -58,7 +62,7 @@ struct Stream {
     reader: LogReader,
     /// Bytes at the beginning of the input that were read, but belong to an unfinished transaction.
     read: usize,
-    /// Offset of the reader up to which the input was removed.
+    /// Offset of `reader` at the first byte of the input. Earlier bytes were applied and removed.
     applied: u64,
 }
 
@@ -205,7 +209,7 @@ impl Clients {
 
     /// Greets the primary after the connection was opened.
     pub fn open_link(&mut self) {
-        let Server { replication, facts, store, .. } = &mut self.server;
+        let Server { replication, facts, store, cluster, .. } = &mut self.server;
         let Some(link) = &mut replication.link else { return };
         link.input.clear();
         let mut questions =
@@ -218,6 +222,10 @@ impl Clients {
         link.ask(&[b"REPLCONF", b"listening-port", facts.port.to_string().as_bytes()]);
         link.ask(&[b"REPLCONF", b"capa", b"eof", b"capa", b"psync2"]);
         link.ask(&[b"REPLCONF", b"version", VALKEY_VERSION]);
+        if let Some(primary) = cluster.as_ref().and_then(|member| member.primary) {
+            questions.push(Question::Id(primary));
+            link.ask(&[b"CLUSTER", b"MYID"]);
+        }
         questions.reverse();
         link.state = State::Greeting(questions);
         link.active_at = store.now().instant;
@@ -260,7 +268,8 @@ impl Clients {
         if link.is_online() {
             link.down_since = now;
         }
-        // An incomplete file has replaced the former keys, so the store no longer matches an offset of the stream.
+        // After unsupported data or an incomplete file, the keys match no offset of the stream. So the next connection
+        // needs a full synchronisation.
         link.can_continue &= !failure.is_unsupported && !link.is_receiving_keys();
         link.state =
             if failure.is_refusal { State::Stopped } else { State::Waiting(now.after(pause)) };
@@ -325,12 +334,17 @@ impl Server {
         }
     }
 
-    /// Handles a reply to the greeting. After the last one, requests the stream.
+    /// Handles a reply during the handshake. After the last reply, requests the stream.
     fn accept_reply(&mut self, question: Question, line: &str) -> Result<(), Failure> {
         let Some(link) = &mut self.replication.link else { return Ok(()) };
         match question {
             Question::Sync => return self.begin_sync(line),
             Question::Option => {}
+            // The id follows its length in a line of its own.
+            Question::Id(_) if line.starts_with('$') => return Ok(()),
+            // The user may have the right to replicate, but not to send `CLUSTER MYID`.
+            Question::Id(id) if line == id.to_string() || line.starts_with("-NOPERM") => {}
+            Question::Id(id) => return Err(format!("it is not the store {id}, but {line}").into()),
             Question::Login if line.starts_with('+') => {}
             Question::Login => return Err(format!("it refuses the login: {line}").into()),
             Question::Ping if line.starts_with("-NOAUTH") => {
@@ -390,9 +404,10 @@ impl Server {
             store.clear();
             store.is_loading = true;
             replication.replaces_files = true;
-            // A requested base is not needed, because the new files begin with one.
+            // A pending `BGREWRITEAOF` is dropped, because the files that replace the present ones begin with a new
+            // base anyway.
             persistence.requests.retain(|request| *request != SaveRequest::Base);
-            // With a part of the keys, this store must not replace its primary.
+            // This store must not be promoted while it has only a part of the keys.
             (link.has_synced, link.contact) = (false, None);
         }
         let is_complete = transfer.receive(store, &mut link.input)?;
@@ -439,7 +454,8 @@ impl Server {
         replication.backlog.push(&link.input[..applied]);
         replication.unsent.extend_from_slice(&link.input[..applied]);
         link.input.drain(..applied);
-        // The reader stops at comments, which only files contain.
+        // The reader stops at a comment line (`#`). Comments are valid in log files, but not in the stream of a
+        // primary.
         let has_comment = link.input.get(rest) == Some(&b'#');
         if wants_offset {
             link.send_offset(replication.backlog.end, store.now().instant);

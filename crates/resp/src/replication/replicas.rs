@@ -6,30 +6,29 @@ use base::{Duration, Instant};
 use cache::{ClientId, Dialect, Reply, SnapshotWriter};
 use std::mem;
 
-/// Interval of `PING` in the stream, from which replicas conclude that the primary is alive. As in Redis.
-const PING_INTERVAL: Duration = Duration::from_secs(10);
 /// Time without a message from a replica after which its connection is closed. As in Redis.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum size of the stream that is kept for a replica while it receives the file with all keys.
 const PENDING_BYTES_MAX: usize = 256 << 20;
-/// Upper limit for the growth of a stream. In a cluster, a stream begins at the Unix time in milliseconds times this
-/// number. So each start of a store has higher offsets than the previous one. Offsets fit into 63 bits.
+/// Assumed maximum growth of a stream, in bytes per millisecond. In a cluster, the first offset of a stream is the Unix
+/// time in milliseconds multiplied by this number. So a restarted store has higher offsets than before. Offsets fit
+/// into 63 bits.
 const STREAM_BYTES_PER_MS: u64 = 1 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ReplicaState {
-    /// It has not requested the stream yet.
+    /// The replica has not requested the stream yet.
     Greeting,
     /// The file with all keys begins at the end of this turn.
     Requested,
-    /// It receives the file.
+    /// The replica receives the file.
     Receiving,
-    /// It loads the file, until it sends its first message. Meanwhile, it must not receive the stream, because a
-    /// replica finds the end of the file only if nothing follows.
+    /// The replica loads the file; this state ends with its first message. Meanwhile, the stream is held back, because
+    /// a replica finds the end of the file only if no data follows it.
     Loading,
-    /// It has loaded the file. The stream follows in this turn.
+    /// The replica has loaded the file. The stream follows in this turn.
     Loaded,
-    /// It receives the stream.
+    /// The replica receives the stream.
     Online,
 }
 
@@ -39,14 +38,15 @@ pub(crate) struct Replica {
     pub address: String,
     pub port: u16,
     pub dialect: Dialect,
-    /// Whether it has sent `SYNC`, like tools that copy all keys. Then no `FULLRESYNC` reply precedes the file.
+    /// Whether the replica has sent `SYNC`, like tools that copy all keys. Then no `FULLRESYNC` reply precedes the
+    /// file.
     pub is_tool: bool,
-    /// Whether it accepts a file whose length is not known in advance.
+    /// Whether the replica accepts a file whose length is not known in advance.
     pub accepts_mark: bool,
-    /// Offset up to which it has applied the stream.
+    /// Offset up to which the replica has applied the stream.
     pub offset: u64,
     pub last_message: Instant,
-    /// Stream since the moment of the file. It is sent after the replica has loaded the file.
+    /// Part of the stream that was written after the file began. It is sent after the replica has loaded the file.
     pending: Vec<u8>,
 }
 
@@ -87,7 +87,7 @@ pub struct FullSync {
     pub client: ClientId,
     /// The file.
     pub snapshot: SnapshotWriter,
-    /// Bytes that follow the file, so that the replica finds its end.
+    /// Bytes that follow the file, so that the replica finds its end. Empty if the length precedes the file.
     pub mark: String,
 }
 
@@ -139,12 +139,10 @@ impl Clients {
         let may_ask = !server.pauses.contains_key(&PauseSource::Failover);
         let replication = &mut server.replication;
         if replication.writes_stream() {
-            replication.feed(&log[start..]);
-            let messages = mem::take(&mut replication.messages);
-            replication.feed(&messages);
+            replication.feed_log(&log[start..]);
             let now = server.store.now().instant;
             if !replication.replicas.is_empty() && now >= replication.next_ping {
-                replication.next_ping = now.after(PING_INTERVAL);
+                replication.next_ping = now.after(replication.ping_interval);
                 replication.feed(b"*1\r\n$4\r\nPING\r\n");
             }
             if may_ask && mem::take(&mut replication.wants_offsets) {
@@ -180,9 +178,9 @@ impl Clients {
         self.broadcast(&online, &stream);
     }
 
-    /// Begins the next file for a replica that cannot continue. Must be called after [`Self::take_log`], because the
-    /// file contains the keys at this offset of the stream. Returns `None` while a script runs, because the file would
-    /// contain only a part of its changes.
+    /// Begins the next file for a replica that needs a full synchronisation. Must be called after [`Self::take_log`],
+    /// because the file contains the keys at this offset of the stream. Returns `None` while a script runs, because the
+    /// file would contain only a part of its changes.
     pub fn begin_full_sync(&mut self) -> Option<FullSync> {
         let server = &mut self.server;
         if server.replication.replicas.is_empty() || server.scripts.running.is_some() {
@@ -190,16 +188,23 @@ impl Clients {
         }
         let mut replicas = server.replication.replicas.iter_mut();
         let (client, replica) = replicas.find(|(_, it)| it.state == ReplicaState::Requested)?;
-        let (client, is_tool) = (*client, replica.is_tool);
+        let Replica { is_tool, accepts_mark, dialect, .. } = *replica;
+        let client = *client;
         replica.state = ReplicaState::Receiving;
         replica.last_message = server.store.now().instant;
-        let about = [("redis-ver", server.facts.redis_version), ("redis-bits", "64")];
-        let snapshot = server.store.snapshot(replica.dialect, &about);
-        let mark = new_id(&mut server.replication.rng);
+        let mut snapshot = server.snapshot(dialect, &[]);
+        server.replication.needs_select = true;
         server.replication.counts.full += 1;
         let (id, offset) = (&server.replication.id, server.replication.backlog.end);
-        let reply = if is_tool { String::new() } else { format!("+FULLRESYNC {id} {offset}\r\n") };
-        let header = format!("{reply}$EOF:{mark}\r\n");
+        let mut header =
+            if is_tool { String::new() } else { format!("+FULLRESYNC {id} {offset}\r\n") };
+        let mut mark = String::new();
+        if accepts_mark {
+            mark = new_id(&mut server.replication.rng);
+            header += &format!("$EOF:{mark}\r\n");
+        } else {
+            snapshot.announce_length();
+        }
         self.broadcast(&[client], header.as_bytes());
         Some(FullSync { client, snapshot, mark })
     }
@@ -214,7 +219,10 @@ impl Clients {
     /// Reports that the file and its mark were sent.
     pub fn end_full_sync(&mut self, client: ClientId) {
         if let Some(replica) = self.server.replication.replicas.get_mut(&client) {
-            replica.state = ReplicaState::Loading;
+            // A replica that knows the length of the file needs no gap before the stream.
+            replica.state =
+                if replica.accepts_mark { ReplicaState::Loading } else { ReplicaState::Loaded };
+            self.server.replication.has_offsets |= !replica.accepts_mark;
             replica.last_message = self.server.store.now().instant;
         }
     }
@@ -239,10 +247,14 @@ impl Clients {
     pub(super) fn check_replicas(&mut self, now: Instant) {
         let Server { replication, sessions, .. } = &mut self.server;
         let is_silent = |client: &ClientId, replica: &Replica| {
-            // Redis sends empty lines while it loads the file.
+            // Any received bytes count as activity, because a Redis replica sends only empty lines while it loads the
+            // file.
             let session = sessions.get(client).and_then(Option::as_ref);
             let received = session.map_or(now, |session| session.last_active.instant);
+            // `SYNC` is older than the reports of offsets.
+            let may_be_silent = replica.is_tool && replica.state == ReplicaState::Online;
             !matches!(replica.state, ReplicaState::Greeting | ReplicaState::Requested)
+                && !may_be_silent
                 && now.since(replica.last_message.max(received)) > TIMEOUT
         };
         let replicas = replication.replicas.iter();

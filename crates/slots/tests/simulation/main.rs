@@ -4,6 +4,7 @@ mod faults;
 mod host;
 mod laws;
 mod network;
+mod traffic;
 mod world;
 
 use base::Duration;
@@ -188,16 +189,30 @@ fn simultaneous_candidates_share_no_voter() {
 /// Redis needs about 9 s more for several shards than for one, because their candidates split the votes.
 #[test]
 fn many_lost_primaries_are_replaced_in_order() {
-    let time = |lost: usize| {
-        let mut world = World::new(9, 12);
-        world.form_cluster(6);
-        (0..lost).for_each(|host| world.kill(host, false));
-        world.pass_until(Duration::from_secs(20), |world| {
-            (0..lost).all(|host| world.hosts[6 + host].lease.is_some())
-        })
-    };
-    let (one, two) = (time(1), time(2));
-    assert!(two < one + Duration::from_secs(1), "one: {one:?}, two: {two:?}");
+    for seed in 0..2 {
+        let time = |lost: usize| {
+            let mut world = World::new(seed, 36);
+            world.form_cluster(18);
+            (0..lost).for_each(|host| world.kill(host, false));
+            world.pass_until(Duration::from_secs(20), |world| {
+                (0..lost).all(|host| world.hosts[18 + host].lease.is_some())
+            })
+        };
+        // Each candidate needs the votes of all ten remaining primaries.
+        let (one, eight) = (time(1), time(8));
+        println!("seed {seed}: one: {one:?}, eight: {eight:?}");
+        assert!(eight < one + Duration::from_secs(1));
+    }
+}
+
+#[test]
+fn primary_that_returns_without_its_disk_is_replaced() {
+    let mut world = World::new(19, 6);
+    world.form_cluster(3);
+    world.kill(0, false);
+    world.hosts[0].lose_disk();
+    world.start(0);
+    world.pass_until(Duration::from_secs(4), |world| world.hosts[3].lease.is_some());
 }
 
 #[test]
@@ -229,6 +244,19 @@ fn moved_slot_gets_owner_everywhere() {
     assert_eq!(map.owner(7).unwrap().primary.id, target);
     assert!(world.bus(0).slot_map().migrating.is_empty());
     assert!(world.bus(1).slot_map().importing.is_empty());
+}
+
+#[test]
+fn imported_slot_follows_failover_of_its_source() {
+    let mut world = World::new(10, 6);
+    world.form_cluster(3);
+    world.run(1, Command::SetSlot(7, SlotChange::Importing(world.id(0)))).unwrap();
+    world.run(3, Command::Failover(FailoverMode::Coordinated)).unwrap();
+    world.pass_until(Duration::from_secs(5), |world| world.hosts[0].following.is_some());
+    world.pass_until(Duration::from_secs(5), World::is_settled);
+    let map = world.bus(1).slot_map();
+    assert_eq!(map.owner(7).unwrap().primary.id, world.id(3));
+    assert!(map.importing.contains(7), "the keys that have moved are still served");
 }
 
 /// A primary that loses its last slot becomes a replica of the new owner, together with its replica.

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 /// Parameters with which the reads find the data of the test.
 const QUERY: &str = "serviceName=svc&groupName=g&ip=127.0.0.1&port=1&dataId=a&namespaceId=public\
     &customNamespaceId=n1&clientId=127.0.0.1:1%23false&grayName=east&username=a&role=r&resource=*&action=r\
-    &pluginType=auth&pluginName=ldap";
+    &pluginType=auth&pluginName=ldap&mcpName=m&skillName=k&name=k";
 
 /// Reads that describe the answering node, or contain its time or the load of its machine.
 const PER_NODE: [&str; 12] = [
@@ -55,6 +55,7 @@ async fn fill(cluster: &Cluster) {
         ("POST", "ns/service", service.to_owned()),
         ("PUT", "ns/cluster", format!("{service}&{unchecked}")),
         ("POST", "ns/instance", format!("{service}&ip=127.0.0.1&port=1&ephemeral=false")),
+        ("POST", "ai/mcp", r#"serverSpecification={"name":"m","version":"1"}"#.to_owned()),
     ];
     for (number, (verb, path, form)) in writes.into_iter().enumerate() {
         let path = format!("/nacos/v3/admin/{path}");

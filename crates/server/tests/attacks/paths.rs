@@ -8,8 +8,8 @@ use server::Limits;
 use std::{collections::BTreeMap, net::SocketAddr};
 use tokio::io::AsyncWriteExt;
 
-/// Paths that are public by design: liveness, version, the server's own address for SDKs, and metrics for local clients
-/// such as these tests.
+/// Paths that are public by design: liveness, version, capabilities, the server's own address for SDKs, and metrics for
+/// local clients such as these tests.
 const OPEN: &[&str] = &[
     "/nacos/v1/console/health/liveness",
     "/nacos/v1/console/health/readiness",
@@ -36,6 +36,7 @@ const OPEN: &[&str] = &[
     "/nacos/v1/core/cluster/simple/nodes",
     "/nacos/v2/core/cluster/node/self/health",
     "/nacos/v3/admin/core/cluster/node/self/health",
+    "/nacos/v3/client/ai/capabilities",
     "/nacos/serverlist",
     "/metrics",
     "/livez",

@@ -65,6 +65,9 @@ pub enum ArchiveError {
     },
 }
 
+/// Maximum size of the record that can follow a file. The header of another file is longer.
+const DATA_DESCRIPTOR_BYTES_MAX: u64 = 24;
+
 use ArchiveError::{Malformed, TooLarge, Unsupported};
 
 /// An inspected archive. Every file in it can be decompressed.
@@ -110,6 +113,12 @@ impl Archive {
         self.files.iter().map(|file| &file.name)
     }
 
+    /// Decompressed size of the file at this index.
+    #[must_use]
+    pub fn size(&self, index: usize) -> Option<u64> {
+        Some(self.files.get(index)?.expected.uncompressed_size)
+    }
+
     /// Content of the file at this index; `None` if there is no such file, or the content is not UTF-8.
     #[must_use]
     pub fn content(&self, index: usize) -> Option<String> {
@@ -153,6 +162,12 @@ fn list(bytes: &[u8]) -> Result<Vec<File>, ArchiveError> {
     ranges.sort_by_key(|range| range.start);
     if ranges.windows(2).any(|pair| pair[0].end > pair[1].start) {
         return Err(Malformed("its files overlap"));
+    }
+    // Programs that read an archive from its start would find a file that the directory omits.
+    let ends = [0].into_iter().chain(ranges.iter().map(|range| range.end));
+    let starts = ranges.iter().map(|range| range.start).chain([zip.directory_offset()]);
+    if ends.zip(starts).any(|(end, start)| start.saturating_sub(end) > DATA_DESCRIPTOR_BYTES_MAX) {
+        return Err(Malformed("it has bytes outside of its files"));
     }
     Ok(files)
 }

@@ -10,7 +10,10 @@ pub(crate) struct Filter {
 
 impl Filter {
     pub(crate) fn blurred(pattern: &str) -> Self {
-        Self { pattern: pattern.to_owned(), blurred: true }
+        // Several stars in a row mean the same as one, but each would cost time for every text.
+        let (mut pattern, mut previous) = (pattern.to_owned(), ' ');
+        pattern.retain(|next| std::mem::replace(&mut previous, next) != '*' || next != '*');
+        Self { pattern, blurred: true }
     }
 
     pub(crate) fn accurate(pattern: &str) -> Self {
@@ -29,19 +32,11 @@ impl Filter {
         if pattern.is_empty() {
             return true;
         }
-        let Some((first, rest)) = pattern.split_once('*').filter(|_| *blurred) else {
+        if !blurred {
             return pattern == text;
-        };
-        let Some(mut remaining) = text.strip_prefix(first) else { return false };
-        let mut pieces: Vec<&str> = rest.split('*').collect();
-        let last = pieces.pop().unwrap_or_default();
-        for piece in pieces {
-            match remaining.find(piece) {
-                Some(position) => remaining = &remaining[position + piece.len()..],
-                None => return false,
-            }
         }
-        remaining.ends_with(last)
+        // At least every second character of the pattern must occur in the text. So the work depends only on the text.
+        pattern.len() <= 2 * text.len() + 1 && base::matches_pattern(pattern, text)
     }
 }
 
@@ -62,6 +57,8 @@ mod tests {
             ("a*b*c", "acb", false, false),
             ("ab*ba", "aba", false, false),
             ("a*c", "a*c", true, true),
+            ("****a****", "a", true, false),
+            ("*a*a*", "a", false, false),
         ] {
             assert_eq!(Filter::blurred(pattern).matches(text), blurred, "{pattern} {text}");
             assert_eq!(Filter::accurate(pattern).matches(text), accurate, "{pattern} {text}");

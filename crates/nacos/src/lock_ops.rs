@@ -2,7 +2,7 @@
 //! fencing tokens.
 //!
 //! Clients since Nacos 3.3 name an owner, which can enter a lock again, renew it and [wait](crate::lock_waits) for it.
-//! Without an owner, any client can release a lock, and its holder cannot acquire it a second time.
+//! Without an owner, any client can release a lock that was acquired without one, and its holder cannot acquire it again.
 
 use crate::{
     error::ApiError,
@@ -10,13 +10,16 @@ use crate::{
     lock_waits::{LOCK_WAITS_MAX, WaitKey},
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
 };
-use access::Resource;
-use base::Duration;
+use access::{Action, Resource};
+use base::{Consistency, Duration};
 use edge::Unavailable;
 use lock::{Outcome, Reply, Request};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
+/// Start of the owner's name for a client that sends none.
+const ANONYMOUS_OWNER: &str = "nacos-";
+const NOT_HELD: &str = "the lock is not held by this owner";
 /// Lease if the request contains no time, or a negative one.
 const TTL_DEFAULT: Duration = Duration::from_secs(30);
 /// Maximum lease. Requests for longer ones get this one.
@@ -148,7 +151,11 @@ fn millis(number: Option<f64>) -> Option<Duration> {
 
 impl Operate for LockOperation {
     fn requirement(&self) -> Requirement {
-        Requirement::write(Resource::Lock(Arc::clone(&self.key)))
+        let reads_lease =
+            matches!(self.command, Ok(Command { kind: OperationKind::Release, owner: None, .. }));
+        let consistency = if reads_lease { Consistency::Linearizable } else { Consistency::Stale };
+        let resources = vec![Resource::Lock(Arc::clone(&self.key))];
+        Requirement::Permission { action: Action::Write, resources, consistency }
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
@@ -165,11 +172,20 @@ impl Operate for LockOperation {
             (OperationKind::Acquire, None) => {
                 // Each request has its own owner. Otherwise a second request of the same client would also get the
                 // lock.
-                let owner = format!("nacos-{}-{}", context.facts.connection, context.call.0);
+                let owner =
+                    format!("{ANONYMOUS_OWNER}{}-{}", context.facts.connection, context.call.0);
                 Request::Acquire { key, owner: owner.into(), ttl, wait: Duration::ZERO }
             }
             (OperationKind::Release, Some(owner)) => Request::Leave { key, owner },
-            (OperationKind::Release, None) => Request::Release { key, token: None },
+            // The lease of this client may have expired. Its late release must not free the lock of a named owner.
+            (OperationKind::Release, None) => match context.views.lock(&key) {
+                Some(view)
+                    if view.lease.owner.starts_with(ANONYMOUS_OWNER) && view.lease.holds == 0 =>
+                {
+                    Request::Release { key, token: Some(view.lease.token) }
+                }
+                Some(_) | None => return deny(context, NOT_HELD, None),
+            },
             (OperationKind::Renew, owner) => {
                 Request::KeepAlive { key, owner: owner.expect("checked by `parse`"), ttl }
             }
@@ -199,9 +215,7 @@ impl Operate for LockOperation {
             }
             Outcome::Released | Outcome::Ended => succeed(context, 0, None),
             Outcome::Held { owner, .. } => self.wait_for(context, &owner),
-            Outcome::TimedOut | Outcome::NotHeld { .. } => {
-                deny(context, "the lock is not held by this owner", None)
-            }
+            Outcome::TimedOut | Outcome::NotHeld { .. } => deny(context, NOT_HELD, None),
             Outcome::Full { what, limit } => {
                 refuse(context, &format!("there are {limit} {what} already"))
             }

@@ -112,7 +112,7 @@ impl LockWaits {
         self.waits.values().filter_map(|wait| Some(wait.notification.as_ref()?.due)).min()
     }
 
-    /// Returns the notifications that are due. A client that ignores all attempts is forgotten, and its grant expires.
+    /// Returns the notifications that are due. A client that ignores all attempts is forgotten, and its grant is released.
     pub(crate) fn send(&mut self, now: Instant, next_id: &mut dyn FnMut() -> u64) -> Vec<Payload> {
         #[derive(Serialize)]
         #[serde(rename_all = "camelCase")]
@@ -137,6 +137,9 @@ impl LockWaits {
             ));
             notification.due = now.after(REPEAT_INTERVAL);
             notification.attempts_left -= 1;
+            if let (0, Some(id)) = (notification.attempts_left, wait.id) {
+                self.unsent.push(Request::Cancel { key: Arc::clone(lock_key), id });
+            }
             notification.attempts_left > 0
         });
         payloads

@@ -359,6 +359,12 @@ impl Session {
         }
     }
 
+    fn send_lock_requests(&mut self) {
+        while let Some(request) = self.client.lock_waits.next_request(self.newest_ask.next()) {
+            self.ask(None, edge::Request::Lock(request));
+        }
+    }
+
     fn set_ends_locks(&mut self, ends: bool) {
         if std::mem::replace(&mut self.client.ends_locks, ends) != ends {
             self.ask(None, edge::Request::Lock(lock::Request::EndWithConnection(ends)));
@@ -415,9 +421,7 @@ impl Session {
         if let Some(subscription) = self.client.udp.take() {
             self.outputs.push_back(Output::SubscribeUdp(subscription));
         }
-        while let Some(request) = self.client.lock_waits.next_request(self.newest_ask.next()) {
-            self.ask(None, edge::Request::Lock(request));
-        }
+        self.send_lock_requests();
         let rendered = match next {
             Step::Request(ask) => {
                 self.ask(Some(id), ask);
@@ -580,6 +584,7 @@ impl Session {
             for payload in self.client.sendable(now, views) {
                 self.outputs.push_back(Output::Stream(payload));
             }
+            self.send_lock_requests();
             let Client { subscriptions, listening, .. } = &mut self.client;
             for (plane, lost) in [
                 (PushKind::Registry, &mut subscriptions.lost_count),

@@ -53,6 +53,8 @@ struct TestViews {
     services: BTreeMap<ServiceKey, Arc<ServiceView>>,
     configs: BTreeMap<ConfigKey, Arc<Entry>>,
     grays: BTreeMap<ConfigKey, Arc<config::Grays>>,
+    /// State of every lock.
+    lock: Option<Arc<lock::View>>,
     access: View,
     switches: ::naming::Switches,
     cluster: Option<Arc<cluster::View>>,
@@ -70,6 +72,7 @@ impl TestViews {
             services: BTreeMap::new(),
             configs: BTreeMap::new(),
             grays: BTreeMap::new(),
+            lock: None,
             access: View {
                 revision: base::Revision(0),
                 token_key: Some(access::Secret::new(vec![7; 32])),
@@ -127,7 +130,7 @@ impl Views for TestViews {
         unreachable!("this edge shows nothing of it")
     }
     fn lock(&self, _: &str) -> Option<Arc<lock::View>> {
-        None
+        self.lock.clone()
     }
     fn locks(&self, _: &str, _: usize, _: usize) -> Page<Arc<lock::View>> {
         Page { count: 0, items: Vec::new() }
@@ -356,6 +359,7 @@ impl TestSession {
                 let (user, password) = rest.split_once(' ').unwrap();
                 self.views.verified_passwords.push((user.into(), password.into()));
             }
+            "holder" => self.views.lock = Some(locks::held_by(rest).into()),
             "fresh" => self.views.fresh = rest == "yes",
             other => panic!("unknown command {other}"),
         }

@@ -210,6 +210,19 @@ fn overlapping_files_are_refused() {
 }
 
 #[test]
+fn file_that_the_directory_omits_is_refused() {
+    let mut bytes = forge(&[file("G/a", b"x"), file("../b", b"x")]);
+    let second = bytes.windows(4).rposition(|part| part == b"PK\x01\x02").expect("two entries");
+    let removed = bytes.drain(second..bytes.len() - 22).count();
+    // In the end record: both numbers of entries, and the size of the directory.
+    let end = bytes.len() - 22;
+    (bytes[end + 8], bytes[end + 10]) = (1, 1);
+    bytes[end + 12] -= removed as u8;
+    let error = Archive::inspect(bytes.into()).expect_err("refused").to_string();
+    assert_eq!(error, "the archive cannot be read: it has bytes outside of its files");
+}
+
+#[test]
 fn zip_bomb_with_false_size_is_refused() {
     let zeros = vec![0; 8 << 20];
     let dense = "the archive has more than 200 bytes of content per compressed byte: split it";

@@ -2,6 +2,7 @@
 
 use crate::{
     error::ApiError,
+    filter::Filter,
     form::{self, Form},
     paging::Paging,
     response::Response,
@@ -15,18 +16,15 @@ const PAGE_SIZE_MAX: usize = 500;
 #[derive(Debug)]
 pub(super) struct Search {
     pub(super) namespace: Arc<str>,
-    /// Empty to list everything.
-    name: String,
-    /// Whether a part of the name suffices.
-    is_blurred: bool,
+    name: Filter,
     paging: Paging,
 }
 
 impl Search {
     pub(super) fn from_http(form: &Form, name: &str) -> Result<Self, ApiError> {
-        let is_blurred = match form.non_blank("search") {
-            Some("blur") => true,
-            None | Some("accurate") => false,
+        let filter = match form.non_blank("search") {
+            Some("blur") => Filter::containing,
+            None | Some("accurate") => Filter::accurate,
             Some(_) => {
                 let text = "Param 'search' is illegal, it should be blur or accurate.";
                 return Err(ApiError::plain(text));
@@ -34,8 +32,7 @@ impl Search {
         };
         Ok(Self {
             namespace: form::canonical(form.get("namespaceId")),
-            name: form.non_blank(name).unwrap_or_default().to_owned(),
-            is_blurred,
+            name: filter(form.non_blank(name).unwrap_or_default()),
             paging: form.paging(PAGE_SIZE_MAX, PAGE_SIZE_MAX)?,
         })
     }
@@ -47,14 +44,7 @@ impl Search {
         name: fn(&T) -> &String,
         item: impl Fn(&T) -> I,
     ) -> Response {
-        let pattern = format!("*{}*", self.name);
-        entries.retain(|entry| {
-            if self.is_blurred || self.name.is_empty() {
-                base::matches_pattern(&pattern, name(entry))
-            } else {
-                *name(entry) == self.name
-            }
-        });
+        entries.retain(|entry| self.name.matches(name(entry)));
         entries.sort_by(|a, b| name(a).cmp(name(b)));
         Response::json(&self.paging.page(entries.len(), self.paging.of(&entries).map(item)))
     }

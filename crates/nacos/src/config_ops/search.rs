@@ -30,6 +30,8 @@ pub(crate) const PAGE_BYTES_MAX: usize = 64 << 20;
 /// Maximum number of configs in a list without contents. A longer list is refused, because an incomplete one could be
 /// mistaken for a complete one.
 pub(crate) const NAMESPACE_CONFIGS_MAX: usize = 100_000;
+/// Maximum number of tags, and of types, in a search. Each is compared with every config.
+const CHOICES_MAX: usize = 100;
 
 #[derive(Debug)]
 pub(crate) struct SearchConfigs {
@@ -75,10 +77,12 @@ impl SearchConfigs {
         let paging = form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
         let filter = if blurred { Filter::blurred } else { Filter::accurate };
         let filter_of = |name| filter(form.non_blank(name).unwrap_or_default());
-        let list = |name| -> Vec<String> {
+        let list = |name| {
             let joined = form.joined(name);
-            let texts = joined.split(',').map(str::trim);
-            texts.filter(|text| !text.is_empty()).map(str::to_owned).collect()
+            let texts = joined.split(',').map(str::trim).filter(|text| !text.is_empty());
+            let texts: Vec<String> = texts.take(CHOICES_MAX + 1).map(str::to_owned).collect();
+            let too_many = || ApiError::caused(format!("more than {CHOICES_MAX} values of {name}"));
+            if texts.len() > CHOICES_MAX { Err(too_many()) } else { Ok(texts) }
         };
         let or_all = |text: &str| if text.is_empty() { "*".into() } else { text.into() };
         let namespace = form::canonical(tenant_of_form(form));
@@ -97,8 +101,8 @@ impl SearchConfigs {
                 Some(part) if form.api.is_v3() => Filter::containing(part),
                 Some(_) | None => filter_of("config_detail"),
             },
-            tags: list(form.api.name("config_tags", "configTags")),
-            types: list(form.api.name("types", "type")),
+            tags: list(form.api.name("config_tags", "configTags"))?,
+            types: list(form.api.name("types", "type"))?,
             format: ResultFormat::Page { paging, blurred },
         }
         .into())

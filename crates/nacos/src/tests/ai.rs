@@ -249,6 +249,32 @@ fn mcp_server_migrated_from_nacos_is_found_by_name() {
     assert_eq!(driver.codes(&format!("POST {MCP} | {}", server("m", "2"))), (409, json!(50_002)));
 }
 
+/// The config API can write what the MCP API refuses.
+#[test]
+fn oversized_mcp_server_is_refused_and_hides_no_other() {
+    let mut driver = Driver::new(Login::Open);
+    driver.data(&format!("POST {MCP} | {}", server("good", "1")));
+    let service =
+        json!({"namespaceId": "public", "groupName": "mcp-endpoints", "serviceName": "good::1"});
+    let fronts = vec![json!({}); 5_000];
+    let remote = json!({"exportPath": "a".repeat(70_000), "serviceRef": service, "frontEndpointConfigList": fronts});
+    let fan =
+        json!({"name": "fan", "version": "1", "protocol": "mcp-sse", "remoteServerConfig": remote});
+    assert_eq!(driver.codes(&format!("POST {MCP} | serverSpecification={fan}&{DIRECT}")).0, 400);
+    for (id, versions) in [("fan", 1), ("many", 2_000)] {
+        let index = json!({"id": id, "name": id, "versionDetails": vec![json!({"version": "1"}); versions]});
+        driver.test.command(&format!(
+            "config public/mcp-server-versions/{id}-mcp-versions.json 1 json {index}"
+        ));
+        driver
+            .test
+            .command(&format!("config public/mcp-server/{id}-1-mcp-server.json 1 json {fan}"));
+        assert_ne!(driver.codes(&format!("GET {MCP}?mcpId={id}")).0, 200, "{id}");
+    }
+    let (status, page) = driver.http("GET /nacos/v0/servers");
+    assert_eq!((status, &page["metadata"]["count"]), (200, &json!(1)));
+}
+
 #[test]
 fn invalid_mcp_server_changes_nothing() {
     let mut driver = Driver::new(Login::Open);
@@ -386,11 +412,14 @@ fn skill_versions_are_downloaded_by_label() {
 fn unsafe_skill_is_refused() {
     let mut driver = Driver::new(Login::Open);
     let bomb = "0".repeat(1 << 20);
+    let long: String = (0..200_000).map(|number| format!("{number}\n")).collect();
     for (files, reason) in [
         (&[("SKILL.md", MANIFEST), ("bomb", &bomb)][..], "per compressed byte"),
         (&[("SKILL.md", MANIFEST), ("../a", "x")], "leads out of the archive"),
         (&[("SKILL.md", MANIFEST), ("a\nb", "x")], "control characters"),
         (&[("a/b/SKILL.md", MANIFEST)], "no SKILL.md"),
+        (&[("SKILL.md", &long)], "more than 1 MiB"),
+        (&[("SKILL.md", "---\nname: ..\n---")], "name of the skill is illegal"),
         (&[("SKILL.md", "name: pdf")], "has no name"),
         (&[("SKILL.md", "---\nname: ../x\n---")], "name of the skill is illegal"),
     ] {

@@ -256,6 +256,9 @@ impl PublishMcpServer {
         let mut specification = Specification::clone(&self.specification);
         let mut instances = VecDeque::new();
         if let Some((reference, direct)) = self.backend(&server)? {
+            if reference.key() != server.own_service(&self.version).key() {
+                store::authorize(context, Action::Read, &resource(&reference.key()))?;
+            }
             if let Some(instance) = direct {
                 let service = reference.key();
                 store::authorize(context, Action::Write, &resource(&service))?;
@@ -270,6 +273,7 @@ impl PublishMcpServer {
         }
         let mut changes = self.parts(context, &server, &mut specification);
         self.enter(&mut server, &mut specification, context.now.unix_ms);
+        server.check_size(&specification)?;
         changes.push(server::put(server.key(SPECIFICATION, &self.version), &specification));
         changes.push(server.index_change());
         let response = match (context.transport, self.mode) {

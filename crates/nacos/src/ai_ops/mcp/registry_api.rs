@@ -13,13 +13,16 @@ use crate::{
 };
 use access::Action;
 use http::StatusCode;
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::{Value, json, value::RawValue};
 use std::sync::Arc;
 
 const SCHEMA: &str = "https://static.modelcontextprotocol.io/schemas/2025-09-29/server.schema.json";
 const LIMIT_DEFAULT: usize = 30;
 /// Larger pages are reduced to this size.
 const LIMIT_MAX: usize = 100;
+/// A page ends after the entry that exceeds this size. A longer list of versions is refused.
+const PAGE_BYTES_MAX: usize = 8 << 20;
 
 #[derive(Debug)]
 pub(crate) struct ReadMcpRegistry(Selection);
@@ -63,33 +66,72 @@ impl ReadMcpRegistry {
         Ok(Self(selection).into())
     }
 
-    fn read(&self, context: &Context<'_>) -> Result<Value, ApiError> {
+    fn read(&self, context: &Context<'_>) -> Result<Response, ApiError> {
+        let mut page = Page::default();
         match &self.0 {
             Selection::Servers { namespace, search, cursor, limit } => {
                 let mut servers = Server::all(context, namespace)?;
                 servers.retain(|it| it.index.id > *cursor && it.index.name.contains(search));
-                let next = (servers.len() > *limit).then(|| &servers[limit - 1].index.id);
-                let latest = |server| entry(context, server, Server::version(server, None)?);
-                let entries = servers.iter().take(*limit).map(latest);
-                Ok(list(&entries.collect::<Result<Vec<_>, _>>()?, next))
+                for (count, server) in (1..).zip(&servers) {
+                    // A damaged server, or one whose service the caller may not read, must not hide the others.
+                    if let Ok(entry) =
+                        server.version(None).and_then(|it| entry(context, server, it))
+                    {
+                        page.push(&entry);
+                    }
+                    if count == *limit || page.bytes > PAGE_BYTES_MAX {
+                        let next = (count < servers.len()).then_some(&server.index.id);
+                        return Ok(page.into_response(next));
+                    }
+                }
             }
             Selection::Versions(target) => {
                 let server = target.read(context)?;
-                let versions = server.index.version_details.iter();
-                let entries = versions.map(|version| entry(context, &server, version));
-                Ok(list(&entries.collect::<Result<Vec<_>, _>>()?, None))
+                for version in &server.index.version_details {
+                    if page.bytes > PAGE_BYTES_MAX {
+                        return Err(ApiError::plain(
+                            "the versions are too large: read them one by one",
+                        ));
+                    }
+                    page.push(&entry(context, &server, version)?);
+                }
             }
             Selection::Version(target, version) => {
                 let server = target.read(context)?;
-                entry(context, &server, server.version(Some(version))?)
+                return Ok(Response::json(&entry(
+                    context,
+                    &server,
+                    server.version(Some(version))?,
+                )?));
             }
         }
+        Ok(page.into_response(None))
     }
 }
 
-fn list(entries: &[Value], next_cursor: Option<&String>) -> Value {
-    let metadata = object(&json!({"count": entries.len(), "nextCursor": next_cursor}));
-    json!({"servers": entries, "metadata": metadata})
+/// Entries are kept as text, which needs much less memory than parsed values.
+#[derive(Default)]
+struct Page {
+    entries: Vec<Box<RawValue>>,
+    bytes: usize,
+}
+
+impl Page {
+    fn push(&mut self, entry: &Value) {
+        let text = serde_json::value::to_raw_value(entry).expect("a value is valid JSON");
+        self.bytes += text.get().len();
+        self.entries.push(text);
+    }
+
+    fn into_response(self, next_cursor: Option<&String>) -> Response {
+        #[derive(Serialize)]
+        struct Body {
+            servers: Vec<Box<RawValue>>,
+            metadata: Value,
+        }
+        let metadata = object(&json!({"count": self.entries.len(), "nextCursor": next_cursor}));
+        Response::json(&Body { servers: self.entries, metadata: metadata.into() })
+    }
 }
 
 fn entry(context: &Context<'_>, server: &Server, version: &Version) -> Result<Value, ApiError> {
@@ -147,7 +189,7 @@ impl Operate for ReadMcpRegistry {
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
         match self.read(context) {
-            Ok(body) => Step::Respond(Response::json(&body)),
+            Ok(response) => Step::Respond(response),
             Err(error) if error.status == StatusCode::NOT_FOUND => {
                 let (kind, body) = (Some(response::JSON), r#"{"error":"Server not found"}"#);
                 Step::Respond(Response::Http(response::http(error.status, kind, body)))

@@ -17,6 +17,16 @@ use serde::Deserialize;
 use serde_json::Value;
 use std::sync::Arc;
 
+/// Maximum size of the index of a server. Every list reads all indexes of its namespace.
+const INDEX_BYTES_MAX: usize = 128 << 10;
+/// Maximum number of versions in a stored index. It is above the limit for new versions, because a server that was migrated
+/// from Nacos can have more.
+const STORED_VERSIONS_MAX: usize = 1_000;
+/// Maximum size of all endpoints of a version. Each frontend repeats its texts for every instance.
+const ENDPOINTS_BYTES_MAX: usize = 4 << 20;
+/// Size of an endpoint without its path, protocol and headers.
+const ENDPOINT_BYTES: usize = 256;
+
 const INDEX_GROUP: &str = "mcp-server-versions";
 const ENDPOINT_GROUP: &str = "mcp-endpoints";
 const TAG: &str = "nacos.internal.config=mcp";
@@ -116,7 +126,14 @@ pub(super) struct Server {
 
 impl Server {
     fn of(entry: &Entry) -> Result<Self, ApiError> {
+        // The config API can write any content, so the limits are checked here, too.
+        if entry.content.len() > INDEX_BYTES_MAX {
+            return Err(store::damaged(&entry.key, "it is too large"));
+        }
         let mut index: Index = store::parse(entry)?;
+        if index.version_details.len() > STORED_VERSIONS_MAX {
+            return Err(store::damaged(&entry.key, "it has too many versions"));
+        }
         // Permissions are checked by keys, so the content must not lead to the configs of another server.
         if index_key(&entry.key.namespace, &index.id) != entry.key {
             return Err(store::damaged(&entry.key, "its `id` differs from its data id"));
@@ -139,6 +156,18 @@ impl Server {
     /// Key of one config of a version.
     pub(super) fn key(&self, group: &str, version: &str) -> ConfigKey {
         store::key(&self.namespace, group, &format!("{}-{version}-{group}.json", self.index.id))
+    }
+
+    /// Refuses a version that could not be read afterwards.
+    pub(super) fn check_size(&self, specification: &Specification) -> Result<(), ApiError> {
+        let remote = &specification.remote_server_config;
+        if store::to_text(&self.index).len() + store::to_text(remote).len() <= INDEX_BYTES_MAX / 2 {
+            return Ok(());
+        }
+        let limit = INDEX_BYTES_MAX / 2;
+        Err(ApiError::plain(format!(
+            "the description and remoteServerConfig of the MCP server have more than {limit} bytes: shorten them"
+        )))
     }
 
     /// Stores the index, or removes it if it has no versions. Fails if the stored index has changed meanwhile.
@@ -199,15 +228,34 @@ pub(super) fn deregistrations(
         .collect()
 }
 
+/// Remaining bytes for the endpoints of a version.
+struct Budget(usize);
+
+impl Budget {
+    /// Must be called before `count` endpoints with these texts are created.
+    fn spend(&mut self, count: usize, texts: &impl serde::Serialize) -> Result<(), ApiError> {
+        let bytes = count.max(1).saturating_mul(ENDPOINT_BYTES + store::to_text(texts).len());
+        self.0 = self.0.checked_sub(bytes).ok_or_else(|| {
+            ApiError::plain(format!(
+                "the endpoints of the MCP server have more than {ENDPOINTS_BYTES_MAX} bytes: use fewer frontends or a shorter path"
+            ))
+        })?;
+        Ok(())
+    }
+}
+
 /// Enabled instances of a service, as endpoints with this path.
 fn endpoints_of(
     context: &Context<'_>,
     service: &ServiceRef,
     path: Option<&String>,
+    budget: &mut Budget,
 ) -> Result<Vec<Endpoint>, ApiError> {
     let key = service.key();
     store::authorize(context, Action::Read, &resource(&key))?;
     let view = context.views.service(&key);
+    let instances = view.as_ref().map_or(0, |view| view.instances.len());
+    budget.spend(instances, &(&service.transport_protocol, path))?;
     let enabled = view.iter().flat_map(|view| view.instances.iter()).filter(|it| it.enabled);
     let endpoints = enabled.map(|instance| Endpoint {
         protocol: service.transport_protocol.clone(),
@@ -228,17 +276,22 @@ pub(super) fn endpoints(
     let Some(remote) = &specification.remote_server_config else {
         return Ok((backends, frontends));
     };
+    let budget = &mut Budget(ENDPOINTS_BYTES_MAX);
     if let Some(service) = &remote.service_ref {
-        backends = endpoints_of(context, service, remote.export_path.as_ref())?;
+        backends = endpoints_of(context, service, remote.export_path.as_ref(), budget)?;
     }
     for front in remote.front_endpoint_config_list.iter().flatten() {
         let found = match &front.endpoint_data {
             Value::String(address) if !address.is_empty() => vec![at_address(front, address)],
             data => match ServiceRef::deserialize(data) {
-                Ok(service) => endpoints_of(context, &service, None)?,
-                Err(_) => backends.clone(),
+                Ok(service) => endpoints_of(context, &service, None, budget)?,
+                Err(_) => {
+                    budget.spend(backends.len(), &backends.first())?;
+                    backends.clone()
+                }
             },
         };
+        budget.spend(found.len(), front)?;
         frontends.extend(found.into_iter().map(|endpoint| Endpoint {
             protocol: front.protocol.clone().or(endpoint.protocol),
             path: front.path.clone().or(endpoint.path),

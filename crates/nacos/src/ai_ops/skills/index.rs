@@ -41,9 +41,12 @@ pub(super) struct Version {
 /// Key of the index of a skill.
 pub(super) fn key(namespace: &Arc<str>, name: &str) -> Result<ConfigKey, ApiError> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-    if !(1..=NAME_CHARS_MAX).contains(&name.len()) || !name.chars().all(is_allowed) {
+    if !(1..=NAME_CHARS_MAX).contains(&name.len())
+        || !name.chars().all(is_allowed)
+        || name.starts_with('.')
+    {
         return Err(ApiError::plain(format!(
-            "the name of the skill is illegal: use 1 to {NAME_CHARS_MAX} letters, digits, `-`, `_` or `.`"
+            "the name of the skill is illegal: use 1 to {NAME_CHARS_MAX} letters, digits, `-`, `_` or `.`, and no `.` at the start"
         )));
     }
     Ok(store::key(namespace, INDEX_GROUP, name))

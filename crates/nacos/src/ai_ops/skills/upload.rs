@@ -26,6 +26,8 @@ use std::sync::Arc;
 const SKILL_BYTES_MAX: usize = 7 << 20;
 /// Maximum number of files in a skill, as in Nacos.
 const SKILL_FILES_MAX: usize = 500;
+/// Maximum size of `SKILL.md`. It is read before the permission is checked, because it contains the name.
+const MANIFEST_BYTES_MAX: u64 = 1 << 20;
 /// Lists show at most this part of a description or a commit message.
 const TEXT_CHARS_MAX: usize = 1024;
 
@@ -61,6 +63,9 @@ impl Manifest {
         let at_top = archive.names().position(|name| &**name == "SKILL.md");
         let is_in_folder = |name: &Arc<str>| matches!(name.split_once('/'), Some((_, "SKILL.md")));
         let position = at_top.or_else(|| archive.names().position(is_in_folder));
+        if position.and_then(|position| archive.size(position)) > Some(MANIFEST_BYTES_MAX) {
+            return Err(ApiError::plain("SKILL.md has more than 1 MiB: move text to other files"));
+        }
         let text = position.and_then(|position| archive.content(position)).ok_or_else(|| {
             ApiError::plain(
                 "the archive has no SKILL.md in UTF-8: put it at the top, or into a folder there",

@@ -120,8 +120,8 @@ def start_ours(data, scratch, prefix=()):
     return start([*prefix, binary, *TRINE.split(), "--data", data, "--listen-redis", f"127.0.0.1:{free_port()}"], scratch)
 
 
-def start_theirs(binary, directory, scratch, *options):
-    return start([binary, "--save", "", "--dir", directory, *options, "--port", str(free_port())], scratch)
+def start_theirs(binary, directory, scratch, *options, prefix=()):
+    return start([*prefix, binary, "--save", "", "--dir", directory, *options, "--port", str(free_port())], scratch)
 
 
 def exchange_files(binary, scratch):

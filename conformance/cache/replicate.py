@@ -1,7 +1,7 @@
 """Replicates values between the cache and other servers, in both directions: `replicate.py [--quick] SERVER...`, for example `replicate.py redis-server`.
 
 Clients write during the transfer of the keys. Then the connection breaks, and at last the two servers exchange their roles. After each step, all
-keys, values and expiry times must be equal. The clock of the cache is an hour behind in one run, and an hour ahead in another one,
+keys, values and expiry times must be equal. The clock of the other server is an hour behind in one run, and an hour ahead in another one,
 which needs the package libfaketime. `--quick` leaves out the first run. TRINE_BIN is the server's binary. `python/run --prepare` installs the client library into python/.venv.
 """
 
@@ -18,7 +18,7 @@ from exchange import all_content, fill, start_ours, start_theirs, stop
 
 PATIENCE = 60
 WRITERS = 3
-# Seconds by which the clock of the cache differs from that of the other server.
+# Seconds by which the clock of the other server differs from that of the cache.
 SKEWS = (-3600, 3600)
 
 
@@ -110,11 +110,12 @@ def replicate(primary, replica):
     return results, primary.info("stats")["sync_full"] + replica.info("stats")["sync_full"]
 
 
-def start_skewed(skew, scratch):
-    """Starts the cache with a wrong wall clock."""
+def start_skewed(binary, skew, scratch):
+    """Starts the other server with a wrong wall clock. The binary of Trine is static, so libfaketime cannot change its clock."""
     libraries = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1") or sys.exit("install the package libfaketime")
-    environment = ["env", f"LD_PRELOAD={libraries[0]}", f"FAKETIME={skew:+}", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
-    process, client = start_ours(f"{scratch}/data", scratch, environment)
+    # With the allocator of the C library, because libfaketime deadlocks with the jemalloc of Debian's Redis.
+    environment = ["env", f"LD_PRELOAD={libraries[0]}:libc.so.6", f"FAKETIME={skew:+}", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+    process, client = start_theirs(binary, scratch, scratch, prefix=environment)
     if abs(client.time()[0] - time.time() - skew) > PATIENCE:
         stop(process)
         sys.exit("libfaketime has not changed the clock")
@@ -127,8 +128,8 @@ def main():
     for binary in (argument for argument in sys.argv[1:] if argument != "--quick"):
         for direction, skew in itertools.product(("to the cache", "from the cache"), skews):
             with tempfile.TemporaryDirectory() as scratch:
-                our_process, ours = start_skewed(skew, scratch)
-                their_process, theirs = start_theirs(binary, scratch, scratch)
+                our_process, ours = start_ours(f"{scratch}/data", scratch)
+                their_process, theirs = start_skewed(binary, skew, scratch)
                 facts = theirs.info("server")
                 name = f"{facts.get('server_name', 'redis')} {facts.get('valkey_version', facts['redis_version'])}"
                 began = time.monotonic()

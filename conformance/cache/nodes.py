@@ -112,14 +112,14 @@ def free_port():
 
 
 def until(condition):
-    """Waits until a condition holds."""
+    """Waits until a condition holds, and returns its value."""
     end = time.monotonic() + STEP_SECONDS_MAX
     while True:
         error = None
         try:
-            if condition():
-                return
-        except (redis.RedisError, OSError, subprocess.CalledProcessError) as failed:
+            if value := condition():
+                return value
+        except (redis.RedisError, redis.exceptions.RedisClusterException, OSError, subprocess.CalledProcessError) as failed:
             error = failed
         if time.monotonic() > end:
             raise TimeoutError(f"not reached within {STEP_SECONDS_MAX} s") from error
@@ -162,7 +162,8 @@ def create(*primaries):
 
 
 def cluster_client(node):
-    return RedisCluster(startup_nodes=[ClusterNode(node.host, node.port)])
+    """After a failover, a node can know for a moment that the old primary is a replica, but not who owns its slots."""
+    return until(lambda: RedisCluster(startup_nodes=[ClusterNode(node.host, node.port)]))
 
 
 def replicate(replica, primary, through=None):

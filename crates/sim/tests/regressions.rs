@@ -243,3 +243,11 @@ fn restored_disk_has_no_record_of_clock_ahead() {
     let report = run(24_886_035, None, false);
     assert!(report.passed(), "{report}");
 }
+
+/// The simulator wrongly reported a missing instance. A network cut had delayed a push for 3 s, and the instance was
+/// registered in that time.
+#[test]
+fn push_that_a_cut_delays_may_be_old() {
+    let report = run_drill(28_971_007, 3, &Drill::LOCKS, None, false);
+    assert!(report.passed(), "{report}");
+}

@@ -6,6 +6,8 @@ use crate::{history::Event, world::Endpoint};
 use base::{Duration, Instant};
 use std::collections::BTreeMap;
 
+/// Maximum age of a pushed list without network faults: longest push window, one network latency, margin.
+const PUSH_AGE: Duration = Duration::from_secs(2);
 /// Time from the end of a fault until two nodes have the same data again: reconnecting (at most 5 s
 /// between attempts), then two rounds of digests and their deltas.
 pub(crate) const CONVERGE_TIME: Duration = Duration::from_secs(12);
@@ -279,6 +281,18 @@ impl FaultPeriods {
 
     pub(crate) fn client_cuts(&self) -> impl Iterator<Item = Span> {
         self.client_cuts.iter().copied()
+    }
+
+    /// Earliest time at which a list that a client receives as a push at `at` can have been current. A cut holds a push
+    /// back until it is mended.
+    pub(crate) fn oldest_push(&self, at: Instant) -> Instant {
+        self.client_cuts.iter().rev().fold(instant_before(at, PUSH_AGE), |oldest, cut| {
+            if cut.overlaps(oldest, at) {
+                oldest.min(instant_before(cut.from, PUSH_AGE))
+            } else {
+                oldest
+            }
+        })
     }
 
     /// Whether any client was cut off from a machine between these moments.

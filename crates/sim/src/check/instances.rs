@@ -36,8 +36,6 @@ const UNREACHABLE_OWNER_TIME_MIN: Duration = Duration::from_secs(9);
 /// Maximum time that a node lists the records of an unreachable node: orphan time and one digest
 /// round.
 const UNREACHABLE_OWNER_TIME_MAX: Duration = Duration::from_secs(18);
-/// Maximum age of a pushed list: longest push window, one network latency, margin.
-const PUSH_AGE: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Change {
@@ -229,7 +227,7 @@ impl InstanceHistory {
                 });
             }
             ClientEvent::Pushed(list) => {
-                let from = instant_before(at, PUSH_AGE);
+                let from = self.faults.oldest_push(at);
                 let (client, list) = (Some(client), list.clone());
                 self.lists.push(ObservedList {
                     client,

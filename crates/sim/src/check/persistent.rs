@@ -10,9 +10,6 @@ use crate::history::{ClientEvent, Event, Instance, PersistentStep, ServiceList};
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum age of a pushed list: longest push window, one network latency, margin.
-const PUSH_AGE: Duration = Duration::from_secs(2);
-
 /// Maximum time from an acknowledgement to the lists of all other nodes.
 const SPREAD_TIME: Duration = Duration::from_secs(2);
 
@@ -50,7 +47,7 @@ pub(crate) fn check(history: &History) -> Findings {
                 (*machine, vec![(*requested, list)])
             }
             Event::Client { machine, event: ClientEvent::Pushed(list), .. } => {
-                (*machine, vec![(instant_before(*at, PUSH_AGE), list)])
+                (*machine, vec![(faults.oldest_push(*at), list)])
             }
             _ => continue,
         };

@@ -118,7 +118,7 @@ pub struct Gap {
 }
 
 impl Gap {
-    /// Gap for an item that the source has listed, but then reported as missing.
+    /// Records an item that cannot be copied: the source has listed it, but then reported it as missing.
     pub(crate) fn of_removed(data: String) -> Self {
         let reason = "the source lists it, but answers that it does not exist".to_owned();
         Self { data, reason, is_normal: false }

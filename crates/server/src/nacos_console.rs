@@ -135,7 +135,7 @@ impl NacosConsole {
             // A stricter policy would break these consoles, because they use inline scripts and `eval`.
             (header::CONTENT_SECURITY_POLICY, "frame-ancestors 'none'"),
             (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
-            // The links of exports contain the token, so other sites must not receive any address.
+            // Sends no referrer to other sites, because the URL of an export contains the login token.
             (header::REFERRER_POLICY, "same-origin"),
         ] {
             response.headers_mut().insert(name, HeaderValue::from_static(value));

@@ -20,7 +20,7 @@ pub(super) fn key(namespace: &Arc<str>, group: &str, data_id: &str) -> ConfigKey
     ConfigKey { namespace: namespace.clone(), group: group.into(), data_id: data_id.into() }
 }
 
-/// Requires a permission for a config, and current views. Changes need them too, because they start with a read.
+/// Requires a permission for a config, and linearizable views. This includes writes, because each begins with a read.
 pub(super) fn requirement(action: Action, key: &ConfigKey) -> Requirement {
     let (resources, consistency) = (vec![resource(key)], Consistency::Linearizable);
     Requirement::Permission { action, resources, consistency }

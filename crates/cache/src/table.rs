@@ -7,6 +7,7 @@ mod entries;
 mod parts;
 mod walk;
 
+pub(crate) use parts::IntoSegments;
 pub(crate) use walk::ReadCursor;
 
 use crate::{

@@ -4,6 +4,8 @@ use crate::{object::Object, value::Value};
 
 /// Larger values are freed step by step.
 const AT_ONCE_BYTES: usize = 64 * 1024;
+/// Size of an allocation that glibc cannot serve from its caches of small blocks.
+const UNCACHED_BYTES: usize = 4096;
 
 /// A part of a removed value.
 pub(crate) trait Part: Send {
@@ -35,9 +37,15 @@ impl Trash {
 
     /// Frees up to `count` parts.
     pub fn free(&mut self, count: usize) {
+        if self.is_empty() {
+            return;
+        }
         for _ in 0..count {
-            let Some(part) = self.parts.pop() else { return };
+            let Some(part) = self.parts.pop() else { break };
             part.free(self);
         }
+        // glibc sorts all freed blocks during the next uncached allocation. Without this one, a later command would pay
+        // for the blocks of the whole value at once.
+        std::hint::black_box(Vec::<u8>::with_capacity(UNCACHED_BYTES));
     }
 }

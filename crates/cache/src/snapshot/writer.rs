@@ -1,25 +1,31 @@
 use crate::{
     keyspace::Tables,
-    segment::{Entry, NEVER},
+    segment::{Entry, NEVER, Segment},
     store::Store,
-    table::ReadCursor,
+    table::{IntoSegments, ReadCursor},
     value::Value,
 };
 use rdb::{Dialect, FileWriter};
+use triomphe::Arc;
 
 /// Minimum size of a part of the file. Only the last part can be smaller.
 const PART_BYTES: usize = 64 * 1024;
 
-/// Writes all keys as they were at one moment, while the store runs further commands. Until the file is complete,
-/// changed parts of the store are in memory twice.
+/// Writes all keys as they were at one moment, while the store runs further commands. A segment that the store
+/// changes is in memory twice until it is written.
+///
+/// The writer releases each segment as soon as it is written. Releasing a large table at once would stop the store,
+/// because the store's next allocation must sort all the freed blocks.
 #[derive(Clone)]
 pub struct SnapshotWriter {
-    /// Groups of slots that are not finished. The current group is the last element.
+    /// Groups of slots that were not begun. The next group is the last element.
     tables: Vec<Tables>,
-    /// Current slot in the current group.
-    slot: usize,
-    /// The next key of the slot.
-    key: ReadCursor,
+    /// Segments of the current group that were not begun.
+    segments: IntoSegments<Value>,
+    /// The current segment.
+    segment: Arc<Segment<Value>>,
+    /// Number of completely written keys of the current segment.
+    written: usize,
     /// The next element, if a value is only partly written.
     element: Option<ReadCursor>,
     dialect: Dialect,
@@ -39,8 +45,9 @@ impl Store {
         tables.reverse();
         SnapshotWriter {
             tables,
-            slot: 0,
-            key: ReadCursor::default(),
+            segments: IntoSegments::new(&[]),
+            segment: Arc::default(),
+            written: 0,
             element: None,
             dialect,
             file: Some(file),
@@ -71,22 +78,10 @@ impl SnapshotWriter {
             return Some(format!("${length}\r\n").into_bytes());
         }
         let mut file = self.file.take()?;
-        while let Some(tables) = self.tables.last() {
-            let Some(table) = tables.get(self.slot) else {
-                self.tables.pop();
-                self.slot = 0;
-                continue;
-            };
-            // The key stays the current one until the last element of its value is written.
-            let mut next = self.key;
-            let Some(entry) = table.next_entry(&mut next) else {
-                (self.slot, self.key) = (self.slot + 1, ReadCursor::default());
-                continue;
-            };
+        while self.find_key().is_some() {
+            let entry = self.segment.entry(self.written);
             self.element = write_entry(&mut file, &entry, self.element, self.dialect);
-            if self.element.is_none() {
-                self.key = next;
-            }
+            self.written += usize::from(self.element.is_none());
             if file.output().len() >= PART_BYTES {
                 let part = file.take_part();
                 self.file = Some(file);
@@ -94,6 +89,17 @@ impl SnapshotWriter {
             }
         }
         Some(file.end())
+    }
+
+    /// Moves to the next segment until the current one has a key left. Returns `None` if all keys are written.
+    fn find_key(&mut self) -> Option<()> {
+        while self.written == self.segment.len() {
+            match self.segments.next() {
+                Some(segment) => (self.segment, self.written) = (segment, 0),
+                None => self.segments = IntoSegments::new(&self.tables.pop()?),
+            }
+        }
+        Some(())
     }
 }
 

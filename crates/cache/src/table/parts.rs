@@ -1,11 +1,40 @@
-//! Freeing a removed table part by part.
+//! Releases tables part by part: removed tables, and the tables of a snapshot.
 
 use super::{Node, Table};
 use crate::{
     object::Object,
+    segment::Segment,
     trash::{Part, Trash},
 };
 use triomphe::Arc;
+
+/// Segments of tables, in order. The iterator keeps no reference to a segment that it has returned.
+#[derive(Clone)]
+pub(crate) struct IntoSegments<V> {
+    /// Nodes that were not visited yet. The next one is the last element.
+    nodes: Vec<Node<V>>,
+}
+
+impl<V: Object> IntoSegments<V> {
+    pub fn new(tables: &[Table<V>]) -> Self {
+        Self { nodes: tables.iter().rev().filter_map(|table| table.root.clone()).collect() }
+    }
+}
+
+impl<V: Object> Iterator for IntoSegments<V> {
+    type Item = Arc<Segment<V>>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            match self.nodes.pop()? {
+                Node::Leaf(segment) => return Some(segment),
+                Node::Branch(branch) => {
+                    self.nodes.extend(branch.children.iter().rev().map(|child| child.node.clone()));
+                }
+            }
+        }
+    }
+}
 
 impl<V: Object + Send + Sync + 'static> Part for Table<V> {
     fn free(self: Box<Self>, trash: &mut Trash) {
@@ -27,5 +56,30 @@ impl<V: Object + Send + Sync + 'static> Part for Node<V> {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        access::Access,
+        location::KeyHasher,
+        segment::{Content, NEVER},
+        value::Text,
+    };
+    use base::Rng;
+
+    #[test]
+    fn returned_segments_are_not_kept() {
+        let hasher = KeyHasher::new(&mut Rng::from_seed([1; 32]));
+        let mut table = Table::<Text>::default();
+        for key in (0..20_000_u32).map(u32::to_le_bytes) {
+            let content = Content::Bytes(b"");
+            table.set(hasher.locate(&key), &key, content, NEVER, Access::default(), &hasher);
+        }
+        let segments = IntoSegments::new(&[table]);
+        let lengths = segments.map(|segment| Arc::try_unwrap(segment).map_or(0, |own| own.len()));
+        assert_eq!(lengths.sum::<usize>(), 20_000);
     }
 }

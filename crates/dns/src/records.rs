@@ -44,10 +44,11 @@ impl Zone {
         };
         usable.sort_by_key(identity);
         usable.dedup_by_key(|entry| identity(entry));
+        let scale = weight_scale(usable.iter().map(|(_, instance)| instance.weight));
         let chosen = (0..usable.len().min(RECORDS_MAX))
             .map(|_| usable.swap_remove(rng.below(usable.len() as u64) as usize));
         let answer = |(ip, instance)| match kind {
-            TYPE::SRV => self.service_record(name, ip, instance),
+            TYPE::SRV => self.service_record(name, ip, instance, scale),
             _ => self.address(name, ip),
         };
         chosen.map(answer).collect()
@@ -61,10 +62,16 @@ impl Zone {
         Answer { record: self.record(name, data), additional: None }
     }
 
-    fn service_record(&self, name: &Name<'static>, ip: IpAddr, instance: &Instance) -> Answer {
+    fn service_record(
+        &self,
+        name: &Name<'static>,
+        ip: IpAddr,
+        instance: &Instance,
+        scale: f64,
+    ) -> Answer {
         let target = self.name(Some(&target_label(ip)));
         let additional = Some(self.address(&target, ip).record);
-        let weight = (instance.weight as u16).max(1);
+        let weight = ((instance.weight * scale).round() as u16).max(1);
         let data = RData::SRV(SRV { priority: 0, weight, port: instance.port, target });
         Answer { record: self.record(name, data), additional }
     }
@@ -93,6 +100,14 @@ impl Zone {
         let labels: Vec<_> = labels.map(|label| Label::new_unchecked(label.as_bytes())).collect();
         Name::new_with_labels(&labels).into_owned()
     }
+}
+
+/// Factor for the weights of a service. SRV records have only whole weights, so fractions are scaled up to keep their
+/// proportions. Nacos cuts them off, which gives a canary with the weight 0.01 an equal share.
+fn weight_scale(weights: impl Iterator<Item = f64> + Clone) -> f64 {
+    const LARGEST_SCALED: f64 = 10_000.0;
+    let are_whole = weights.clone().all(|weight| weight.fract() == 0.0);
+    if are_whole { 1.0 } else { LARGEST_SCALED / weights.fold(0.0, f64::max) }
 }
 
 pub(crate) fn address_type(ip: IpAddr) -> TYPE {

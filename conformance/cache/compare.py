@@ -17,7 +17,7 @@ COMMANDS = 2000
 UNORDERED = {"KEYS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "HGETALL", "HKEYS", "HVALS"}
 # Share of the commands that get a key of another type, and of those that get a wrong argument.
 WRONG_TYPE, WRONG_ARGUMENT = 0.05, 0.1
-TYPES = ("string", "list", "set", "zset", "hash", "counters")
+TYPES = ("string", "list", "set", "zset", "hash", "counters", "places")
 VALUES = {
     "word": ["a", "b", "c", "d", "e", "7", "-3", "", "x" * 70],
     "index": ["0", "1", "2", "5", "-1", "-2", "-100", "100"],
@@ -26,6 +26,9 @@ VALUES = {
     "score": ["0", "1", "1.5", "-2.25", "0.1", "1e10", "inf", "-inf"],
     "float": ["1", "1.5", "-2.25", "0.1", "3e3"],
     "bound": ["-inf", "+inf", "0", "(1", "1.5", "(0.1"],
+    "longitude": ["13.361389", "15.087269", "-73.9733487", "0", "179.5", "-179.5"],
+    "latitude": ["38.115556", "37.502669", "40.7648057", "0", "-84"],
+    "length": ["0", "200", "5000", "1e5"],
     "time": [str(FAR), str(FAR + 1500), "1"],
     "wrong": ["", "nonsense", "-1", "1.5", "99999999999999999999"],
 }

@@ -99,6 +99,11 @@ impl PubSub {
         of_kind.map(|(_, name)| name).filter(|name| glob::matches(pattern, name)).cloned().collect()
     }
 
+    /// Number of channels or patterns that have subscribers.
+    pub fn count(&self, kind: Subscription) -> usize {
+        self.subscribers.keys().filter(|(of, _)| *of == kind).count()
+    }
+
     /// Number of subscribers of a channel or pattern.
     pub fn subscribers(&self, kind: Subscription, name: &[u8]) -> usize {
         self.subscribers.get(&(kind, name.into())).map_or(0, BTreeSet::len)

@@ -106,7 +106,11 @@ impl<'a> Reply<'a> {
 
     /// A floating point number. RESP2 clients receive a string.
     pub fn double(&mut self, number: f64) {
-        let text = format_double(number);
+        self.decimal(&format_double(number));
+    }
+
+    /// A floating point number that is already formatted. RESP2 clients receive a string.
+    pub(crate) fn decimal(&mut self, text: &str) {
         match self.protocol {
             Protocol::V2 => self.bulk(text.as_bytes()),
             Protocol::V3 => {

@@ -8,8 +8,8 @@ use cache::{LogReader, Store};
 use common::run;
 use proptest::prelude::*;
 
-/// Commands whose effect can be another command, and commands that prepare keys for them. `H`, `S` and `T` are keys of
-/// one type, `K` is any key, `m` a member, `n` a number and `ms` a short time.
+/// Commands whose effect can be another command, and commands that prepare keys for them. `G`, `H`, `S` and `T` are keys
+/// of one type, `K` is any key, `m` a member, `n` a number and `ms` a short time.
 const COMMANDS: &[&str] = &[
     "hset H m n m n",
     "hset H m n",
@@ -37,6 +37,9 @@ const COMMANDS: &[&str] = &[
     "sinterstore S S S",
     "sunionstore S S S",
     "sdiffstore S S S",
+    "geoadd G n 1.5 m 2.5 n m",
+    "geosearchstore G G fromlonlat n 0 byradius 5000 km count 2 any storedist",
+    "georadiusbymember G m 3000 km store G",
     "set T n px ms",
     "set T n",
     "incrbyfloat T 0.1",
@@ -55,6 +58,7 @@ fn any_command() -> impl Strategy<Value = String> {
         let mut choices = choices.into_iter();
         let mut next = |limit| choices.next().unwrap_or_default() % limit;
         let words = template.split(' ').map(|word| match word {
+            "G" => format!("geo{}", next(2)),
             "H" => format!("hash{}", next(2)),
             "S" => format!("set{}", next(3)),
             "T" => format!("text{}", next(2)),
@@ -68,7 +72,8 @@ fn any_command() -> impl Strategy<Value = String> {
     })
 }
 
-const KEYS: [&str; 7] = ["hash0", "hash1", "set0", "set1", "set2", "text0", "text1"];
+const KEYS: [&str; 9] =
+    ["geo0", "geo1", "hash0", "hash1", "set0", "set1", "set2", "text0", "text1"];
 
 fn run_line(store: &mut Store, line: &str) -> String {
     String::from_utf8(run(store, line.split(' ').map(str::as_bytes))).expect("text")
@@ -79,6 +84,7 @@ fn content(store: &mut Store, key: &str) -> Vec<String> {
     let mut content = vec![run_line(store, &format!("type {key}"))];
     content.push(run_line(store, &format!("pexpiretime {key}")));
     content.push(run_line(store, &format!("get {key}")));
+    content.push(run_line(store, &format!("zrange {key} 0 -1 withscores")));
     let members = run_line(store, &format!("smembers {key}"));
     let mut members: Vec<_> = members.lines().map(str::to_owned).collect();
     members.sort();

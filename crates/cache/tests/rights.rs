@@ -31,3 +31,17 @@ fn scan_returns_only_keys_that_the_user_may_read() {
     assert!(!found.contains("other") && !found.contains("write"), "{found}");
     assert!(run(&mut store, &user, "randomkey").starts_with("-NOPERM"));
 }
+
+/// The check of rights finds the key after the first `STORE`, so a second destination must be refused.
+#[test]
+fn georadius_stores_only_in_a_checked_key() {
+    let mut store = Store::new(Now::START, Rng::from_seed([1; 32]));
+    let patterns = vec![(b"app:*"[..].into(), Use { reads: true, writes: true })];
+    let user = Arc::new(Rights { is_administrator: false, patterns });
+    run(&mut store, &user, "geoadd app:1 1 1 here");
+    let mut search =
+        |options| run(&mut store, &user, &format!("georadius app:1 1 1 1 km {options}"));
+    assert_eq!(search("store app:2"), ":1\r\n");
+    assert!(search("storedist other").starts_with("-NOPERM"));
+    assert_eq!(search("store app:2 store other"), "-ERR syntax error\r\n");
+}

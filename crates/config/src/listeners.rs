@@ -22,7 +22,7 @@ pub(crate) type Listener = (ConnectionId, u64);
 struct ListenedKey {
     /// Md5 of the content that the client has: sent with its latest `Listen` for this key, or received since then.
     held_md5: Arc<str>,
-    /// Md5 of the version that the client should have. The client was notified of every change.
+    /// Md5 of the version that the client should have. Each change of this md5 causes a notification to the client.
     md5: Arc<str>,
     /// As given in the latest `Listen` for this key.
     audience: Arc<Audience>,
@@ -142,8 +142,8 @@ impl Listeners {
             .collect()
     }
 
-    /// Keys that the clients at an address listen to. If several clients listen to a key, the md5 is that of the first
-    /// client. A listener has the same address for all its keys, so only its first key is checked.
+    /// Keys that the clients at `address` listen to, each with an md5. If several clients listen to a key, the first client's
+    /// md5 is returned. The address is read from a listener's first key, because all its keys have the same address.
     pub fn at(&self, address: &str) -> Vec<(ConfigKey, Arc<str>)> {
         let mut shown = BTreeMap::new();
         for keys in self.by_listener.values() {

@@ -172,8 +172,8 @@ pub enum Command {
         /// Wall clock, as in `Publish`.
         at_ms: u64,
     },
-    /// Replicated form of `Request::PublishMany` if no change has a non-empty `cas_md5`. Only log entries of older
-    /// builds have a non-empty one here; for a config that does not exist, that condition always holds.
+    /// Replicated form of `Request::PublishMany` if every `cas_md5` is absent or empty. Log entries of older builds may still
+    /// contain a non-empty `cas_md5`. In this variant, the CAS check always passes for a config that does not exist.
     PublishMany {
         changes: Vec<StampedChange>,
         author: Author,

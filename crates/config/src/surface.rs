@@ -36,7 +36,7 @@ pub enum Input {
     },
     /// Whether this node is the leader. Must be sent after every change.
     Leads(bool),
-    /// A command was applied. If it began a step of a rollout, the time of the step starts now.
+    /// A command was applied. If the command began a rollout step, the timer of that step starts now.
     Applied,
     /// Answer to an `Effect::Observe`.
     Observed {

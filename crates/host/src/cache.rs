@@ -1,4 +1,4 @@
-//! Requests of clients to the cache, whose stores belong to the server around the host.
+//! Queue of client requests to the cache. The `server` crate owns the stores, so the host only passes the requests on.
 
 use crate::{Host, Signal, mutex::lock, session::AnySlot};
 use base::{ConnectionId, Now, RequestId};

@@ -1,4 +1,4 @@
-//! Requests of clients to reload the settings, which belong to the server around the host.
+//! Queue of client requests to reload the settings. The `server` crate owns the settings and performs the reload.
 
 use crate::{Host, Signal, mutex::lock, session::AnySlot};
 use base::{ConnectionId, Now, RequestId};

@@ -37,8 +37,8 @@ impl Requirement {
         Self::Permission { action: Action::Read, resources: vec![resource], consistency }
     }
 
-    /// Requires the permission to write. The views only serve to check the permission, so stale ones suffice; the plane
-    /// orders the write.
+    /// Requires the permission to write. Stale views suffice, because they are read only for the permission check.
+    /// The write itself is ordered by the plane.
     pub(crate) fn write(resource: Resource) -> Self {
         Self::Permission {
             action: Action::Write,

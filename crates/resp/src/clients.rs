@@ -7,7 +7,7 @@
 use crate::{
     accounts::{AccountReply, AccountRequest},
     input::Scratch,
-    server::{Facts, LOGIN_TIMEOUT, Server},
+    server::{Facts, LOGIN_TIMEOUT, ResourceUsage, Server},
     session::{Replies, Session, Waits},
     tracking::{ForgottenKeys, Invalidation},
 };
@@ -84,7 +84,7 @@ impl Clients {
             session.login_due = self.server.expect_login(client);
         }
         self.server.sessions.insert(client, Some(Box::new(session)));
-        self.server.connections_accepted += 1;
+        self.server.traffic.connections_accepted += 1;
         client
     }
 
@@ -122,7 +122,7 @@ impl Clients {
             misses: lookups.misses,
             expired: store.expired_keys,
             evicted: store.evicted_keys,
-            commands: self.server.commands_processed,
+            commands: self.server.traffic.commands,
             connections: self.server.sessions.len() as u64,
             slots: view.map_or(slots::SLOTS, |view| view.slots_len) as u64,
             is_cluster_down: view.is_some_and(|view| !view.map.cluster_ok),
@@ -204,6 +204,16 @@ impl Clients {
         self.server.timing.clock = Some(Box::new(clock));
     }
 
+    /// Sets the function that `INFO` calls to show the usage of resources.
+    pub fn measure_usage(&mut self, read: impl Fn() -> ResourceUsage + 'static) {
+        self.server.read_usage = Box::new(read);
+    }
+
+    /// Counts a connection that was refused because of a limit.
+    pub fn count_rejected_connection(&mut self) {
+        self.server.traffic.connections_rejected += 1;
+    }
+
     /// CPU time of the longest turn since the start, or since `CONFIG RESETSTAT`.
     #[must_use]
     pub fn longest_turn(&self) -> Duration {
@@ -276,6 +286,7 @@ impl Clients {
 
     /// Runs the commands in received bytes.
     pub fn receive(&mut self, client: ClientId, input: &[u8]) {
+        self.server.traffic.input_bytes += input.len() as u64;
         self.step(client, |session, server, scratch, output| {
             session.last_active = server.store.now();
             session.receive(input, server, scratch, output);
@@ -508,6 +519,7 @@ impl Clients {
     /// connection must be closed after the earlier parts are sent.
     pub fn take_output(&mut self) -> Option<(ClientId, &[u8])> {
         let (client, range) = self.replies.pop_front()?;
+        self.server.traffic.output_bytes += range.len() as u64;
         Some((client, &self.output[range]))
     }
 }

@@ -11,6 +11,8 @@ const CODE_BYTES_MAX: usize = 32;
 pub(crate) struct ErrorCounts {
     pub total: u64,
     pub by_code: BTreeMap<String, u64>,
+    /// The last error reply to a call of the running script, or empty. It is not counted yet.
+    script_error: Vec<u8>,
 }
 
 impl ErrorCounts {
@@ -19,6 +21,22 @@ impl ErrorCounts {
     pub fn observe(&mut self, reply: &[u8]) {
         if let [b'-', text @ ..] = reply {
             self.count(text);
+        }
+    }
+
+    /// Counts the reply to a call of a script if it is an error. The last error is counted only when the script ends.
+    pub fn observe_script_call(&mut self, reply: &[u8]) {
+        if reply.first() == Some(&b'-') {
+            let earlier = std::mem::replace(&mut self.script_error, reply.to_vec());
+            self.observe(&earlier);
+        }
+    }
+
+    /// Counts the last error of a script's calls, unless `result` passes it on to the client, where it is counted.
+    pub fn end_script(&mut self, result: &[u8]) {
+        let error = std::mem::take(&mut self.script_error);
+        if !result.starts_with(error.trim_ascii_end()) {
+            self.observe(&error);
         }
     }
 

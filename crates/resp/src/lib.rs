@@ -31,4 +31,4 @@ pub use lua::LogLevel;
 pub use migration::{MigrationRequest, MigrationResult};
 pub use persistence::{FilesStatus, SaveRequest, SaveStatus};
 pub use replication::{FullSync, LinkRequest, ReplicationEvent, ReplicationStatus};
-pub use server::{Facts, LOGIN_TIMEOUT};
+pub use server::{Facts, LOGIN_TIMEOUT, ResourceUsage};

@@ -47,6 +47,29 @@ pub struct Facts {
     pub login: bool,
 }
 
+/// Resources that `INFO` shows.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ResourceUsage {
+    /// CPU time of the store's thread in the kernel.
+    pub system_time: Duration,
+    /// CPU time of the store's thread outside of the kernel.
+    pub user_time: Duration,
+    /// Resident memory of the whole process.
+    pub resident_bytes: u64,
+    /// Maximum number of connections to all ports of the node.
+    pub connections_max: usize,
+}
+
+/// Counters since the start, or since `CONFIG RESETSTAT`.
+#[derive(Debug, Default)]
+pub(crate) struct ClientTraffic {
+    pub connections_accepted: u64,
+    pub connections_rejected: u64,
+    pub commands: u64,
+    pub input_bytes: u64,
+    pub output_bytes: u64,
+}
+
 pub(crate) struct Server {
     pub store: Store,
     pub facts: Facts,
@@ -64,8 +87,9 @@ pub(crate) struct Server {
     /// Connections that must be closed because of `CLIENT KILL`.
     pub killed: Vec<ClientId>,
     pub started: Now,
-    pub connections_accepted: u64,
-    pub commands_processed: u64,
+    pub traffic: ClientTraffic,
+    /// Asks the operating system for the usage of resources. In simulations, it returns zeros.
+    pub read_usage: Box<dyn Fn() -> ResourceUsage>,
     pub errors: ErrorCounts,
     /// Settings without effect that clients have changed.
     pub overrides: Overrides,
@@ -103,8 +127,8 @@ impl Server {
             logins_due: VecDeque::new(),
             killed: Vec::new(),
             started: now,
-            connections_accepted: 0,
-            commands_processed: 0,
+            traffic: ClientTraffic::default(),
+            read_usage: Box::new(ResourceUsage::default),
             errors: ErrorCounts::default(),
             overrides: Overrides::new(),
             persistence: Persistence::default(),
@@ -121,6 +145,10 @@ impl Server {
             timing: Timing::default(),
             log: VecDeque::new(),
         }
+    }
+
+    pub fn usage(&self) -> ResourceUsage {
+        (self.read_usage)()
     }
 
     /// Whether some commands are refused. Checked for every command.

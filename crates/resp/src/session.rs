@@ -207,7 +207,7 @@ impl Session {
         if args.is_empty() {
             return;
         }
-        server.commands_processed += 1;
+        server.traffic.commands += 1;
         let start = output.len();
         if let Some(command) = command
             && command.is_built()
@@ -224,12 +224,12 @@ impl Session {
             if let Some(started) = started {
                 self.end_timing(command, args, started, server);
             }
+            server.timing.observe(command, args.len(), &output[start..]);
             server.errors.observe(&output[start..]);
             return server.store.serve_waiting();
         }
-        let result = self.dispatch(args, at, server, output);
-        if let Err(error) = result {
-            output.truncate(start);
+        if let Err(error) = self.dispatch(args, at, server, output) {
+            commands::resolve(args).into_iter().for_each(|it| server.timing.count_rejection(it));
             Reply::new(output, self.protocol()).error(&error);
         }
         server.errors.observe(&output[start..]);
@@ -256,6 +256,7 @@ impl Session {
             && server.cluster.as_mut().is_some_and(|member| member.serves(client, command, at, now))
     }
 
+    /// Runs or queues a request with all checks. Returns an error only if the request is refused before it runs.
     fn dispatch(
         &mut self,
         args: Arguments<'_>,
@@ -282,14 +283,14 @@ impl Session {
             Reply::new(output, self.protocol()).status("QUEUED");
             return Ok(());
         }
-        let result = self.execute(command, args, at, server, output);
+        self.execute(command, args, at, server, output);
         if let Some(tracking) = &mut self.tracking
             && !command.name.starts_with("client|")
             && self.transaction.is_none()
         {
             tracking.has_exception = false;
         }
-        result
+        Ok(())
     }
 
     /// Marks the transaction as failed because of a refused command, and returns the error for the client.
@@ -321,7 +322,7 @@ impl Session {
         }
     }
 
-    /// Runs a command of the connection or of the store, and measures it.
+    /// Runs a command of the connection or of the store, measures it, and appends its reply or error to `output`.
     pub fn execute(
         &mut self,
         command: &'static Command,
@@ -329,21 +330,24 @@ impl Session {
         at: KeyLocation,
         server: &mut Server,
         output: &mut Vec<u8>,
-    ) -> Result<(), CommandError> {
-        let started = server.timing.begin(command, args.len());
-        let result = self.execute_unmeasured(command, args, at, server, output);
+    ) {
+        let (start, started) = (output.len(), server.timing.begin(command, args.len()));
+        if let Err(error) = self.execute_unmeasured(command, args, at, server, output) {
+            output.truncate(start);
+            Reply::new(output, self.protocol()).error(&error);
+        }
         if self.waits == Some(Waits::Script)
             && let Some(running) = &mut server.scripts.running
         {
             let started = started.unwrap_or_else(|| server.timing.time());
             running.command.get_or_insert_with(|| (command, args.into(), started));
-            return result;
+            return;
         }
         if let Some(started) = started {
             self.end_timing(command, args, started, server);
         }
+        server.timing.observe(command, args.len(), &output[start..]);
         self.remember_keys(command, args, server);
-        result
     }
 
     fn end_timing(
@@ -477,6 +481,7 @@ impl Session {
                 running.command = Some((command, args, started));
             } else {
                 self.end_timing(command, args.borrow(), started, server);
+                server.timing.observe(command, args.borrow().len(), &output[start..]);
                 self.remember_keys(command, args.borrow(), server);
             }
         }

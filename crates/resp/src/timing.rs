@@ -45,8 +45,15 @@ pub(crate) struct SlowCommand {
 /// Number and durations of the calls of one command.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CommandStatistics {
+    /// Calls that have run, including the failed ones.
     pub calls: u64,
+    /// Calls that were refused before they ran.
+    pub rejected: u64,
+    /// Calls that have run and replied with an error.
+    pub failed: u64,
     pub measured: u64,
+    /// Total duration of the measured calls.
+    duration: Duration,
     buckets: [u32; BUCKETS],
 }
 
@@ -56,6 +63,12 @@ impl CommandStatistics {
         let bucket = (u64::BITS - (micros - 1).leading_zeros()) as usize;
         self.buckets[bucket.min(BUCKETS - 1)] += 1;
         self.measured += 1;
+        self.duration += duration;
+    }
+
+    /// Average duration of a call in microseconds.
+    pub fn mean_micros(&self) -> f64 {
+        self.duration.as_secs_f64() * 1e6 / self.measured.max(1) as f64
     }
 
     /// Upper bounds in microseconds, each with the number of calls that were not longer. The numbers are extrapolated
@@ -128,6 +141,32 @@ impl Timing {
             return None;
         }
         Some(self.time())
+    }
+
+    /// Counts a call that was refused before [`Self::begin`].
+    pub fn count_rejection(&mut self, command: &Command) {
+        self.commands[command.number].rejected += 1;
+    }
+
+    /// Counts a call that has begun, if its encoded reply is an error.
+    #[inline]
+    pub fn observe(&mut self, command: &Command, arguments: usize, reply: &[u8]) {
+        if reply.first() == Some(&b'-') {
+            self.count_error(command, arguments, reply);
+        }
+    }
+
+    #[cold]
+    fn count_error(&mut self, command: &Command, arguments: usize, reply: &[u8]) {
+        // The store checks arity, rights and memory within the call. Redis checks them before it, and counts no call.
+        let is_refused = reply.starts_with(b"-NOPERM") || reply.starts_with(b"-OOM");
+        let statistics = &mut self.commands[command.number];
+        if command.is_built() && (is_refused || !command.accepts(arguments)) {
+            statistics.calls = statistics.calls.saturating_sub(1);
+            statistics.rejected += 1;
+        } else {
+            statistics.failed += 1;
+        }
     }
 
     /// The time now. Zero in simulations.

@@ -21,6 +21,7 @@ const LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// Permits for the connections of all listeners.
 pub(crate) struct ConnectionPermits {
     total: Arc<Semaphore>,
+    pub(crate) total_max: usize,
     /// Maximum per client address; 0 means unlimited.
     per_address_max: usize,
     counts: Arc<Mutex<AddressCounts>>,
@@ -38,9 +39,10 @@ pub(crate) struct ConnectionPermit {
 
 impl ConnectionPermits {
     pub(crate) fn new(limits: &Limits) -> Arc<Self> {
-        let total = Arc::new(Semaphore::new(limits.connections_max));
+        let total_max = limits.connections_max;
+        let total = Arc::new(Semaphore::new(total_max));
         let per_address_max = limits.connections_per_address_max;
-        Arc::new(Self { total, per_address_max, counts: Arc::default() })
+        Arc::new(Self { total, total_max, per_address_max, counts: Arc::default() })
     }
 
     /// Takes a permit for a client address, or returns the limit that prevents it.

@@ -2,6 +2,7 @@
 
 mod bitmap;
 mod generic;
+mod geo;
 mod hash;
 mod hyperloglog;
 mod keys;
@@ -27,6 +28,7 @@ pub(crate) fn handler(name: &str) -> Option<Handler> {
         set::COMMANDS,
         list::COMMANDS,
         sorted_set::COMMANDS,
+        geo::COMMANDS,
     ];
     families.into_iter().flatten().find(|(built, _)| *built == name).map(|(_, handler)| *handler)
 }

@@ -40,7 +40,8 @@ pub enum Trigger {
     },
 }
 
-/// Cause of a state: an id with its values. Ids are unique across all kinds of causes.
+/// Explanation of an observed state, such as a missing instance. It consists of an `id` and the `values` for that id.
+/// Ids are unique across all kinds of causes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(untagged)]

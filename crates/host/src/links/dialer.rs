@@ -360,7 +360,7 @@ enum Retry {
     Late,
 }
 
-/// Wait after this number of consecutive failures.
+/// Delay before the next dial, after `failures` consecutive failures.
 fn backoff(failures: u32) -> Duration {
     let doublings = failures.saturating_sub(1).min(16);
     BACKOFF_MIN.saturating_mul(1 << doublings).min(BACKOFF_MAX)

@@ -211,7 +211,7 @@ fn move_one(clients: &[Client], name: &str, to: Option<HostPort>, ready: &mut Re
     1
 }
 
-/// Selects the newest clients, as many for each node as requested.
+/// Assigns the newest clients to target nodes. Each node gets the number of clients that `moves` specifies.
 fn newest(clients: Vec<Client>, moves: &[ClientMove]) -> VecDeque<PendingMove> {
     let nodes = moves.iter().flat_map(|to| std::iter::repeat_n(to.to, to.clients as usize));
     let newest = clients.into_iter().rev().zip(nodes);

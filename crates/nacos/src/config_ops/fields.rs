@@ -109,7 +109,7 @@ pub(crate) fn tenant_of_form(form: &Form) -> Option<&str> {
     tenant.filter(|text| !text.trim().is_empty()).or(namespace).or(tenant)
 }
 
-/// Namespace to which a selection by ids is limited. Older clients name none; then the ids select in all namespaces.
+/// Namespace filter for a request that selects configs by id. Older clients send no namespace; `None` matches all namespaces.
 pub(crate) fn namespace_of_ids(name: Option<&str>) -> Option<Arc<str>> {
     name.filter(|name| !name.trim().is_empty()).map(|name| form::canonical(Some(name)))
 }

@@ -36,7 +36,7 @@ pub(crate) struct Beat {
 enum BeatFormat {
     /// JSON object with a code.
     Json,
-    /// `ok`, or an error of v3.
+    /// The plain text `ok`, or an error in the format of the v3 API.
     V3,
 }
 

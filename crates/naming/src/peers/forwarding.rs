@@ -346,7 +346,7 @@ impl Naming {
         for record in records {
             self.ephemeral.step(&mut self.context, Input::Merge { from, record });
         }
-        // Without a pending request, the reply was late, and this node has executed the request itself.
+        // If the request is no longer pending, the reply is late: this node has already executed the request itself.
         let Some(pending) = self.peers.forwarding.take(from, number) else { return };
         match outcome {
             ForwardOutcome::Done => self.reply(pending.from, pending.id, Reply::Done),

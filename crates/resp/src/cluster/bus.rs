@@ -85,7 +85,7 @@ pub struct PendingOutputs {
 /// The cluster bus of a store, for the thread of the store and the task that connects it to other stores.
 pub struct ClusterBus {
     state: Mutex<State>,
-    /// Number of `CLUSTER` commands whose outputs are carried out. The replies to later ones must wait.
+    /// Number of `CLUSTER` commands whose bus outputs have been carried out. Replies to later commands must wait.
     carried_out: AtomicU64,
     /// Wakes the task.
     task: Waker,

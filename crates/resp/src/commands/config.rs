@@ -4,7 +4,7 @@ use super::{Context, Handler};
 use crate::{
     cluster::{ClusterRow, Member, parse_yes_no, yes_no},
     error_counts::ErrorCounts,
-    server::Server,
+    server::{ClientTraffic, Server},
     timing::SLOW_ENTRIES_MAX,
 };
 use base::Duration;
@@ -138,6 +138,7 @@ fn values(context: &Context<'_, '_>) -> BTreeMap<&'static str, String> {
     values.extend(server.overrides.clone());
     values.extend(NUMBERS.iter().map(|number| (number.name, (number.get)(server).to_string())));
     values.insert("databases", "1".to_owned());
+    values.insert("maxclients", server.usage().connections_max.to_string());
     let (limit, policy) = server.store.memory_limit();
     values.insert("maxmemory", limit.unwrap_or(0).to_string());
     values.insert("maxmemory-policy", policy.name().to_owned());
@@ -257,8 +258,7 @@ fn parse_size(text: &str) -> Option<usize> {
 }
 
 fn reset_statistics(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    context.server.commands_processed = 0;
-    context.server.connections_accepted = 0;
+    context.server.traffic = ClientTraffic::default();
     context.server.errors = ErrorCounts::default();
     context.server.timing.reset_statistics();
     context.server.store.reset_statistics();

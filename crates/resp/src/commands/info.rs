@@ -1,9 +1,12 @@
 //! `INFO`, as monitoring tools read it.
 
 use super::{Context, Handler, replication};
-use crate::persistence::{Persistence, SaveRequest, SaveStatus};
-use base::Instant;
-use cache::CommandError;
+use crate::{
+    persistence::{Persistence, SaveRequest, SaveStatus},
+    timing::CommandStatistics,
+};
+use base::{Duration, Instant};
+use cache::{CommandError, Subscription, command};
 use std::fmt::{Display, Write as _};
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[("info", info)];
@@ -12,6 +15,9 @@ type Fields = Vec<(&'static str, String)>;
 /// A section: its title, and a function that returns its lines.
 type Section = (&'static str, fn(&Context<'_, '_>) -> String);
 
+/// This section is long, so `INFO` without arguments leaves it out.
+const COMMAND_STATISTICS: &str = "Commandstats";
+
 const SECTIONS: &[Section] = &[
     ("Server", |context| lines(server(context))),
     ("Clients", |context| lines(clients(context))),
@@ -19,6 +25,8 @@ const SECTIONS: &[Section] = &[
     ("Persistence", |context| lines(persistence(context))),
     ("Stats", |context| lines(statistics(context))),
     ("Replication", |context| lines(replication::info(context))),
+    ("CPU", |context| lines(cpu(context))),
+    (COMMAND_STATISTICS, command_statistics),
     ("Errorstats", errors),
     ("Cluster", |_| lines([("cluster_enabled", "1".to_owned())])),
     ("Keyspace", |context| lines(keyspace(context))),
@@ -28,11 +36,12 @@ const SECTIONS: &[Section] = &[
 fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let wanted: Vec<String> =
         (1..context.args.len()).map(|number| context.text(number).to_lowercase()).collect();
-    let all = wanted.is_empty()
-        || wanted.iter().any(|name| ["all", "default", "everything"].contains(&name.as_str()));
+    let wants = |name: &str| wanted.contains(&name.to_lowercase());
+    let wants_all = wants("all") || wants("everything");
+    let wants_default = wanted.is_empty() || wants("default");
     let mut text = String::new();
     for (name, section) in SECTIONS {
-        if !all && !wanted.contains(&name.to_lowercase()) {
+        if !(wants_all || wants(name) || wants_default && *name != COMMAND_STATISTICS) {
             continue;
         }
         if !text.is_empty() {
@@ -74,6 +83,7 @@ fn clients(context: &Context<'_, '_>) -> Fields {
     let blocked = sessions.filter(|session| session.is_waiting()).count();
     vec![
         ("connected_clients", context.server.sessions.len().to_string()),
+        ("maxclients", context.server.usage().connections_max.to_string()),
         ("blocked_clients", blocked.to_string()),
         ("tracking_clients", context.server.tracking.counts()[0].to_string()),
     ]
@@ -84,6 +94,7 @@ fn memory(context: &Context<'_, '_>) -> Fields {
     let (limit, policy) = context.server.store.memory_limit();
     vec![
         ("used_memory", used.to_string()),
+        ("used_memory_rss", context.server.usage().resident_bytes.to_string()),
         ("used_memory_dataset", used.to_string()),
         ("number_of_cached_scripts", context.server.scripts.len().to_string()),
         ("maxmemory", limit.unwrap_or(0).to_string()),
@@ -146,9 +157,15 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
     let [_, keys, items, prefixes] = context.server.tracking.counts();
     let lookups = context.server.store.lookups();
     let syncs = context.server.replication.counts;
+    let (traffic, pubsub) = (&context.server.traffic, &context.server.store.pubsub);
     vec![
-        ("total_connections_received", context.server.connections_accepted.to_string()),
-        ("total_commands_processed", context.server.commands_processed.to_string()),
+        ("total_connections_received", traffic.connections_accepted.to_string()),
+        ("rejected_connections", traffic.connections_rejected.to_string()),
+        ("total_commands_processed", traffic.commands.to_string()),
+        ("total_net_input_bytes", traffic.input_bytes.to_string()),
+        ("total_net_output_bytes", traffic.output_bytes.to_string()),
+        ("pubsub_channels", pubsub.count(Subscription::Channel).to_string()),
+        ("pubsub_patterns", pubsub.count(Subscription::Pattern).to_string()),
         ("keyspace_hits", lookups.hits.to_string()),
         ("keyspace_misses", lookups.misses.to_string()),
         ("expired_keys", context.server.store.expired_keys.to_string()),
@@ -167,6 +184,27 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
         ("tracking_total_items", items.to_string()),
         ("tracking_total_prefixes", prefixes.to_string()),
     ]
+}
+
+fn cpu(context: &Context<'_, '_>) -> Fields {
+    let usage = context.server.usage();
+    let seconds = |time: Duration| format!("{:.6}", time.as_secs_f64());
+    vec![("used_cpu_sys", seconds(usage.system_time)), ("used_cpu_user", seconds(usage.user_time))]
+}
+
+/// The durations are estimates, because only a sample of the short calls is measured.
+fn command_statistics(context: &Context<'_, '_>) -> String {
+    let all = command::all().iter().zip(&context.server.timing.commands);
+    let used = all.filter(|(_, counts)| counts.calls + counts.rejected > 0);
+    lines(used.map(|(command, counts)| {
+        let CommandStatistics { calls, rejected, failed, .. } = counts;
+        let mean = counts.mean_micros();
+        let total = mean * *calls as f64;
+        let value = format!(
+            "calls={calls},usec={total:.0},usec_per_call={mean:.2},rejected_calls={rejected},failed_calls={failed}"
+        );
+        (format!("cmdstat_{}", command.name), value)
+    }))
 }
 
 fn errors(context: &Context<'_, '_>) -> String {

@@ -129,7 +129,7 @@ fn subscribers(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), 
 
 /// `PUBSUB NUMPAT`: number of different patterns.
 fn patterns(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let patterns = context.server.store.pubsub.names(Subscription::Pattern, b"*").len();
+    let patterns = context.server.store.pubsub.count(Subscription::Pattern);
     context.reply.integer(patterns as i64);
     Ok(())
 }

@@ -8,7 +8,6 @@ pub(super) const SINGLE_NODE: &str = "the cache has one node, which owns all slo
 /// Reasons for commands and for groups of commands. The reason of a command also applies to its subcommands.
 const REASONS: &[(&[&str], &str)] = &[
     (&["stream"], "streams are not available yet"),
-    (&["geo"], "geographical indexes are not available yet"),
     (&["function", "fcall", "fcall_ro"], "functions are not supported"),
     (&["scripting"], "scripts cannot be debugged"),
     (&["module"], "modules are not supported"),

@@ -21,10 +21,6 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
         Ok(())
     }),
     ("function|restore", restore_functions),
-    ("function|flush", |context| {
-        context.reply.ok();
-        Ok(())
-    }),
     ("function|list", |context| {
         context.reply.array(0);
         Ok(())

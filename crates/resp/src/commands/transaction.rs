@@ -68,12 +68,10 @@ fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8
         let args = args.borrow();
         let at = server.store.locate_first(command, args);
         let start = output.len();
-        let mut result = session.execute(command, args, at, server, output);
+        session.execute(command, args, at, server, output);
         if output.len() - first > REPLIES_BYTES_MAX {
-            result = Err("ERR the replies of the transaction are longer than 1 GiB".into());
-        }
-        if let Err(error) = result {
             output.truncate(start);
+            let error = "ERR the replies of the transaction are longer than 1 GiB";
             Reply::new(output, session.protocol()).error(&error);
         }
         server.errors.observe(&output[start..]);

@@ -373,7 +373,7 @@ impl Server {
             (Some("+FULLRESYNC"), Some(id), Some(offset)) if id.len() == 40 => {
                 let offset = offset.parse().map_err(|_| "it has sent a malformed offset")?;
                 link.state = State::Receiving(Box::new(Transfer::new(id, offset)));
-                // Another stream begins. Replicas of this store need the new keys, too.
+                // A full sync starts a new replication stream. Disconnects this store's replicas, so that they sync again.
                 self.killed.extend(mem::take(&mut self.replication.replicas).into_keys());
             }
             (Some("+CONTINUE"), id, None) if link.can_continue => {

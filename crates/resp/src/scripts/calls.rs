@@ -46,10 +46,12 @@ pub(crate) fn continue_script(
             Output::Pause => return session.waits = Some(Waits::Script),
             Output::Result(reply) => {
                 output.extend_from_slice(&reply);
+                server.errors.end_script(&reply);
                 server.scripts.running = None;
                 return;
             }
             Output::Failed => {
+                server.errors.end_script(&[]);
                 server.scripts.clear();
                 server.scripts.running = None;
                 return Reply::new(output, session.protocol()).error(&FAILED);
@@ -71,15 +73,18 @@ fn call(
     let caller = session.caller.clone();
     session.caller.protocol = protocol;
     (session.caller.may_wait, session.caller.is_script) = (false, true);
-    let result = admit(session, server, args).and_then(|command| {
-        let at = server.store.locate_first(command, args);
-        session.execute(command, args, at, server, &mut output)
-    });
-    session.caller = caller;
-    if let Err(error) = result {
-        output.clear();
-        Reply::new(&mut output, protocol).error(&error);
+    match admit(session, server, args) {
+        Ok(command) => {
+            let at = server.store.locate_first(command, args);
+            session.execute(command, args, at, server, &mut output);
+        }
+        Err(error) => {
+            commands::resolve(args).into_iter().for_each(|it| server.timing.count_rejection(it));
+            Reply::new(&mut output, protocol).error(&error);
+        }
     }
+    session.caller = caller;
+    server.errors.observe_script_call(&output);
     output
 }
 

@@ -1,11 +1,16 @@
 //! Metrics of this process, as reported by Linux. They are missing on other systems.
 
 use super::page::Page;
-use std::{fs, path::Path, sync::LazyLock, time::SystemTime};
+use std::{
+    fs,
+    path::Path,
+    sync::LazyLock,
+    time::{Duration, SystemTime},
+};
 
-/// Page size and clock ticks per second. `/proc` uses these units on all supported 64-bit Linux systems.
+/// Page size and length of a clock tick. `/proc` uses these units on all supported 64-bit Linux systems.
 const PAGE_BYTES: u64 = 4_096;
-const TICKS_PER_SECOND: f64 = 100.0;
+const TICK_MS: u64 = 10;
 
 /// Start of the process, as Unix time in seconds. The first access sets it.
 static START_TIME: LazyLock<f64> = LazyLock::new(|| {
@@ -21,7 +26,8 @@ pub(crate) fn record_start() {
 pub(crate) fn write(page: &mut Page) {
     let start = page.gauge("process_start_time_seconds", "Unix time of the start of the process");
     start.set(*START_TIME);
-    if let Some((cpu_seconds, threads)) = stat() {
+    if let Some((user_time, system_time, threads)) = stat("/proc/self/stat") {
+        let cpu_seconds = (user_time + system_time).as_secs_f64();
         page.counter("process_cpu_seconds", "CPU time, user and system").set(cpu_seconds);
         page.gauge("process_threads", "Threads").set(threads);
     }
@@ -38,15 +44,20 @@ pub(crate) fn write(page: &mut Page) {
     }
 }
 
-/// CPU time in seconds, and number of threads.
-fn stat() -> Option<(f64, u64)> {
-    let text = fs::read_to_string(Path::new("/proc/self/stat")).ok()?;
+/// User and system CPU time of the calling thread.
+pub(crate) fn thread_cpu_times() -> Option<(Duration, Duration)> {
+    stat("/proc/thread-self/stat").map(|(user_time, system_time, _)| (user_time, system_time))
+}
+
+/// User CPU time, system CPU time and number of threads, from a `stat` file.
+fn stat(path: &str) -> Option<(Duration, Duration, u64)> {
+    let text = fs::read_to_string(Path::new(path)).ok()?;
     // The name in parentheses may contain spaces.
     let fields: Vec<&str> = text.rsplit_once(')')?.1.split_whitespace().collect();
     let number = |at: usize| fields.get(at)?.parse::<u64>().ok();
+    let time = |at| Some(Duration::from_millis(number(at)? * TICK_MS));
     // These are fields 14, 15 and 20 of proc(5). The first field here is field 3.
-    let ticks = number(11)? + number(12)?;
-    Some((ticks as f64 / TICKS_PER_SECOND, number(17)?))
+    Some((time(11)?, time(12)?, number(17)?))
 }
 
 /// Size of the resident memory, in bytes.

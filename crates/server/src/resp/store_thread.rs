@@ -19,6 +19,7 @@ use super::{
 use crate::{
     accept::{ConnectionPermit, ConnectionPermits, FailureLog},
     clock::Clock,
+    metrics::process,
     tls::acceptor::ClientTls,
 };
 use base::Rng;
@@ -30,7 +31,7 @@ use mio::{
     net::{TcpListener, TcpStream},
 };
 use replies::{HeldReplies, OperatorReply};
-use resp::{AccountRequest, Clients, Facts, LogLevel, MigrationRequest};
+use resp::{AccountRequest, Clients, Facts, LogLevel, MigrationRequest, ResourceUsage};
 use std::{
     collections::BTreeMap,
     fmt::Write as _,
@@ -475,6 +476,7 @@ impl Loop {
                     Ok(permit) => self.open(socket, remote, permit),
                     Err(limit) => {
                         self.context.host.counters.reject(limit);
+                        self.clients.count_rejected_connection();
                         let _ = (&socket).write(REJECTION);
                     }
                 },
@@ -569,6 +571,12 @@ fn configure(clients: &mut Clients, context: &StoreContext) {
     clients.set_primary_login(context.primary_login.clone());
     let clock = context.clock;
     clients.measure_time(move || clock.now().instant);
+    let connections_max = context.permits.total_max;
+    clients.measure_usage(move || {
+        let (user_time, system_time) = process::thread_cpu_times().unwrap_or_default();
+        let resident_bytes = process::resident_bytes().unwrap_or(0);
+        ResourceUsage { system_time, user_time, resident_bytes, connections_max }
+    });
     if let Some(ClusterMember { bus, endpoint }) = &context.cluster {
         clients.join_cluster(bus.clone(), *endpoint);
     }

@@ -10,22 +10,22 @@ use crate::{
 
 /// Options of `ZADD`.
 #[derive(Clone, Copy, Default)]
-struct Options {
+pub(crate) struct AddOptions {
     /// `NX`: add only new members.
-    nx: bool,
+    pub nx: bool,
     /// `XX`: change only existing members.
-    xx: bool,
+    pub xx: bool,
     /// `GT`: change a score only to a greater one.
-    gt: bool,
+    pub gt: bool,
     /// `LT`: change a score only to a lesser one.
-    lt: bool,
+    pub lt: bool,
     /// `CH`: reply with the number of changed members.
-    ch: bool,
+    pub ch: bool,
     /// `INCR`: add the score to the existing one.
-    incr: bool,
+    pub incr: bool,
 }
 
-impl Options {
+impl AddOptions {
     /// Reads the options. Returns them with the number of the first score.
     fn parse(call: &Call<'_, '_>) -> Result<(Self, usize), CommandError> {
         let mut options = Self::default();
@@ -107,25 +107,34 @@ enum Outcome {
 }
 
 pub(super) fn zadd(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let (options, first) = Options::parse(call)?;
+    let (options, first) = AddOptions::parse(call)?;
     add(call, options, first)
 }
 
 pub(super) fn zincrby(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    add(call, Options { incr: true, ..Options::default() }, 2)
+    add(call, AddOptions { incr: true, ..AddOptions::default() }, 2)
 }
 
 /// Adds members. `first` is the number of the first score.
-fn add(call: &mut Call<'_, '_>, options: Options, first: usize) -> Result<(), CommandError> {
-    let (key, hasher) = (&call.args[1], call.store.keys.hasher());
+fn add(call: &mut Call<'_, '_>, options: AddOptions, first: usize) -> Result<(), CommandError> {
     let scores = call.args.iter_from(first).step_by(2);
     let members = call.args.iter_from(first + 1).step_by(2);
     // All scores are checked before the first member is added.
     let scores: Vec<f64> =
         scores.map(parse_float).collect::<Option<_>>().ok_or(CommandError::NotFloat)?;
+    add_members(call, options, members.zip(scores))
+}
+
+/// Adds members with their scores to the first key, and replies like `ZADD`.
+pub(crate) fn add_members<'a>(
+    call: &mut Call<'_, 'a>,
+    options: AddOptions,
+    members: impl Iterator<Item = (&'a [u8], f64)>,
+) -> Result<(), CommandError> {
+    let (key, hasher) = (&call.args[1], call.store.keys.hasher());
     let outcomes = call.store.update(call.at, key, |set: &mut SortedSet| {
         let apply = |(member, score): (&[u8], f64)| options.apply(set, hasher, member, score);
-        members.zip(scores).map(apply).collect::<Result<Vec<_>, _>>()
+        members.map(apply).collect::<Result<Vec<_>, _>>()
     })??;
     let count = |wanted: fn(&Outcome) -> bool| outcomes.iter().filter(|o| wanted(o)).count() as i64;
     let added = count(|outcome| matches!(outcome, Outcome::Added(_)));

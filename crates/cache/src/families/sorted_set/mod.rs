@@ -9,6 +9,8 @@ mod range;
 mod read;
 mod remove;
 
+pub(super) use add::{AddOptions, add_members};
+
 use crate::{
     command::Handler,
     reply::{Protocol, Reply},

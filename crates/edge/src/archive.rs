@@ -13,8 +13,9 @@
 use bytes::Bytes;
 use flate2::{Compression, Crc, read::DeflateDecoder, write::DeflateEncoder};
 use rawzip::{
-    CompressionMethod, CreatorSystem, ZipArchive, ZipArchiveWriter, ZipFileHeaderRecord,
-    ZipSliceArchive, ZipVerification, path::EntryPath, time::UtcDateTime,
+    CompressionMethod, CreatorSystem, EntryFlags, ZipArchive, ZipArchiveWriter,
+    ZipFileHeaderRecord, ZipSliceArchive, ZipSliceEntry, ZipVerification, path::EntryPath,
+    time::UtcDateTime,
 };
 use std::{
     collections::BTreeSet,
@@ -186,8 +187,7 @@ fn entry(
     if of_unix && ![0, 0o100_000, 0o040_000].contains(&kind) {
         return Err(invalid_file(&name, "it is a link or a device"));
     }
-    let flags = record.flags();
-    if flags.is_encrypted() || flags.has_strong_encryption() || flags.is_masked() {
+    if is_encrypted(record.flags()) {
         return Err(Unsupported("encryption"));
     }
     let deflated = match record.compression_method() {
@@ -198,14 +198,72 @@ fn entry(
     let outside = Malformed("a file is not at the offset in its directory");
     let Ok(found) = zip.get_entry(record.wayfinder()) else { return Err(outside) };
     let (start, end) = found.compressed_data_range();
-    let own = found.local_header();
-    if own.file_path().as_bytes() != path.as_bytes() || end > zip.directory_offset() {
+    if end > zip.directory_offset() {
         return Err(outside);
     }
     // Both offsets are within `bytes`, so they fit into `usize`.
     let packed = start as usize..end as usize;
+    if let Some(reason) = contradiction(record, &found, &zip.get_ref()[packed.end..]) {
+        return Err(invalid_file(&name, reason));
+    }
     let file = File { name, packed, deflated, expected: found.claim_verifier() };
     Ok((file, record.local_header_offset()..end))
+}
+
+/// Compares the local header of a file with its entry in the directory. Programs that read an archive from its start
+/// use only the local header, and must get the same files. `after` is the archive after the content of the file.
+fn contradiction(
+    record: &ZipFileHeaderRecord<'_>,
+    found: &ZipSliceEntry<'_>,
+    after: &[u8],
+) -> Option<&'static str> {
+    let local = found.local_header();
+    if local.file_path().as_bytes() != record.file_path().as_bytes() {
+        return Some("its local header and the directory state different names");
+    }
+    if local.compression_method() != record.compression_method() {
+        return Some("its local header and the directory state different compression methods");
+    }
+    if is_encrypted(local.flags()) {
+        return Some("only its local header states that it is encrypted");
+    }
+    let expected =
+        [record.crc32().into(), record.compressed_size_hint(), record.uncompressed_size_hint()];
+    let stated =
+        [local.crc32().into(), local.compressed_size_hint(), local.uncompressed_size_hint()];
+    // With a data descriptor, writers put zero into the fields that they do not know yet, or the marker of zip64.
+    let has_descriptor = local.flags().has_data_descriptor();
+    let is_unknown = |value| has_descriptor && [0, u64::from(u32::MAX)].contains(&value);
+    if stated
+        .into_iter()
+        .zip(expected)
+        .any(|(stated, expected)| stated != expected && !is_unknown(stated))
+    {
+        return Some("its local header and the directory state different sizes or checksums");
+    }
+    (has_descriptor && !starts_with_descriptor(after, expected))
+        .then_some("its data descriptor and the directory state different sizes or checksums")
+}
+
+/// Whether `bytes` start with a data descriptor of these values (APPNOTE 4.3.9).
+///
+/// The signature is optional, and the sizes have 4 or 8 bytes. `rawzip` infers their width from the directory, but
+/// Python writes 8 bytes without a sign there, so both widths are accepted.
+fn starts_with_descriptor(bytes: &[u8], [crc, packed, size]: [u64; 3]) -> bool {
+    let matches = |fields: &[u8], width: usize| {
+        let number = |range: Range<usize>| {
+            let little_endian = fields.get(range)?.iter().rev();
+            Some(little_endian.fold(0, |number, byte| number << 8 | u64::from(*byte)))
+        };
+        let stated = [0..4, 4..4 + width, 4 + width..4 + 2 * width].map(number);
+        stated == [crc, packed, size].map(Some)
+    };
+    let starts = [Some(bytes), bytes.strip_prefix(b"PK\x07\x08")];
+    starts.into_iter().flatten().any(|fields| matches(fields, 4) || matches(fields, 8))
+}
+
+fn is_encrypted(flags: EntryFlags) -> bool {
+    flags.is_encrypted() || flags.has_strong_encryption() || flags.is_masked()
 }
 
 /// Checks that a name is a relative path within the archive.

@@ -44,30 +44,29 @@ fn file(name: &str, content: &[u8]) -> Forged {
     }
 }
 
-/// Writes an archive as Java's library does: only the directory contains the sizes.
+/// Writes an archive as Java's library does: the sizes follow the content.
 fn forge(files: &[Forged]) -> Vec<u8> {
     let (mut archive, mut directory, mut places) = (Vec::new(), Vec::new(), Vec::new());
     for file in files {
         let place = file.shares.map_or(archive.len(), |other| places[other]);
         places.push(place);
+        let sizes = [file.crc, file.packed.len() as u32, file.size].map(u32::to_le_bytes).concat();
         if file.shares.is_none() {
-            archive.extend_from_slice(b"PK\x03\x04\x14\0\x08\0\x08\0\0\0\0\0");
-            archive.extend_from_slice(&[0; 12]);
+            archive.extend_from_slice(b"PK\x03\x04\x14\0\x08\0");
+            archive.extend_from_slice(&file.method.to_le_bytes());
+            archive.extend_from_slice(&[0; 16]);
             archive.extend_from_slice(&(file.name.len() as u16).to_le_bytes());
             archive.extend_from_slice(&[0; 2]);
             archive.extend_from_slice(&file.name);
             archive.extend_from_slice(&file.packed);
-            // Data descriptor, with zeros instead of the checksum and the sizes.
             archive.extend_from_slice(b"PK\x07\x08");
-            archive.extend_from_slice(&[0; 12]);
+            archive.extend_from_slice(&sizes);
         }
         directory.extend_from_slice(b"PK\x01\x02\x14\x03\x14\0");
         directory.extend_from_slice(&file.flags.to_le_bytes());
         directory.extend_from_slice(&file.method.to_le_bytes());
         directory.extend_from_slice(&[0; 4]);
-        for long in [file.crc, file.packed.len() as u32, file.size] {
-            directory.extend_from_slice(&long.to_le_bytes());
-        }
+        directory.extend_from_slice(&sizes);
         directory.extend_from_slice(&(file.name.len() as u16).to_le_bytes());
         directory.extend_from_slice(&[0; 8]);
         directory.extend_from_slice(&(file.mode << 16).to_le_bytes());
@@ -190,11 +189,11 @@ fn overlapping_files_are_refused() {
     let files: Vec<Forged> = [kernel.clone()].into_iter().chain(shares).collect();
     assert_eq!(
         refusal(&files),
-        "the archive cannot be read: a file is not at the offset in its directory"
+        r#"the file "G/1" in the archive is invalid: its local header and the directory state different names"#
     );
     // In another form of the bomb, the names match: the content of each file contains the next file with its header.
     let inner = forge(&[file("G/b", b"x")]);
-    let inner_record = inner[..30 + 3 + file("G/b", b"x").packed.len()].to_vec();
+    let inner_record = inner[..30 + 3 + file("G/b", b"x").packed.len() + 16].to_vec();
     let mut outer = file("G/a", b"");
     outer.packed = inner_record.clone();
     outer.method = STORED;
@@ -348,7 +347,7 @@ fn zip64_archive_is_accepted_unless_inconsistent() {
     assert_eq!(archive.content(1).as_deref(), Some("more"));
     let size = good.windows(4).rposition(|w| w == b"PK\x01\x02").unwrap() + 46 + 3 + 4;
     let (packed, place) = (size + 8, size + 16);
-    let wrong = "its content does not match its size and checksum";
+    let wrong = "its local header and the directory state different sizes or checksums";
     let outside = "a file is not at the offset in its directory";
     for (at, lie, why) in [
         (size, u64::MAX, wrong),
@@ -357,7 +356,7 @@ fn zip64_archive_is_accepted_unless_inconsistent() {
         (packed, 1 << 32, outside),
         (place, u64::MAX, outside),
         (place, u64::MAX - 40, outside),
-        (place, 0, outside),
+        (place, 0, "its local header and the directory state different names"),
     ] {
         let mut bytes = good.clone();
         bytes[at..at + 8].copy_from_slice(&lie.to_le_bytes());
@@ -390,4 +389,40 @@ fn archives_of_java_and_python_are_accepted() {
         let metadata = "metadata:\n- dataId: a.yaml\n  group: G\n  type: yaml\n";
         assert_eq!(archive.content(1).as_deref(), Some(metadata));
     }
+}
+
+#[test]
+fn local_header_that_contradicts_directory_is_refused() {
+    let sizes = "its local header and the directory state different sizes or checksums";
+    let descriptor = "its data descriptor and the directory state different sizes or checksums";
+    let method = "its local header and the directory state different compression methods";
+    let name = "its local header and the directory state different names";
+    // Offsets in the first file: flags, method, checksum, both sizes, name.
+    let encrypted = "only its local header states that it is encrypted";
+    let of_header =
+        [(6, encrypted), (8, method), (14, sizes), (18, sizes), (22, sizes), (30, name)];
+    let in_both =
+        [BY_JAVA, BY_PYTHON].into_iter().flat_map(|hex| of_header.map(|case| (hex, case)));
+    let in_descriptor = [49, 53, 57].map(|at| (BY_JAVA, (at, descriptor)));
+    for (hex, (at, why)) in in_both.chain(in_descriptor) {
+        let mut bytes = unhex(hex);
+        bytes[at] ^= 1;
+        let error = Archive::inspect(bytes.into()).expect_err(why);
+        assert_eq!(error, invalid_file("G/a.yaml", why), "{at}");
+    }
+    // Without a data descriptor, zero is a size like any other.
+    let mut bytes = unhex(BY_PYTHON);
+    bytes[22] = 0;
+    assert_eq!(Archive::inspect(bytes.into()), Err(invalid_file("G/a.yaml", sizes)));
+}
+
+/// Python's `zipfile` on a pipe with `force_zip64`: the data descriptor has sizes of 8 bytes, the directory of 4.
+const STREAMED_ZIP64: &str = "504b03042d00080008000000210000000000ffffffffffffffff03001400472f610100100000000000000000000000000000\
+    0000004bcecf2b49cd2b0100504b0708a930c5fe09000000000000000700000000000000504b01022d032d000800080000002100a930c5\
+    fe0900000007000000030000000000000000000000800100000000472f61504b0506000000000100010031000000560000000000";
+
+#[test]
+fn wide_data_descriptor_is_accepted() {
+    let archive = Archive::inspect(unhex(STREAMED_ZIP64).into()).unwrap();
+    assert_eq!(archive.content(0).as_deref(), Some("content"));
 }

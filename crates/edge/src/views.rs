@@ -37,6 +37,10 @@ pub enum Format {
     Grpc,
     /// List for HTTP and UDP, with the service name as `group@@name`.
     Http,
+    /// Array of the instances that callers see, for the client API of v3.
+    V3Client,
+    /// Array of all instances with their true health status, for the admin API of v3.
+    V3Admin,
 }
 
 /// One page of a list.

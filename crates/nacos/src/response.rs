@@ -206,7 +206,11 @@ impl Response {
     }
 
     pub(crate) fn json(value: &impl Serialize) -> Self {
-        Self::Http(http(StatusCode::OK, Some(JSON), to_json(value)))
+        Self::encoded_json(to_json(value))
+    }
+
+    pub(crate) fn encoded_json(json: Bytes) -> Self {
+        Self::Http(http(StatusCode::OK, Some(JSON), json))
     }
 
     /// JSON with a charset in its content type, as the config center sends it.
@@ -252,8 +256,9 @@ impl Transport {
     /// Adds the envelope to a response of v2 or v3. JSON becomes its `data`; text becomes a JSON string.
     pub(crate) fn wrap(&self, response: Response) -> Response {
         match response {
-            Response::Http(response) if self.has_envelope() => {
-                Response::Http(add_envelope(response, self.api()))
+            Response::Http(mut response) if self.has_envelope() => {
+                add_envelope(&mut response, self.api());
+                Response::Http(response)
             }
             response @ (Response::Http(_) | Response::Grpc(_)) => response,
         }
@@ -346,26 +351,35 @@ impl Transport {
     }
 }
 
+/// Result of `envelope_head` for a success. Most responses need it, so it is not formatted each time.
+const SUCCESS_HEAD: &str = r#"{"code":0,"message":"success","data":"#;
+
 /// Start of an envelope, up to its data.
 fn envelope_head(code: u32, message: &str) -> String {
     format!("{{\"code\":{code},\"message\":\"{message}\",\"data\":")
 }
 
-fn add_envelope(response: http::Response<Bytes>, api: Api) -> http::Response<Bytes> {
-    let (mut parts, body) = response.into_parts();
-    let kind = parts.headers.get(CONTENT_TYPE);
-    let is_json = kind.is_some_and(|kind| kind.as_bytes().starts_with(JSON.as_bytes()));
-    let text = || to_json(&String::from_utf8_lossy(&body));
-    let (head, data) = if parts.status.is_success() {
-        (envelope_head(0, "success"), if is_json { body.clone() } else { text() })
-    } else {
-        let (code, message) = ErrorCode::of(parts.status).code_and_text();
-        (envelope_head(code, message), text())
-    };
-    if !is_json || api.is_v3() {
-        parts.headers.insert(CONTENT_TYPE, HeaderValue::from_static(JSON));
+fn add_envelope(response: &mut http::Response<Bytes>, api: Api) {
+    let mut is_json = false;
+    match response.headers_mut().get_mut(CONTENT_TYPE) {
+        Some(kind) => {
+            is_json = kind.as_bytes().starts_with(JSON.as_bytes());
+            if !is_json || api.is_v3() {
+                *kind = const { HeaderValue::from_static(JSON) };
+            }
+        }
+        None => add_header(response, "content-type", JSON),
     }
-    http::Response::from_parts(parts, splice(&head, &data, "}"))
+    let (status, body) = (response.status(), response.body());
+    let text = || to_json(&String::from_utf8_lossy(body));
+    *response.body_mut() = match (status.is_success(), is_json) {
+        (true, true) => splice(SUCCESS_HEAD, body, "}"),
+        (true, false) => splice(SUCCESS_HEAD, &text(), "}"),
+        (false, _) => {
+            let (code, message) = ErrorCode::of(status).code_and_text();
+            splice(&envelope_head(code, message), &text(), "}")
+        }
+    };
 }
 
 fn envelope_error(error: &ApiError, form: bool) -> http::Response<Bytes> {

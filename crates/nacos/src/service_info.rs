@@ -1,6 +1,6 @@
 //! `serviceInfo`: selects the instances that a caller sees, and encodes them in the JSON format of all Nacos clients.
 
-use crate::{form, response::Response};
+use crate::form;
 use bytes::Bytes;
 use edge::{Format, Views};
 use naming::{ClusterNames, Instance, ServiceKey, ServiceView};
@@ -26,13 +26,26 @@ impl Selection {
     pub(crate) fn of(clusters: &ClusterNames) -> Self {
         Self { clusters: clusters.clone(), healthy_only: false }
     }
+
+    fn includes_cluster_of(&self, instance: &Instance) -> bool {
+        self.clusters.is_empty() || self.clusters.contains(&instance.cluster_name)
+    }
+
+    /// Selects the instances that an operator sees: also disabled ones, and without protection.
+    pub(crate) fn for_operators<'a>(
+        &self,
+        view: &'a ServiceView,
+    ) -> impl Iterator<Item = &'a Instance> + Clone {
+        let instances = view.instances.iter().map(|instance| &**instance);
+        instances.filter(|i| self.includes_cluster_of(i) && (i.healthy || !self.healthy_only))
+    }
 }
 
 /// JSON format of a service list.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct ServiceInfo<'a> {
-    name: Cow<'a, str>,
+    name: &'a str,
     group_name: &'a str,
     clusters: String,
     cache_millis: u64,
@@ -138,7 +151,7 @@ pub(crate) fn select<'a>(
         .iter()
         .map(|instance| &**instance)
         .filter(|i| i.enabled)
-        .filter(|i| selection.clusters.is_empty() || selection.clusters.contains(&i.cluster_name))
+        .filter(|i| selection.includes_cluster_of(i))
         .collect();
     let healthy = visible.iter().filter(|instance| instance.healthy).count();
     let protect = view.protect_threshold > 0.0
@@ -154,41 +167,42 @@ pub(crate) fn select<'a>(
 
 fn encode_view(view: &ServiceView, format: Format, selection: &Selection) -> Bytes {
     let grouped_name = view.key.grouped_name();
-    let (selected, protect) = select(view, selection);
-    let mut json = Vec::with_capacity(HEAD_BYTES + selected.len() * HOST_BYTES);
-    let info = ServiceInfo {
-        name: match format {
-            Format::Grpc => Cow::Borrowed(&view.key.name),
-            Format::Http => Cow::Borrowed(&grouped_name),
-        },
-        group_name: &view.key.group,
-        clusters: selection.clusters.join(","),
-        cache_millis: CACHE_MILLIS,
-        hosts: selected
-            .iter()
-            .map(|(instance, healthy)| Host::new(&grouped_name, instance, *healthy))
-            .collect(),
-        last_ref_time: view.version,
-        checksum: "",
-        all_ips_2: false,
-        all_ips: false,
-        reach_protection_threshold: protect,
-        valid: true,
+    let (selected, protect) = match format {
+        Format::Grpc | Format::Http | Format::V3Client => select(view, selection),
+        Format::V3Admin => (selection.for_operators(view).map(|i| (i, i.healthy)).collect(), false),
     };
-    serde_json::to_writer(&mut json, &info).expect("text keys, and memory does not refuse it");
+    let (name, host): (_, fn(_, _, _) -> _) = match format {
+        Format::Grpc => (Some(&*view.key.name), Host::new),
+        Format::Http => (Some(&*grouped_name), Host::new),
+        // The lists of v3 have no `serviceInfo` around them.
+        Format::V3Client | Format::V3Admin => (None, Host::with_client_id),
+    };
+    let mut json = Vec::with_capacity(HEAD_BYTES + selected.len() * HOST_BYTES);
+    let hosts =
+        selected.into_iter().map(|(instance, healthy)| host(&*grouped_name, instance, healthy));
+    let hosts: Vec<Host<'_>> = hosts.collect();
+    let written = match name {
+        None => serde_json::to_writer(&mut json, &hosts),
+        Some(name) => {
+            let info = ServiceInfo {
+                name,
+                group_name: &view.key.group,
+                clusters: selection.clusters.join(","),
+                cache_millis: CACHE_MILLIS,
+                hosts,
+                last_ref_time: view.version,
+                checksum: "",
+                all_ips_2: false,
+                all_ips: false,
+                reach_protection_threshold: protect,
+                valid: true,
+            };
+            serde_json::to_writer(&mut json, &info)
+        }
+    };
+    written.expect("text keys, and memory does not refuse it");
     // The result is cached, so its unused capacity is released.
     json.into_boxed_slice().into()
-}
-
-/// Encodes the instances that a caller sees, without the `serviceInfo` object around them.
-pub(crate) fn encode_hosts(view: Option<&ServiceView>, selection: &Selection) -> Response {
-    let Some(view) = view else { return Response::json(&Vec::<Host<'_>>::new()) };
-    let grouped_name = view.key.grouped_name();
-    let (selected, _) = select(view, selection);
-    let hosts = selected
-        .iter()
-        .map(|(instance, healthy)| Host::with_client_id(&grouped_name, instance, *healthy));
-    Response::json(&hosts.collect::<Vec<_>>())
 }
 
 /// Encodes a view. Uses the cache that all subscribers share, unless only healthy instances are selected.

@@ -14,11 +14,12 @@ use crate::{
     operation::{Context, Operate, Operation, Requirement, Step},
     paging::Paging,
     response::Response,
-    service_info::Host,
+    service_info::{self, Host, Selection},
 };
 use access::Resource;
 use base::Consistency;
-use naming::{ClusterNames, Instance, ServiceKey, ServiceView};
+use edge::Format;
+use naming::{Instance, ServiceKey, ServiceView};
 use serde::Serialize;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -196,9 +197,7 @@ impl Operate for CatalogServices {
 #[derive(Debug)]
 pub(crate) struct CatalogInstances {
     service: ServiceKey,
-    /// Cluster names to include; empty means all.
-    clusters: ClusterNames,
-    healthy_only: bool,
+    selection: Selection,
     /// `None` for a plain list of all instances.
     paging: Option<Paging>,
 }
@@ -215,7 +214,12 @@ impl CatalogInstances {
     fn read(form: &Form, paging: Option<Paging>) -> Result<Operation, ApiError> {
         let clusters = form::clusters(Some(&form.joined("clusterName")));
         let healthy_only = form.api.is_v3() && form.flag("healthyOnly", false)?;
-        Ok(Self { service: form.service()?, clusters, healthy_only, paging }.into())
+        Ok(Self {
+            service: form.service()?,
+            selection: Selection { clusters, healthy_only },
+            paging,
+        }
+        .into())
     }
 }
 
@@ -240,25 +244,26 @@ impl Operate for CatalogInstances {
             let code = api.is_v3().then_some(ErrorCode::ServerError);
             return Step::Fail(ApiError { code, ..not_found(&self.service) });
         };
+        let Some(paging) = self.paging else {
+            let list =
+                service_info::encode_cached(context.views, &view, Format::V3Admin, &self.selection);
+            return Step::Respond(Response::encoded_json(list));
+        };
         let grouped_name = self.service.grouped_name();
-        let selected = view.instances.iter().filter(|instance| {
-            (self.clusters.is_empty() || self.clusters.contains(&instance.cluster_name))
-                && (instance.healthy || !self.healthy_only)
-        });
-        let count = selected.clone().count();
-        if count == 0 && !self.clusters.is_empty() && !api.is_v3() {
-            let text = format!("cluster {} is not found!", self.clusters.join(","));
+        let selected = self.selection.for_operators(&view);
+        let (count, clusters) = (selected.clone().count(), &self.selection.clusters);
+        if count == 0 && !clusters.is_empty() && !api.is_v3() {
+            let text = format!("cluster {} is not found!", clusters.join(","));
             return Step::Fail(ApiError::not_found(text));
         }
-        let page = self.paging.unwrap_or(Paging::new(1, count)).of(selected);
-        let list: Vec<_> = page.map(|instance| host(&grouped_name, instance, api)).collect();
-        Step::Respond(match self.paging {
-            None => Response::json(&list),
-            Some(paging) if api.is_v3() => Response::json(&paging.page(count, list)),
-            Some(_) if context.transport.has_envelope() => {
-                Response::json(&V2Page { instances: list, count })
-            }
-            Some(_) => Response::json(&V1Page { list, count }),
+        let list: Vec<_> =
+            paging.of(selected).map(|instance| host(&grouped_name, instance, api)).collect();
+        Step::Respond(if api.is_v3() {
+            Response::json(&paging.page(count, list))
+        } else if context.transport.has_envelope() {
+            Response::json(&V2Page { instances: list, count })
+        } else {
+            Response::json(&V1Page { list, count })
         })
     }
 }

@@ -7,13 +7,12 @@ use crate::{
     form::{self, Form},
     grpc, json,
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::{self, Response, Transport},
+    response::{Response, Transport},
     service_info::{self, Selection},
     udp::{Receiver, UdpSubscription},
 };
 use base::Consistency;
 use edge::Format;
-use http::StatusCode;
 use naming::ServiceKey;
 
 #[derive(Debug)]
@@ -77,13 +76,12 @@ impl Operate for QueryService {
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
-        if self.bare {
-            let view = context.views.service(&self.service);
-            return Step::Respond(service_info::encode_hosts(view.as_deref(), &self.selection));
-        }
         let list = |format| {
             service_info::encode_current(context.views, &self.service, format, &self.selection)
         };
+        if self.bare {
+            return Step::Respond(Response::encoded_json(list(Format::V3Client)));
+        }
         let client = context.client_ip();
         let is_forwarded = context.forwarded.is_some();
         let address =
@@ -99,11 +97,7 @@ impl Operate for QueryService {
             });
         }
         Step::Respond(match context.transport {
-            Transport::Http { .. } => Response::Http(response::http(
-                StatusCode::OK,
-                Some(response::JSON),
-                list(Format::Http),
-            )),
+            Transport::Http { .. } => Response::encoded_json(list(Format::Http)),
             Transport::Grpc { .. } => context.transport.service_info(None, &list(Format::Grpc)),
         })
     }

@@ -124,7 +124,15 @@ fn main() -> ExitCode {
         let first = row.first_wrong.as_ref().map_or("", |wrong| &wrong.0);
         eprintln!("{} ({}): {} wrong, first: {first}", row.workload, row.server, row.wrong);
     }
-    if failed || !wrong.is_empty() { ExitCode::FAILURE } else { ExitCode::SUCCESS }
+    let costly: Vec<&Row> = rows.iter().filter(|row| row.exceeds_twin()).collect();
+    for row in &costly {
+        eprintln!("{} ({}): costs more than its twin of v1", row.workload, row.server);
+    }
+    if failed || !wrong.is_empty() || !costly.is_empty() {
+        ExitCode::FAILURE
+    } else {
+        ExitCode::SUCCESS
+    }
 }
 
 /// Runs every workload with every server. Returns the rows, and true if a workload failed.
@@ -175,7 +183,7 @@ async fn measure(
         Workload::PublishGrpc => workload::publish_grpc::run(&source.server().await?, length).await,
         Workload::ReadHttp => workload::read_http::run(&source.server().await?, length).await,
         Workload::ReadGrpc => workload::read_grpc::run(&source.server().await?, length).await,
-        Workload::V3Twins => workload::v3_twins::run(&source.server().await?, length).await,
+        Workload::V3Twins => workload::v3_twins::run(source, length).await,
         Workload::Push => workload::push::run(&source.server().await?, length, subscribers).await,
         Workload::Listen => workload::listen::run(&source.server().await?, length).await,
         Workload::LongPolls => workload::long_polls::run(&source.server().await?, length).await,

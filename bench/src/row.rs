@@ -25,11 +25,17 @@ pub(crate) struct Row {
     pub(crate) first_wrong: Option<WrongReply>,
 }
 
+/// Largest accepted cost of a call relative to its twin. The margin is for noise: equal calls differ by up to a fifth.
+const TWIN_RATIO_MAX: f64 = 1.2;
+
 /// Upper limit that a workload should stay below.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Goal {
     /// Server CPU per operation, in µs.
     CpuMicros(f64),
+    /// Server CPU per operation of the twin in the same run, in µs. Only this goal can fail a run, because the others
+    /// depend on the machine.
+    TwinCpuMicros(f64),
     /// Server CPU, in percent of one core.
     CpuPercent(f64),
     P99Millis(f64),
@@ -53,16 +59,29 @@ impl Row {
     fn measured(&self) -> Option<f64> {
         match self.goal {
             None => self.cpu_micros.or(self.cpu_percent).or(self.p99.map(millis)),
-            Some(Goal::CpuMicros(_)) => self.cpu_micros,
+            Some(Goal::CpuMicros(_) | Goal::TwinCpuMicros(_)) => self.cpu_micros,
             Some(Goal::CpuPercent(_)) => self.cpu_percent,
             Some(Goal::P99Millis(_)) => self.p99.map(millis),
             Some(Goal::RssMegabytes(_)) => self.rss_bytes.map(megabytes),
         }
     }
 
+    /// Whether the call costs more than its twin, beyond noise. Also true if one of them was not measured.
+    pub(crate) fn exceeds_twin(&self) -> bool {
+        let Some(Goal::TwinCpuMicros(twin)) = self.goal else { return false };
+        twin == 0.0 || self.cpu_micros.is_none_or(|own| own > twin * TWIN_RATIO_MAX)
+    }
+
     fn goal_result(&self) -> String {
         let (limit, unit) = match self.goal {
             None => return String::new(),
+            Some(Goal::TwinCpuMicros(twin)) => {
+                let result = if self.exceeds_twin() { "failed" } else { "met" };
+                return format!(
+                    "×{} of v1: {result}",
+                    shown(self.cpu_micros.map(|own| own / twin), 2)
+                );
+            }
             Some(Goal::CpuMicros(limit)) => (limit, "µs/op"),
             Some(Goal::CpuPercent(limit)) => (limit, "% CPU"),
             Some(Goal::P99Millis(limit)) => (limit, "ms p99"),
@@ -133,4 +152,19 @@ pub(crate) fn table(rows: &[Row]) -> Table {
         column.set_cell_alignment(CellAlignment::Right);
     }
     table
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cost_above_twin_fails_only_beyond_noise() {
+        let row = |cpu_micros, goal| Row { cpu_micros, goal: Some(goal), ..Row::default() };
+        let twin = Goal::TwinCpuMicros(10.0);
+        assert_eq!(row(Some(11.5), twin).goal_result(), "×1.15 of v1: met");
+        assert_eq!(row(Some(12.5), twin).goal_result(), "×1.25 of v1: failed");
+        assert!(row(None, twin).exceeds_twin());
+        assert!(!row(Some(12.5), Goal::CpuMicros(10.0)).exceeds_twin());
+    }
 }

@@ -48,7 +48,7 @@ pub(crate) enum Workload {
     ReadHttp,
     /// Config read over gRPC, 8 in flight
     ReadGrpc,
-    /// List, register, config read and publish over HTTP v3, each after its twin of v1
+    /// List, register, config read and publish over HTTP v3, beside their twins of v1; fails if v3 costs clearly more
     V3Twins,
     /// Time from a changed instance until all subscribers have received it
     Push,

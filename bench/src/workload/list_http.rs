@@ -18,7 +18,7 @@ use std::time::Duration;
 const PATH: &str =
     "/nacos/v1/ns/instance/list?serviceName=DEFAULT_GROUP%40%40listed&namespaceId=public";
 
-pub(crate) const GOAL: Goal = Goal::CpuMicros(10.0);
+const GOAL: Goal = Goal::CpuMicros(10.0);
 
 pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
     let mut owner = Grpc::open(server.grpc, None).await?;

@@ -11,7 +11,7 @@ use crate::{
 };
 use std::{cell::RefCell, rc::Rc, time::Duration};
 
-pub(crate) const GOAL: Goal = Goal::CpuMicros(80.0);
+const GOAL: Goal = Goal::CpuMicros(80.0);
 
 pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
     let workers = publishers(server).await?;

@@ -4,25 +4,25 @@ use super::{config, list_http::connections};
 use crate::{
     http::Http,
     load,
-    problem::{Problem, WrongReply},
+    problem::Problem,
     row::{Goal, Row},
     server::Server,
 };
 use std::time::Duration;
 
-pub(crate) const GOAL: Goal = Goal::CpuMicros(9.0);
+const GOAL: Goal = Goal::CpuMicros(9.0);
 
-/// Content of the config `read`.
-pub(crate) fn content() -> String {
-    config::content(7)
+/// Publishes the config `read`, and returns its content.
+pub(crate) async fn publish(server: &Server) -> Result<String, Problem> {
+    let content = config::content(7);
+    config::publish_http(&mut Http::open(server.api).await?, "read", &content).await?;
+    config::wait_until_readable(server.api, "read", &content).await?;
+    Ok(content)
 }
 
 pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
-    let content = content();
-    let mut workers = connections(server).await?;
-    let client = workers.first_mut().ok_or_else(|| WrongReply::new("no connections"))?;
-    config::publish_http(client, "read", &content).await?;
-    config::wait_until_readable(server.api, "read", &content).await?;
+    let content = publish(server).await?;
+    let workers = connections(server).await?;
     let operation =
         async move |client: &mut Http, _| config::read_http(client, "read", &content).await;
     let row = load::closed_loop(server, length, workers, operation).await?;

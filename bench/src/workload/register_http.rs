@@ -15,7 +15,7 @@ use std::time::Duration;
 const SERVICES: u64 = 100;
 const INSTANCES: u64 = 1_000;
 
-pub(crate) const GOAL: Goal = Goal::CpuMicros(20.0);
+const GOAL: Goal = Goal::CpuMicros(20.0);
 
 pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
     let workers = connections(server).await?;

@@ -1,4 +1,7 @@
-//! Calls of HTTP v3, each measured after its twin of v1 on the same server, and with the same goal.
+//! Calls of HTTP v3 beside their twins of v1. The run fails if a call of v3 costs clearly more than its twin.
+//!
+//! Each measurement has a new server, because a publish costs more as the history grows. The twins alternate, and the
+//! cheapest round of each counts, because a busy machine only adds cost.
 
 use super::{
     config::{self, PUBLISHERS},
@@ -11,8 +14,8 @@ use crate::{
     http::{Http, form},
     load,
     problem::{Problem, WrongReply},
-    row::Row,
-    server::Server,
+    row::{Goal, Row},
+    server::{Server, ServerSource},
 };
 use http::Method;
 use serde::{
@@ -21,17 +24,58 @@ use serde::{
 };
 use std::time::Duration;
 
-pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
-    // The workloads of v1 also publish the configs that those of v3 use.
-    let mut rows = list_http::run(server, length).await?;
-    rows.push(list(server, length).await?);
-    rows.extend(register_http::run(server, length).await?);
-    rows.push(register(server, length).await?);
-    rows.extend(read_http::run(server, length).await?);
-    rows.push(read(server, length).await?);
-    rows.extend(publish_http::run(server, length).await?);
-    rows.push(publish(server, length).await?);
+const ROUNDS: usize = 3;
+
+#[derive(Clone, Copy)]
+enum Twins {
+    List,
+    Register,
+    Read,
+    Publish,
+}
+
+pub(crate) async fn run(source: &ServerSource, length: Duration) -> Result<Vec<Row>, Problem> {
+    let mut rows = Vec::new();
+    for twins in [Twins::List, Twins::Register, Twins::Read, Twins::Publish] {
+        let (mut v1, mut v3) = (Vec::new(), Vec::new());
+        for _ in 0..ROUNDS {
+            v1.extend(twins.v1(&source.server().await?, length).await?);
+            v3.push(twins.v3(&source.server().await?, length).await?);
+        }
+        let v1 = cheapest(v1);
+        let goal = Some(Goal::TwinCpuMicros(v1.cpu_micros.unwrap_or_default()));
+        rows.extend([v1, Row { goal, ..cheapest(v3) }]);
+    }
     Ok(rows)
+}
+
+impl Twins {
+    async fn v1(self, server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
+        match self {
+            Self::List => list_http::run(server, length).await,
+            Self::Register => register_http::run(server, length).await,
+            Self::Read => read_http::run(server, length).await,
+            Self::Publish => publish_http::run(server, length).await,
+        }
+    }
+
+    async fn v3(self, server: &Server, length: Duration) -> Result<Row, Problem> {
+        match self {
+            Self::List => list(server, length).await,
+            Self::Register => register(server, length).await,
+            Self::Read => read(server, length).await,
+            Self::Publish => publish(server, length).await,
+        }
+    }
+}
+
+/// Round with the least CPU per operation, and the wrong replies of all rounds.
+fn cheapest(rounds: Vec<Row>) -> Row {
+    let wrong = rounds.iter().map(|row| row.wrong).sum();
+    let first_wrong = rounds.iter().find_map(|row| row.first_wrong.clone());
+    let cost = |row: &Row| row.cpu_micros.unwrap_or(f64::INFINITY);
+    let row = rounds.into_iter().min_by(|a, b| cost(a).total_cmp(&cost(b)));
+    Row { wrong, first_wrong, ..row.expect("there are rounds") }
 }
 
 /// Sends a request, and checks the data of its successful response.
@@ -62,7 +106,7 @@ async fn list(server: &Server, length: Duration) -> Result<Row, Problem> {
         call(client, (Method::GET, path, String::new()), is_complete).await
     };
     let row = load::closed_loop(server, length, connections(server).await?, operation).await?;
-    Ok(row.with_goal(&format!("HTTP v3 list of {HOSTS} hosts"), list_http::GOAL))
+    Ok(row.with_name(&format!("HTTP v3 list of {HOSTS} hosts")))
 }
 
 async fn register(server: &Server, length: Duration) -> Result<Row, Problem> {
@@ -71,7 +115,7 @@ async fn register(server: &Server, length: Duration) -> Result<Row, Problem> {
         call(client, request, |data: String| data == "ok").await
     };
     let row = load::closed_loop(server, length, connections(server).await?, operation).await?;
-    Ok(row.with_goal("HTTP v3 register", register_http::GOAL))
+    Ok(row.with_name("HTTP v3 register"))
 }
 
 async fn read(server: &Server, length: Duration) -> Result<Row, Problem> {
@@ -79,14 +123,14 @@ async fn read(server: &Server, length: Duration) -> Result<Row, Problem> {
     struct Config {
         content: String,
     }
-    let content = read_http::content();
+    let content = read_http::publish(server).await?;
     let operation = async move |client: &mut Http, _| {
         let path = "/nacos/v3/admin/cs/config?dataId=read&groupName=DEFAULT_GROUP";
         let is_published = |config: Config| config.content == content;
         call(client, (Method::GET, path, String::new()), is_published).await
     };
     let row = load::closed_loop(server, length, connections(server).await?, operation).await?;
-    Ok(row.with_goal("config read HTTP v3", read_http::GOAL))
+    Ok(row.with_name("config read HTTP v3"))
 }
 
 async fn publish(server: &Server, length: Duration) -> Result<Row, Problem> {
@@ -98,5 +142,5 @@ async fn publish(server: &Server, length: Duration) -> Result<Row, Problem> {
     };
     let workers = publish_http::publishers(server).await?;
     let row = load::closed_loop(server, length, workers, operation).await?;
-    Ok(row.with_goal(&format!("config publish HTTP v3, {PUBLISHERS} clients"), publish_http::GOAL))
+    Ok(row.with_name(&format!("config publish HTTP v3, {PUBLISHERS} clients")))
 }

@@ -34,9 +34,13 @@ pub(crate) fn request(request: &Request) -> Result<(), Refusal> {
             key(lock)?;
             name("owner", owner, OWNER_BYTES_MAX)
         }
-        Request::Release { key: lock, token: _ } | Request::Cancel { key: lock, id: _ } => {
-            key(lock)
+        Request::AcquireAnonymous { key: lock, ttl: lease } => {
+            key(lock)?;
+            ttl(*lease)
         }
+        Request::Release { key: lock, token: _ }
+        | Request::ReleaseAnonymous { key: lock }
+        | Request::Cancel { key: lock, id: _ } => key(lock),
         Request::EndWithConnection(_) => Ok(()),
     }
 }

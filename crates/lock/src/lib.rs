@@ -46,6 +46,11 @@
 //! After `EndWithConnection`, a connection's leases end when it closes. This is known only to the node of the
 //! connection. If that node fails, the leases expire, unless their owners renew them through another node.
 //!
+//! # Clients without an owner
+//!
+//! Older clients of Nacos name no owner. `AcquireAnonymous` gives each request an owner of its own, and
+//! `ReleaseAnonymous` ends only such a lease. The log contains ordinary `Acquire` and `Release` commands for them.
+//!
 //! # State
 //!
 //! | table | key | value |
@@ -87,6 +92,7 @@
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
 
+mod anonymous;
 mod apply;
 mod check;
 mod connections;

@@ -2,7 +2,7 @@
 
 use crate::{
     Command, Input, Lease, LeaseEnd, Outcome, Output, Reply, Request, Requester, View, ViewUpdate,
-    Waiter,
+    Waiter, anonymous,
     check::{self, millis},
     connections::Connections,
     pending::{ANSWER_TIMEOUT, PendingAcquires, Recipient},
@@ -109,7 +109,10 @@ impl Lock {
             self.outputs.push_back(Output::Reply { to, id, reply: Reply::Refused(why) });
             return;
         }
-        let acquires = matches!(request, Request::Acquire { .. } | Request::Enter { .. });
+        let acquires = matches!(
+            request,
+            Request::Acquire { .. } | Request::AcquireAnonymous { .. } | Request::Enter { .. }
+        );
         if acquires && self.pending.len() >= PENDING_MAX {
             let full =
                 Outcome::Full { what: "pending lock requests on this node", limit: PENDING_MAX };
@@ -117,16 +120,22 @@ impl Lock {
             return;
         }
         let output = match self.command(now, Requester { connection: to, id }, request) {
-            Some(command) => Output::Propose { to, id, command },
-            None => Output::Reply { to, id, reply: Reply::Outcome(Outcome::Ended) },
+            Ok(command) => Output::Propose { to, id, command },
+            Err(reply) => Output::Reply { to, id, reply },
         };
         self.outputs.push_back(output);
     }
 
-    /// Command for a valid request. Requests that concern only this node have none, and are carried out here.
-    fn command(&mut self, now: Now, requester: Requester, request: Request) -> Option<Command> {
+    /// Command for a valid request. A request that needs no command is carried out here, and its reply is returned.
+    fn command(
+        &mut self,
+        now: Now,
+        requester: Requester,
+        request: Request,
+    ) -> Result<Command, Reply> {
         let at_ms = now.unix_ms;
-        Some(match request {
+        let ended = Err(Reply::Outcome(Outcome::Ended));
+        Ok(match request {
             Request::Acquire { key, owner, ttl, wait } => {
                 let until = now.instant.after(wait).after(ANSWER_TIMEOUT);
                 self.pending.insert(requester, Arc::clone(&key), until);
@@ -145,17 +154,24 @@ impl Lock {
             Request::KeepAlive { key, owner, ttl } => {
                 Command::KeepAlive { key, owner, ttl_ms: millis(ttl), requester, at_ms }
             }
+            Request::AcquireAnonymous { key, ttl } => {
+                let (owner, wait) = (anonymous::owner(requester), Duration::ZERO);
+                self.command(now, requester, Request::Acquire { key, owner, ttl, wait })?
+            }
+            Request::ReleaseAnonymous { key } => {
+                Command::Release { token: Some(self.anonymous_token(&key)?), key, at_ms }
+            }
             Request::Cancel { key, id } => {
                 self.cancel(now, &key, Requester { id, ..requester });
-                return None;
+                return ended;
             }
             Request::EndWithConnection(true) => {
                 self.connections.insert(requester.connection);
-                return None;
+                return ended;
             }
             Request::EndWithConnection(false) => {
                 self.connections.remove(requester.connection);
-                return None;
+                return ended;
             }
         })
     }

@@ -44,6 +44,11 @@ pub enum Request {
     Leave { key: Arc<str>, owner: Arc<str> },
     /// Renews the owner's lease, whatever its token is.
     KeepAlive { key: Arc<str>, owner: Arc<str>, ttl: Duration },
+    /// Acquires a free lock for a client that names no owner. Such a client cannot acquire its own lock again.
+    AcquireAnonymous { key: Arc<str>, ttl: Duration },
+    /// Releases a lease of `AcquireAnonymous`, whichever client holds it. The lease must be known to this node, so a
+    /// linearizable read must precede the request.
+    ReleaseAnonymous { key: Arc<str> },
     /// Withdraws an `Acquire` of this connection. If it was granted and not renewed since, the lock is released.
     Cancel { key: Arc<str>, id: RequestId },
     /// Sets whether the leases of this connection end when it closes. Applies to leases that it acquires later.

@@ -17,8 +17,6 @@ use lock::{Outcome, Reply, Request};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Start of the owner's name for a client that sends none.
-const ANONYMOUS_OWNER: &str = "nacos-";
 const NOT_HELD: &str = "the lock is not held by this owner";
 /// Lease if the request contains no time, or a negative one.
 const TTL_DEFAULT: Duration = Duration::from_secs(30);
@@ -169,23 +167,9 @@ impl Operate for LockOperation {
                 let is_reentrant = command.lock_type == LockType::Reentrant;
                 Request::Enter { key, owner, ttl, is_reentrant }
             }
-            (OperationKind::Acquire, None) => {
-                // Each request has its own owner. Otherwise a second request of the same client would also get the
-                // lock.
-                let owner =
-                    format!("{ANONYMOUS_OWNER}{}-{}", context.facts.connection, context.call.0);
-                Request::Acquire { key, owner: owner.into(), ttl, wait: Duration::ZERO }
-            }
+            (OperationKind::Acquire, None) => Request::AcquireAnonymous { key, ttl },
             (OperationKind::Release, Some(owner)) => Request::Leave { key, owner },
-            // The lease of this client may have expired. Its late release must not free the lock of a named owner.
-            (OperationKind::Release, None) => match context.views.lock(&key) {
-                Some(view)
-                    if view.lease.owner.starts_with(ANONYMOUS_OWNER) && view.lease.holds == 0 =>
-                {
-                    Request::Release { key, token: Some(view.lease.token) }
-                }
-                Some(_) | None => return deny(context, NOT_HELD, None),
-            },
+            (OperationKind::Release, None) => Request::ReleaseAnonymous { key },
             (OperationKind::Renew, owner) => {
                 Request::KeepAlive { key, owner: owner.expect("checked by `parse`"), ttl }
             }

@@ -359,7 +359,6 @@ impl TestSession {
                 let (user, password) = rest.split_once(' ').unwrap();
                 self.views.verified_passwords.push((user.into(), password.into()));
             }
-            "holder" => self.views.lock = Some(locks::held_by(rest).into()),
             "fresh" => self.views.fresh = rest == "yes",
             other => panic!("unknown command {other}"),
         }

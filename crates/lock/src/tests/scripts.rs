@@ -2,6 +2,7 @@
 //!
 //! * `CLIENT acquire KEY OWNER TTL [WAIT]`, `CLIENT renew KEY TOKEN [TTL]`, `CLIENT release KEY TOKEN|*`
 //! * `CLIENT enter|reenter KEY OWNER TTL`, `CLIENT leave KEY OWNER`, `CLIENT keep KEY OWNER TTL`
+//! * `CLIENT acquire-anonymous KEY TTL`, `CLIENT release-anonymous KEY`
 //! * `CLIENT cancel KEY REQUEST`, `CLIENT ends-with-connection yes|no`
 //! * `nodes COUNT`: starts a new cluster
 //! * `leader NODE`, `restart NODE`, `close CLIENT`
@@ -106,6 +107,10 @@ fn request(words: &[&str]) -> Request {
         ["keep", key, owner, ttl] => {
             Request::KeepAlive { key: name(key), owner: name(owner), ttl: duration(ttl) }
         }
+        ["acquire-anonymous", key, ttl] => {
+            Request::AcquireAnonymous { key: name(key), ttl: duration(ttl) }
+        }
+        ["release-anonymous", key] => Request::ReleaseAnonymous { key: name(key) },
         ["cancel", key, id] => Request::Cancel { key: name(key), id: RequestId(number(id) as u64) },
         ["ends-with-connection", ends] => Request::EndWithConnection(*ends == "yes"),
         _ => testkit::unknown(words),
@@ -134,5 +139,6 @@ testkit::scripts! {
         queued_grant_gets_its_first_hold_on_entry
         cancelled_request_never_keeps_the_lock
         leases_end_with_their_latest_connection
+        anonymous_release_frees_only_anonymous_leases
     }
 }

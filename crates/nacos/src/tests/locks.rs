@@ -2,21 +2,6 @@
 
 use super::*;
 
-pub(super) fn held_by(owner: &str) -> lock::View {
-    let requester = lock::Requester { connection: facts(Login::Open).connection, id: RequestId(1) };
-    let lease = lock::Lease {
-        owner: owner.into(),
-        token: lock::Token(4),
-        renewed: LogIndex(4),
-        ttl_ms: 1,
-        requester,
-        granted_ms: 0,
-        renewed_ms: 0,
-        holds: 0,
-    };
-    lock::View { key: "a".into(), lease, waiters: 0 }
-}
-
 #[test]
 fn grant_of_a_silent_waiter_is_released() {
     let acquire = r#"{"lockInstance":{"key":"a","lockType":"REENTRANT","owner":"u","waitTime":9},"lockOperationEnum":"ACQUIRE"}"#;
@@ -32,7 +17,6 @@ fn grant_of_a_silent_waiter_is_released() {
 #[test]
 fn lock_needs_its_own_permission() {
     let mut test = TestSession::new(Login::Required);
-    test.command("holder nacos-1");
     let grants =
         [("all", "grpc/lock"), ("one", "lock/a*"), ("other", "lock/b"), ("ns", "public:*:*")];
     for (name, resource) in grants {

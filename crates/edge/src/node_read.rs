@@ -9,7 +9,7 @@ use std::sync::Arc;
 /// response is longer, the client must send the request to the answering node directly.
 pub const NODE_RESPONSE_BYTES_MAX: usize = 1 << 20;
 
-/// A `GET` request to `/v1` that another node is to answer.
+/// A `GET` request that another node is to answer: to `/v1`, or to the Nacos API.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeRead {
     /// Path and query.

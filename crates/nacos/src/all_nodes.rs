@@ -1,6 +1,7 @@
-//! Lists of clients from all nodes. Each node only knows its own subscribers and listeners.
+//! Lists of clients from all nodes. Each node only knows its own connections, subscribers and listeners.
 //!
-//! Nodes pass only reads of Trine's own API to each other, so this module requests and parses its lists.
+//! A list that Trine's own API has is requested there, because members of all releases answer such a read. Other reads
+//! are passed to the Nacos edge of each node, which then answers for its own clients only.
 
 use crate::{
     operation::{Context, Step},
@@ -14,43 +15,63 @@ use serde::{Deserialize, de::DeserializeOwned};
 /// Header with the nodes whose clients are missing in a list. The formats of Nacos have no field for them.
 const SILENT_HEADER: &str = "x-trine-silent";
 
-pub(crate) fn has_other_nodes(context: &Context<'_>) -> bool {
-    context.views.cluster().is_some_and(|cluster| cluster.members.len() > 1)
+/// Part of one node: the envelope of Nacos, or a list of Trine's own API.
+#[derive(Deserialize)]
+struct Part<T> {
+    #[serde(alias = "items")]
+    data: T,
+}
+
+/// Whether the response needs the parts of other nodes. False for a read that is itself such a part.
+pub(crate) fn is_needed(context: &Context<'_>) -> bool {
+    !context.is_node_read
+        && context.views.cluster().is_some_and(|cluster| cluster.members.len() > 1)
 }
 
 /// Requests `/v1/{collection}/{name}/{list}` from all nodes, including this one.
-pub(crate) fn request(
+pub(crate) fn request_list(
     context: &Context<'_>,
     collection: &str,
     [namespace, group, name]: [&str; 3],
     list: &str,
 ) -> Step {
     let name: String = byte_serialize(name.as_bytes()).collect();
-    let query = Serializer::new(String::new())
-        .extend_pairs([("namespace", namespace), ("group", group)])
-        .finish();
-    let uri = format!("/v1/{collection}/{}/{list}?{query}", name.replace('+', "%20")).into();
+    let path = format!("/v1/{collection}/{}/{list}", name.replace('+', "%20"));
+    request(context, None, &path, &[("namespace", namespace), ("group", group)])
+}
+
+/// Requests a path from one node, or (`None`) from all nodes, including this one.
+pub(crate) fn request(
+    context: &Context<'_>,
+    from: Option<NodeId>,
+    path: &str,
+    parameters: &[(&str, &str)],
+) -> Step {
+    let query = Serializer::new(String::new()).extend_pairs(parameters).finish();
+    let uri = format!("{path}?{query}").into();
     let read = NodeRead { uri, principal: context.principal.clone(), seen: LogIndex(0) };
-    Step::Request(edge::Request::Read { by: context.requester(), from: None, read })
+    Step::Request(edge::Request::Read { by: context.requester(), from, read })
+}
+
+/// Data of a node's response; `None` if the node has sent an error.
+pub(crate) fn data<T: DeserializeOwned>(response: &NodeResponse) -> Option<T> {
+    let part: Part<T> = serde_json::from_str(&response.body).ok()?;
+    (response.status == 200).then_some(part.data)
 }
 
 /// Creates the response from the items of all nodes, and names the nodes that have sent no list.
-pub(crate) fn respond<T: DeserializeOwned>(
+pub(crate) fn respond<List: DeserializeOwned + IntoIterator>(
     mut responses: Vec<(NodeId, NodeResponse)>,
     mut silent: Vec<NodeId>,
-    encode: impl FnOnce(Vec<T>) -> Response,
+    encode: impl FnOnce(Vec<List::Item>) -> Response,
 ) -> Step {
-    #[derive(Deserialize)]
-    struct List<T> {
-        items: Vec<T>,
-    }
     // The result must not depend on the node that merges the lists.
     responses.sort_by_key(|(node, _)| *node);
     let mut all = Vec::new();
     for (node, response) in responses {
-        match serde_json::from_str(&response.body) {
-            Ok(List { items }) if response.status == 200 => all.extend(items),
-            Ok(_) | Err(_) => silent.push(node),
+        match data::<List>(&response) {
+            Some(items) => all.extend(items),
+            None => silent.push(node),
         }
     }
     let mut response = encode(all);

@@ -4,15 +4,18 @@ use crate::{
     AdmittedRequest, DeniedInstance, Facts,
     client::Client,
     credential::Credential,
-    error::ApiError,
+    error::{ApiError, ErrorFormat},
     login_errors::{login_error, no_credential, wrong_password},
     naming_ops::{Beat, Register, RegisterBatch},
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::Transport,
+    response::{Response, Transport},
 };
 use access::{Action, Denial, DeniedRequest, Principal, Resource};
 use base::{Consistency, Freshness, Instant, LogIndex, Now};
-use edge::{CallId, Login, NodeState, PasswordCheck, PasswordVerdict, Views};
+use edge::{
+    CallId, Login, NODE_RESPONSE_BYTES_MAX, NodeState, PasswordCheck, PasswordVerdict, Views,
+};
+use http::StatusCode;
 use std::{net::IpAddr, sync::Arc};
 
 /// Number of instances of a denied batch that are reported. Clients repeat denied batches.
@@ -206,6 +209,10 @@ impl Call {
         let denied = |text, why| Step::Fail(ApiError::forbidden(text).with_denial(why));
         match &self.credential {
             Credential::None => Step::Fail(no_credential()),
+            Credential::OfNode(principal) => {
+                self.principal = principal.clone();
+                self.ensure_freshness(session)
+            }
             Credential::Token(token) => {
                 match session.views.access().authenticate(token, session.now.unix_ms) {
                     Ok(principal) => {
@@ -249,12 +256,33 @@ impl Call {
         }
     }
 
+    /// Adds the envelope to a response. A response to another node must fit into one message between nodes.
+    pub(crate) fn wrap(&self, response: Response, now: Now) -> Response {
+        match self.transport.wrap(response) {
+            Response::Http(response)
+                if self.is_node_read() && response.body().len() > NODE_RESPONSE_BYTES_MAX =>
+            {
+                let text = "the response is too long to be passed on by another node";
+                let error =
+                    ApiError::new(ErrorFormat::Plain, StatusCode::PAYLOAD_TOO_LARGE, 413, text);
+                self.transport.error_response(&error, now.unix_ms)
+            }
+            response => response,
+        }
+    }
+
+    fn is_node_read(&self) -> bool {
+        matches!(self.credential, Credential::OfNode(_))
+    }
+
     /// Describes a denied request for the log.
     pub(crate) fn denied_request(&self, facts: &Facts, why: Denial) -> DeniedRequest {
         let user = match (&self.operation, &self.credential) {
             (Operation::LogIn(login), _) => login.user(),
             (_, Credential::Password { user, .. }) => user.as_str(),
-            (_, Credential::Token(_) | Credential::None) => self.principal.name(),
+            (_, Credential::Token(_) | Credential::OfNode(_) | Credential::None) => {
+                self.principal.name()
+            }
         };
         let address = client_ip(facts, self.forwarded).to_string();
         DeniedRequest::new(why, user, &address, &self.transport.request_name())
@@ -349,6 +377,7 @@ impl Call {
             transport: &self.transport,
             call: session.call,
             principal: &self.principal,
+            is_node_read: self.is_node_read(),
             forwarded: self.forwarded,
             tag: self.tag.as_ref(),
             client: session.client,

@@ -1,6 +1,7 @@
 //! Credential of a request: the token or password, in all places where Nacos clients put it.
 
 use crate::{Payload, form::Form};
+use access::Principal;
 use base64::{Engine, engine::general_purpose::STANDARD};
 use http::header::AUTHORIZATION;
 
@@ -14,6 +15,8 @@ pub(crate) enum Credential {
         user: String,
         password: String,
     },
+    /// Client that another node has authenticated, before it passed on the read.
+    OfNode(Principal),
 }
 
 impl std::fmt::Debug for Credential {
@@ -22,6 +25,7 @@ impl std::fmt::Debug for Credential {
             Self::None => "None",
             Self::Token(_) => "Token(..)",
             Self::Password { .. } => "Password(..)",
+            Self::OfNode(_) => "OfNode(..)",
         })
     }
 }

@@ -56,6 +56,8 @@ pub(crate) struct Context<'a> {
     pub(crate) transport: &'a Transport,
     pub(crate) call: CallId,
     pub(crate) principal: &'a Principal,
+    /// Whether another node has sent the request, to merge the responses of all nodes.
+    pub(crate) is_node_read: bool,
     /// Client address reported by a proxy.
     pub(crate) forwarded: Option<IpAddr>,
     /// Tag sent with this request.

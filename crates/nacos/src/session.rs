@@ -15,10 +15,12 @@ use crate::{
     server_ops::members,
     setup::{self, Setup},
 };
+use access::Principal;
 use base::{Consistency, Duration, Instant, Limit, LogIndex, Now, RequestId};
 use bytes::Bytes;
 use edge::{
-    CallId, ConnectedClient, HostPort, Login, NodeState, Notification, SessionEvent, Views,
+    CallId, ConnectedClient, HostPort, Login, NodeRead, NodeState, Notification, SessionEvent,
+    Views,
 };
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -94,8 +96,9 @@ impl edge::Session for Session {
         }
         match input {
             Input::Http { call, forwarded, request } => {
-                self.http(now, views, call, forwarded, &request);
+                self.http(now, views, call, forwarded, &request, None);
             }
+            Input::NodeRead { call, read } => self.node_read(now, views, call, read),
             Input::Unary { call, forwarded, payload } => {
                 self.record_activity(now);
                 if self.may_wait(&payload) {
@@ -222,6 +225,7 @@ impl Session {
         call: CallId,
         forwarded: Option<IpAddr>,
         request: &http::Request<Bytes>,
+        of_node: Option<Principal>,
     ) {
         self.record_activity(now);
         let path = request.uri().path();
@@ -241,7 +245,8 @@ impl Session {
                 let tag = form.header(setup::TAG_LABEL).map(Into::into);
                 let seen = self.seen.max(reader.seen);
                 let reader = ReadOptions { seen, ..reader };
-                let credential = Credential::from_form(&form);
+                let credential =
+                    of_node.map_or_else(|| Credential::from_form(&form), Credential::OfNode);
                 let mut record =
                     Call::new(transport, operation, credential, forwarded, tag, reader);
                 if self.facts.login == Login::Warn {
@@ -251,6 +256,17 @@ impl Session {
                 self.begin(now, views, call, record);
             }
             Err(fault) => self.refuse(now, call, &transport, &fault),
+        }
+    }
+
+    fn node_read(&mut self, now: Now, views: &impl Views, call: CallId, read: NodeRead) {
+        match http::Request::get(&*read.uri).body(Bytes::new()) {
+            Ok(request) => self.http(now, views, call, None, &request, Some(read.principal)),
+            Err(error) => {
+                let text = format!("the other node sent an invalid path: {error}");
+                let response = response::http(http::StatusCode::BAD_REQUEST, None, text);
+                self.send(call, Response::Http(response));
+            }
         }
     }
 
@@ -434,7 +450,7 @@ impl Session {
                 return;
             }
             Step::Respond(rendered) => {
-                let mut rendered = call.transport.wrap(rendered);
+                let mut rendered = call.wrap(rendered, now);
                 match (&mut rendered, &call.freshness) {
                     (Response::Http(response), _) => self.stamp(now, views, &call, response),
                     (Response::Grpc(payload), Some(fresh)) if call.is_staler_than_default() => {

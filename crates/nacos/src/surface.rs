@@ -3,7 +3,7 @@
 use crate::{Limits, Payload, UdpSubscription};
 use base::RequestId;
 use bytes::Bytes;
-use edge::{CallId, HostPort, Login, Request, SessionEvent};
+use edge::{CallId, HostPort, Login, NodeRead, Request, SessionEvent};
 use naming::ServiceKey;
 use std::{
     net::{IpAddr, SocketAddr},
@@ -32,6 +32,8 @@ pub enum Input {
         forwarded: Option<IpAddr>,
         request: http::Request<Bytes>,
     },
+    /// A read that a node has sent for its client; exactly one `Output::Http` answers it.
+    NodeRead { call: CallId, read: NodeRead },
     Unary {
         /// Id for the response; exactly one `Output::Unary` answers it.
         call: CallId,

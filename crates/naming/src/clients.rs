@@ -187,6 +187,11 @@ impl Naming {
         Reply::Subscribers(distinct.into_iter().cloned().collect())
     }
 
+    pub(crate) fn responsible_for(&self, client: &ClientId) -> Reply {
+        let nodes = &self.context.nodes;
+        Reply::Responsible(nodes.responsible_peer(client).unwrap_or(nodes.this))
+    }
+
     fn knows(&self, client: &ClientName) -> bool {
         match client {
             ClientName::Connection(id) => self.ephemeral.is_open(*id),

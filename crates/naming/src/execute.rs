@@ -169,6 +169,7 @@ impl Naming {
             Request::SubscribedBy { client } => self.subscribed_by(&client)?.into(),
             Request::PublishersOf { service } => self.publishers_of(&service).into(),
             Request::SubscribingClients { service } => self.subscribing_clients(&service).into(),
+            Request::ResponsibleFor { client } => self.responsible_for(&client).into(),
             Request::CountSubscribers { services } => self.count_subscribers(&services).into(),
             Request::Providers { service } => self.providers(&service).into(),
             Request::Subscribers { service } => self.subscribers(&service).into(),

@@ -4,7 +4,7 @@ use crate::{
     ClientName, ClusterSettings, InstanceAddress, InstanceDigest, Outcome, Provider, Refusal,
     ServiceDigest, ServiceKey, Subscriber, SubscribingClients, VerifyReport,
 };
-use base::Limit;
+use base::{Limit, NodeId};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// The reply to a request.
@@ -47,6 +47,8 @@ pub enum Reply {
     Publishers(Vec<(ClientName, InstanceAddress)>),
     /// Reply to `SubscribingClients`.
     SubscribingClients(SubscribingClients),
+    /// Reply to `ResponsibleFor`.
+    Responsible(NodeId),
     /// Reply to `CountSubscribers`, in the order of the services.
     SubscriberCounts(Vec<usize>),
     /// Reply to `Providers`.
@@ -83,6 +85,7 @@ impl Reply {
             | Self::SubscribedBy(_)
             | Self::Publishers(_)
             | Self::SubscribingClients(_)
+            | Self::Responsible(_)
             | Self::SubscriberCounts(_)
             | Self::Providers(_)
             | Self::Digests { .. }

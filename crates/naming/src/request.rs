@@ -168,6 +168,11 @@ pub enum Request {
         /// Service of the subscribers.
         service: ServiceKey,
     },
+    /// Returns the node to which this node passes the writes of a client. That can be this node itself.
+    ResponsibleFor {
+        /// The client.
+        client: ClientId,
+    },
     /// Returns the number of subscribers of each service.
     CountSubscribers {
         /// The services.
@@ -255,6 +260,7 @@ impl Request {
             | Self::SubscribedBy { .. }
             | Self::PublishersOf { .. }
             | Self::SubscribingClients { .. }
+            | Self::ResponsibleFor { .. }
             | Self::CountSubscribers { .. }
             | Self::Providers { .. }
             | Self::Watch { .. }

@@ -36,10 +36,7 @@ impl HostedSession for Session {
         state.session.denied().for_each(|request| host.deny(request));
         while let Some(output) = state.session.poll() {
             match output {
-                Output::Http { call, response } => match slot.connection().answers {
-                    Some(query) => host.end_node_read(slot.id(), query, &response),
-                    None => slot.connection().send(Sending::Http { call, response }),
-                },
+                Output::Http { call, response } => host.send_http(slot, call, response),
                 Output::StreamStart { call, head } => {
                     slot.connection().streams().open(now.instant, StreamId::Events(call));
                     slot.connection().send(Sending::Events { call, response: head });

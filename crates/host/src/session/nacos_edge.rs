@@ -61,9 +61,7 @@ impl HostedSession for Session {
         }
         while let Some(output) = state.session.poll() {
             match output {
-                Output::Http { call, response } => {
-                    slot.connection().send(Sending::Http { call, response });
-                }
+                Output::Http { call, response } => host.send_http(slot, call, response),
                 Output::Unary { call, payload } => {
                     slot.connection().send(Sending::Unary { call, payload });
                 }

@@ -1,7 +1,7 @@
 //! Answers reads that clients have sent to other nodes. Each read has its own session, which ends with the response.
 
 use super::{
-    connection::{Connection, ConnectionFacts},
+    connection::{Connection, ConnectionFacts, Sending},
     slot::{AnySlot, HostedSession, Slot},
 };
 use crate::{Host, mutex::lock, work::RequestedRead};
@@ -29,16 +29,43 @@ impl Host {
             is_client: false,
         };
         let connection = Connection::of_node_read(facts, Arc::clone(&self.streams_bytes), query);
+        let call = CallId(1);
+        if nacos::serves(&read.uri) {
+            self.run_once::<nacos::Session>(now, connection, nacos::Input::NodeRead { call, read });
+        } else {
+            self.run_once::<console::Session>(
+                now,
+                connection,
+                console::Input::NodeRead { call, read },
+            );
+        }
+    }
+
+    /// Starts a session with its only request.
+    fn run_once<S: HostedSession>(&self, now: Now, connection: Connection, request: S::Input) {
         let id = self.next_connection_id();
-        let session = console::Session::begin(self, &connection, id);
+        let session = S::begin(self, &connection, id);
         let slot = Arc::new(Slot::new(id, Arc::new(connection), session));
-        slot.receive(console::Input::NodeRead { call: CallId(1), read });
+        slot.receive(request);
         lock(&self.slots).insert(id, Arc::clone(&slot) as Arc<dyn AnySlot>);
         self.run(now, &[slot]);
     }
 
+    /// Sends a response to the client of a session, or to the node whose read the session answers.
+    pub(super) fn send_http(
+        &self,
+        slot: &dyn AnySlot,
+        call: CallId,
+        response: http::Response<Bytes>,
+    ) {
+        match slot.connection().answers {
+            Some(query) => self.end_node_read(slot.id(), query, &response),
+            None => slot.connection().send(Sending::Http { call, response }),
+        }
+    }
+
     /// Sends the response to the node that requested the read, and ends the session.
-    pub(super) fn end_node_read(
+    fn end_node_read(
         &self,
         session: ConnectionId,
         (to, id): (NodeId, QueryId),

@@ -1,8 +1,8 @@
 //! Listeners of a config, with the md5 that each one holds: `GET /v1/cs/configs/listener`, and `cs/config/listener` of
-//! v3. With `aggregation=false`, only those of this node.
+//! v3. Also the configs that the clients at an address listen to: `GET /v1/cs/listener?ip=`, `/v3/admin/cs/listener`,
+//! `/v3/console/cs/config/listener/ip`.
 //!
-//! Also the configs that the clients at an address listen to on this node: `GET /v1/cs/listener?ip=`,
-//! `/v3/admin/cs/listener`, `/v3/console/cs/config/listener/ip`.
+//! With `aggregation=false`, both show only the clients of this node.
 
 use super::fields::{key_of_form, resource, tenant_of_form};
 use crate::{
@@ -18,7 +18,10 @@ use access::{PUBLIC_NAMESPACE, Resource};
 use base::Consistency;
 use config::{ConfigKey, KeyListener, Reply, Request};
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, btree_map},
+    sync::Arc,
+};
 
 #[derive(Debug)]
 pub(crate) enum ListListeners {
@@ -29,6 +32,7 @@ pub(crate) enum ListListeners {
         address: Arc<str>,
         /// Only configs of this namespace; `None` means all.
         namespace: Option<Arc<str>>,
+        of_all_nodes: bool,
     },
 }
 
@@ -46,7 +50,8 @@ impl ListListeners {
         let tenant = tenant_of_form(form).filter(|tenant| !tenant.trim().is_empty());
         let all = tenant.is_none() && form.flag("all", false)?;
         let namespace = (!all).then(|| form::canonical(tenant));
-        Ok(Self::OfAddress { address, namespace }.into())
+        let of_all_nodes = form.flag("aggregation", true)?;
+        Ok(Self::OfAddress { address, namespace, of_all_nodes }.into())
     }
 }
 
@@ -66,13 +71,25 @@ impl Operate for ListListeners {
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
         Step::Request(edge::Request::Config(match self {
-            Self::OfConfig { key, of_all_nodes: true } if all_nodes::has_other_nodes(context) => {
+            Self::OfConfig { key, of_all_nodes: true } if all_nodes::is_needed(context) => {
                 let ConfigKey { namespace, group, data_id } = key;
-                return all_nodes::request(
+                return all_nodes::request_list(
                     context,
                     "configs",
                     [namespace, group, data_id],
                     "listeners",
+                );
+            }
+            Self::OfAddress { address, namespace, of_all_nodes: true }
+                if all_nodes::is_needed(context) =>
+            {
+                let scope = namespace.as_deref().map_or(("all", "true"), |id| ("namespaceId", id));
+                let parameters = [("ip", &**address), scope];
+                return all_nodes::request(
+                    context,
+                    None,
+                    "/nacos/v3/admin/cs/listener",
+                    &parameters,
                 );
             }
             Self::OfConfig { key, .. } => Request::Listeners { key: key.clone() },
@@ -87,13 +104,22 @@ impl Operate for ListListeners {
                 let listeners = listeners.into_iter().map(Listener::from);
                 Step::Respond(self.response(by_address(listeners), api))
             }
-            Event::Reply(edge::Reply::Responses { responses, silent }) => {
-                all_nodes::respond(responses, silent, |all: Vec<Listener>| {
-                    self.response(by_address(all), api)
-                })
-            }
+            Event::Reply(edge::Reply::Responses { responses, silent }) => match self {
+                Self::OfConfig { .. } => {
+                    all_nodes::respond::<Vec<Listener>>(responses, silent, |all| {
+                        self.response(by_address(all), api)
+                    })
+                }
+                Self::OfAddress { .. } => {
+                    all_nodes::respond::<NodeKeys>(responses, silent, |all| {
+                        self.response(by_key(all, api), api)
+                    })
+                }
+            },
             Event::Reply(edge::Reply::Config(Reply::ListenersAt(md5s))) => {
-                Step::Respond(self.response(self.by_key(md5s, api), api))
+                let selected = md5s.into_iter().filter(|(key, _)| self.includes(key));
+                let md5s = selected.map(|(key, md5)| (group_key(&key), md5));
+                Step::Respond(self.response(by_key(md5s, api), api))
             }
             event => fail(event),
         }
@@ -101,22 +127,11 @@ impl Operate for ListListeners {
 }
 
 impl ListListeners {
-    /// Converts the keys to Nacos's format, which omits the public namespace before v3.
-    fn by_key(&self, md5s: Vec<(ConfigKey, Arc<str>)>, api: Api) -> BTreeMap<String, Arc<str>> {
-        let selected_namespace = match self {
-            Self::OfAddress { namespace, .. } => namespace.as_ref(),
-            Self::OfConfig { .. } => None,
-        };
-        let selected = md5s
-            .into_iter()
-            .filter(|(key, _)| selected_namespace.is_none_or(|n| *n == key.namespace));
-        selected
-            .map(|(key, md5)| {
-                let text = group_key(&key);
-                let public = text.strip_suffix(&format!("+{PUBLIC_NAMESPACE}")).map(str::to_owned);
-                (public.filter(|_| !api.is_v3()).unwrap_or(text), md5)
-            })
-            .collect()
+    fn includes(&self, key: &ConfigKey) -> bool {
+        match self {
+            Self::OfAddress { namespace: Some(namespace), .. } => *namespace == key.namespace,
+            Self::OfAddress { namespace: None, .. } | Self::OfConfig { .. } => true,
+        }
     }
 
     fn response(&self, md5s: BTreeMap<String, Arc<str>>, api: Api) -> Response {
@@ -145,6 +160,35 @@ impl ListListeners {
         };
         Response::json(&V3 { query_type, listeners_status: md5s })
     }
+}
+
+/// Configs that the clients at an address listen to, as a node reports them in the format of v3.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct NodeKeys {
+    listeners_status: BTreeMap<String, Arc<str>>,
+}
+
+impl IntoIterator for NodeKeys {
+    type Item = (String, Arc<str>);
+    type IntoIter = btree_map::IntoIter<String, Arc<str>>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.listeners_status.into_iter()
+    }
+}
+
+/// Md5s by `dataId+group+namespace`. Before v3, Nacos omits the public namespace.
+fn by_key(
+    md5s: impl IntoIterator<Item = (String, Arc<str>)>,
+    api: Api,
+) -> BTreeMap<String, Arc<str>> {
+    let public = format!("+{PUBLIC_NAMESPACE}");
+    let shown = |key: String| match key.strip_suffix(&public) {
+        Some(short) if !api.is_v3() => short.to_owned(),
+        Some(_) | None => key,
+    };
+    md5s.into_iter().map(|(key, md5)| (shown(key), md5)).collect()
 }
 
 /// Listener of this node, or as another node reports it.

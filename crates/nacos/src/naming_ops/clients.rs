@@ -3,16 +3,23 @@
 //!
 //! The id of a client is its connection, `ip:port#true` (ephemeral, kept alive by beats) or `ip:port#false`
 //! (persistent). Clients can register instances in all namespaces, so only administrators have access.
+//!
+//! Every node knows all clients with an address. Only the node of a connection knows this connection.
 
 use crate::{
-    error::ApiError,
+    all_nodes,
+    error::{ApiError, ErrorFormat},
     form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
     response::Response,
 };
 use access::Resource;
+use base::NodeId;
+use edge::NodeResponse;
+use http::StatusCode;
 use naming::{ClientName, InstanceAddress, Refusal, Reply, Request, ServiceKey, Subscriber};
 use serde::Serialize;
+use serde_json::value::RawValue;
 
 /// Maximum number of clients in one response. Further clients are omitted.
 pub(crate) const CLIENTS_MAX: usize = 100_000;
@@ -41,12 +48,40 @@ fn parse_client_id(text: &str) -> Option<ClientName> {
 
 #[derive(Debug)]
 pub(crate) struct ListClients {
-    ids: Vec<String>,
+    /// Clients that this node knows.
+    clients: Vec<ClientName>,
 }
 
 impl ListClients {
     pub(crate) fn from_http(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self { ids: Vec::new() }.into())
+        Ok(Self { clients: Vec::new() }.into())
+    }
+
+    /// Ids of the connections of this node, or of the other clients.
+    fn ids(&self, of_connections: bool) -> impl Iterator<Item = String> {
+        let is_selected = move |client: &&ClientName| {
+            matches!(client, ClientName::Connection(_)) == of_connections
+        };
+        self.clients.iter().filter(is_selected).map(format_client_id)
+    }
+
+    /// Continues after the last page of this node's registry.
+    fn finish(&self, context: &Context<'_>) -> Step {
+        if all_nodes::is_needed(context) {
+            return all_nodes::request(context, None, &context.transport.request_name(), &[]);
+        }
+        let connections = self.ids(true).collect();
+        Step::Respond(if context.is_node_read {
+            Response::json(&connections)
+        } else {
+            self.response(connections)
+        })
+    }
+
+    fn response(&self, mut connections: Vec<String>) -> Response {
+        connections.extend(self.ids(false));
+        connections.truncate(CLIENTS_MAX);
+        Response::json(&connections)
     }
 }
 
@@ -59,17 +94,22 @@ impl Operate for ListClients {
         Step::Request(edge::Request::Naming(Request::Clients { after: None }))
     }
 
-    fn resume(&mut self, _: &mut Context<'_>, event: Event) -> Step {
+    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
         match event {
-            Event::Reply(edge::Reply::Naming(Reply::Clients { mut clients, more })) => {
-                let free = CLIENTS_MAX - self.ids.len();
-                self.ids.extend(clients.iter().take(free).map(format_client_id));
-                match clients.pop().filter(|_| more && self.ids.len() < CLIENTS_MAX) {
-                    Some(last) => {
-                        Step::Request(edge::Request::Naming(Request::Clients { after: Some(last) }))
-                    }
-                    None => Step::Respond(Response::json(&self.ids)),
+            Event::Reply(edge::Reply::Naming(Reply::Clients { clients, more })) => {
+                self.clients.extend(clients);
+                // The node that merges the parts needs only connections, and they come first.
+                let is_wanted = |last: &&ClientName| {
+                    !context.is_node_read || matches!(last, ClientName::Connection(_))
+                };
+                let has_room = self.clients.len() < CLIENTS_MAX;
+                match self.clients.last().filter(is_wanted).filter(|_| more && has_room).cloned() {
+                    None => self.finish(context),
+                    after => Step::Request(edge::Request::Naming(Request::Clients { after })),
                 }
+            }
+            Event::Reply(edge::Reply::Responses { responses, silent }) => {
+                all_nodes::respond::<Vec<String>>(responses, silent, |all| self.response(all))
             }
             event => fail(event),
         }
@@ -115,6 +155,29 @@ impl ShowClient {
             ClientPage::Published => Request::PublishedBy { client, after },
             ClientPage::Details | ClientPage::Subscribed => Request::SubscribedBy { client },
         }))
+    }
+
+    /// Member that has this connection, unless it is this node.
+    fn other_node(&self, context: &Context<'_>) -> Option<NodeId> {
+        let ClientName::Connection(id) = parse_client_id(&self.client_id)? else { return None };
+        let cluster = context.views.cluster().filter(|_| all_nodes::is_needed(context))?;
+        let member = cluster.members.iter().find(|member| member.node == id.node)?;
+        (!member.is_self && member.state != cluster::State::Left).then_some(id.node)
+    }
+
+    /// Responds as the node of the connection did; `None` if that node did not respond.
+    fn relay(&self, response: Option<&NodeResponse>) -> Step {
+        if response.is_some_and(|response| response.status == StatusCode::NOT_FOUND) {
+            return self.not_found();
+        }
+        if let Some(data) = response.and_then(all_nodes::data::<Box<RawValue>>) {
+            return Step::Respond(Response::json(&data));
+        }
+        let text = format!(
+            "clientId [ {} ] belongs to another node, which has sent no data about it: try again, or ask that node",
+            self.client_id
+        );
+        Step::Fail(ApiError::new(ErrorFormat::Plain, StatusCode::SERVICE_UNAVAILABLE, 503, text))
     }
 
     fn not_found(&self) -> Step {
@@ -277,8 +340,10 @@ impl Operate for ShowClient {
         Requirement::write(Resource::Server)
     }
 
-    fn run(&mut self, _: &mut Context<'_>) -> Step {
-        self.request(None)
+    fn run(&mut self, context: &mut Context<'_>) -> Step {
+        let Some(node) = self.other_node(context) else { return self.request(None) };
+        let path = context.transport.request_name();
+        all_nodes::request(context, Some(node), &path, &[("clientId", &self.client_id)])
     }
 
     fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
@@ -305,6 +370,9 @@ impl Operate for ShowClient {
                     ),
                     ClientPage::Published | ClientPage::Subscribed => subscribed_response(&all),
                 })
+            }
+            Event::Reply(edge::Reply::Responses { responses, .. }) => {
+                self.relay(responses.first().map(|(_, response)| response))
             }
             Event::Reply(edge::Reply::Naming(Reply::Refused(Refusal::NoSuchClient))) => {
                 self.not_found()

@@ -2,25 +2,28 @@
 //! types of selectors that a service can have (`GET /v1/ns/service/selector/types`).
 
 use crate::{
+    all_nodes,
     error::ApiError,
     form::Form,
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
     response::Response,
+    server_ops::members,
 };
 use access::Resource;
-use base::Consistency;
+use base::{Consistency, NodeId};
+use naming::{ClientId, Reply, Request};
 use serde::Serialize;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) enum OperatorInfo {
-    ResponsibleServer,
+    ResponsibleServer(ClientId),
     SelectorTypes,
 }
 
 impl OperatorInfo {
     pub(crate) fn responsible_server(form: &Form) -> Result<Operation, ApiError> {
-        form.address()?;
-        Ok(Self::ResponsibleServer.into())
+        let (ip, port) = form.address()?;
+        Ok(Self::ResponsibleServer(ClientId::Address { ip, port }).into())
     }
 
     pub(crate) fn selector_types(_: &Form) -> Result<Operation, ApiError> {
@@ -34,19 +37,32 @@ impl Operate for OperatorInfo {
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
-        #[derive(Serialize)]
-        #[serde(rename_all = "camelCase")]
-        struct Responsible {
-            responsible_server: String,
-        }
-        Step::Respond(match self {
-            // Always this node, because every node accepts the requests of all clients.
-            Self::ResponsibleServer => {
-                let local = context.facts.local;
-                let (ip, port) = (local.ip().to_canonical(), local.port());
-                Response::json(&Responsible { responsible_server: format!("{ip}:{port}") })
+        match self {
+            Self::ResponsibleServer(client) if all_nodes::is_needed(context) => {
+                let client = client.clone();
+                Step::Request(edge::Request::Naming(Request::ResponsibleFor { client }))
             }
-            Self::SelectorTypes => context.transport.data(["label", "none"]),
-        })
+            Self::ResponsibleServer(_) => respond_with(context, context.facts.connection.node),
+            Self::SelectorTypes => Step::Respond(context.transport.data(["label", "none"])),
+        }
     }
+
+    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
+        match event {
+            Event::Reply(edge::Reply::Naming(Reply::Responsible(node))) => {
+                respond_with(context, node)
+            }
+            event => fail(event),
+        }
+    }
+}
+
+fn respond_with(context: &Context<'_>, responsible: NodeId) -> Step {
+    #[derive(Serialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Responsible {
+        responsible_server: String,
+    }
+    let responsible_server = members::address_of(&members::list(context), responsible);
+    Step::Respond(Response::json(&Responsible { responsible_server }))
 }

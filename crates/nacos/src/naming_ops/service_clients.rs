@@ -1,11 +1,14 @@
 //! Clients that registered instances of a service, or subscribe to it: `GET /v2/ns/client/service/publisher/list` and
 //! `/v2/ns/client/service/subscriber/list`, and the same under `/v3/admin`.
+//!
+//! Every node knows all registrations, but only its own subscribers.
 
 use super::{
     clients::{SubscriberInfo, format_client_id},
     fields::resource,
 };
 use crate::{
+    all_nodes,
     error::ApiError,
     form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
@@ -14,6 +17,7 @@ use crate::{
 use base::Consistency;
 use naming::{ClientName, Reply, Request, ServiceKey, SubscribingClient};
 use serde::Serialize;
+use serde_json::value::RawValue;
 
 #[derive(Debug)]
 pub(crate) struct ListServiceClients {
@@ -41,6 +45,18 @@ impl ListServiceClients {
         Ok(Self { service: form.service()?, publishers, ip, port }.into())
     }
 
+    /// Passes this request to all nodes.
+    fn request_all_nodes(&self, context: &Context<'_>) -> Step {
+        let (service, port) = (self.service.grouped_name(), self.port.map(|port| port.to_string()));
+        let parameters = [
+            ("namespaceId", &*self.service.namespace),
+            ("serviceName", &service),
+            ("ip", self.ip.as_deref().unwrap_or_default()),
+            ("port", port.as_deref().unwrap_or_default()),
+        ];
+        all_nodes::request(context, None, &context.transport.request_name(), &parameters)
+    }
+
     fn matches(&self, ip: &str, port: Option<u16>) -> bool {
         self.ip.as_deref().is_none_or(|selected| selected == ip)
             && self.port.is_none_or(|selected| Some(selected) == port)
@@ -65,7 +81,10 @@ impl Operate for ListServiceClients {
         Requirement::read(resource(&self.service), Consistency::Stale)
     }
 
-    fn run(&mut self, _: &mut Context<'_>) -> Step {
+    fn run(&mut self, context: &mut Context<'_>) -> Step {
+        if !self.publishers && all_nodes::is_needed(context) {
+            return self.request_all_nodes(context);
+        }
         let service = self.service.clone();
         Step::Request(edge::Request::Naming(if self.publishers {
             Request::PublishersOf { service }
@@ -75,6 +94,11 @@ impl Operate for ListServiceClients {
     }
 
     fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
+        if let Event::Reply(edge::Reply::Responses { responses, silent }) = event {
+            return all_nodes::respond::<Vec<Box<RawValue>>>(responses, silent, |all| {
+                Response::json(&all)
+            });
+        }
         let is_v3 = context.transport.api().is_v3();
         let clients: Vec<ServiceClient<'_>> = match &event {
             Event::Reply(edge::Reply::Naming(Reply::Publishers(all))) => all

@@ -150,9 +150,9 @@ impl Operate for ListSubscribers {
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
-        if self.of_all_nodes && all_nodes::has_other_nodes(context) {
+        if self.of_all_nodes && all_nodes::is_needed(context) {
             let ServiceKey { namespace, group, name } = &self.service;
-            return all_nodes::request(
+            return all_nodes::request_list(
                 context,
                 "services",
                 [namespace, group, name],
@@ -169,7 +169,7 @@ impl Operate for ListSubscribers {
                 Step::Respond(self.response(&all, api))
             }
             Event::Reply(edge::Reply::Responses { responses, silent }) => {
-                all_nodes::respond(responses, silent, |all: Vec<RemoteSubscriber>| {
+                all_nodes::respond::<Vec<RemoteSubscriber>>(responses, silent, |all| {
                     self.response(&all.into_iter().map(Subscriber::from).collect::<Vec<_>>(), api)
                 })
             }

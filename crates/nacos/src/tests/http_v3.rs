@@ -1,6 +1,6 @@
 //! Calls of v3 that need a real registry.
 
-use super::registry::Registry;
+use super::{registry::Registry, *};
 
 #[test]
 fn v3_client_pages_show_publishers_and_subscribers() {
@@ -41,4 +41,36 @@ fn v3_client_pages_show_publishers_and_subscribers() {
     let page = data("console/ns/service/subscribers?serviceName=web");
     assert_eq!(page["totalCount"], 1);
     assert_eq!(page["pageItems"][0]["agent"], subscriber["agent"]);
+}
+
+#[test]
+fn v3_instance_lists_use_the_shared_cache() {
+    let mut test = TestSession::new(Login::Open);
+    test.command("service web@5 10.0.0.1:80 10.0.0.2:80-");
+    for (api, hosts) in [("client", 1), ("admin", 2)] {
+        let list = run_script(
+            &mut test,
+            &format!("http GET /nacos/v3/{api}/ns/instance/list?serviceName=web"),
+        );
+        assert_eq!(list.matches(r#""ip":"#).count(), hosts, "{list}");
+    }
+    assert_eq!(*test.views.cached_formats.borrow(), [Format::V3Client, Format::V3Admin]);
+}
+
+// The node that has received the request has only authenticated its client.
+#[test]
+fn read_of_another_node_needs_the_rights_of_its_user() {
+    let read = "node-read ann /nacos/v3/admin/ns/client/list";
+    assert!(run_with_login(&format!("user ann readers\n{read}")).starts_with("http 1 403 "));
+    let allowed = run_with_login(&format!("user ann ROLE_ADMIN\n{read}"));
+    assert_eq!(allowed, "ask q1 Naming(Clients { after: None })\n");
+}
+
+#[test]
+fn response_too_long_for_another_node_is_refused() {
+    let content = "x".repeat(edge::NODE_RESPONSE_BYTES_MAX);
+    let script = format!(
+        "config public/G/a 1 text {content}\nnode-read ann /nacos/v3/admin/cs/config?dataId=a&groupName=G"
+    );
+    assert!(run(&script).starts_with("http 1 413 "));
 }

@@ -70,6 +70,7 @@ testkit::scripts! {
         list_of_plugins_is_empty
         console_editor_ends_beta_despite_addresses_in_form
         subscribers_and_listeners_are_merged_from_all_nodes
+        clients_are_shown_from_all_nodes
         ids_of_other_namespaces_have_no_effect
         metadata_change_keeps_current_content
         equal_local_md5_returns_304_without_content

@@ -25,6 +25,9 @@ fn registration_on_any_node_is_owned_by_responsible_node() {
             let one = net.client_of(index);
             assert_eq!(net.request(at, register(&one)), Reply::Done);
             assert_eq!(net.owner(at, &one), Some(id(index)), "registered at {at}");
+            let client = ClientId::Address { ip: one.ip.clone(), port: one.port };
+            let responsible = net.request(at, Request::ResponsibleFor { client });
+            assert_eq!(responsible, Reply::Responsible(id(index)), "requested at {at}");
             // The client reads its own write.
             let number = one.ip.trim_start_matches("10.0.0.").to_owned();
             assert!(net.shown(at).contains(&number), "registered at {at}");

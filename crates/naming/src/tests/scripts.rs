@@ -586,6 +586,7 @@ fn show_reply(reply: Reply) -> String {
             });
             format!("subscribing{}", clients.collect::<String>())
         }
+        Reply::Responsible(node) => format!("responsible {node}"),
         Reply::SubscriberCounts(counts) => format!("{counts:?}"),
         Reply::Providers(providers) => {
             let providers = providers.iter().map(|one| {

@@ -11,21 +11,24 @@ const QUERY: &str = "serviceName=svc&groupName=g&ip=127.0.0.1&port=1&dataId=a&na
     &customNamespaceId=n1&clientId=127.0.0.1:1%23false&grayName=east&username=a&role=r&resource=*&action=r\
     &pluginType=auth&pluginName=ldap&mcpName=m&skillName=k&name=k";
 
-/// Reads that describe the answering node, or contain its time or the load of its machine.
-const PER_NODE: [&str; 12] = [
-    "admin/core/cluster/node/list",
+/// Reads that are about the answering node by their meaning.
+const PER_NODE: [&str; 5] = [
+    // The node itself.
     "admin/core/cluster/node/self",
-    "admin/core/loader/cluster",
+    // The connections of the node, from which `reloadCurrent` chooses.
     "admin/core/loader/current",
+    // The load of the machines at the time of the request, which includes the request's own connection.
+    "admin/core/loader/cluster",
+    // The settings of the node, such as its port.
     "admin/core/state",
-    "admin/cs/listener",
-    "admin/ns/client/distro",
-    "admin/ns/client/list",
-    "admin/ns/client/service/subscriber/list",
-    "console/core/cluster/nodes",
-    "console/cs/config/listener/ip",
     "console/server/state",
 ];
+
+/// Removes the times of the node's last contact with each member.
+fn without_contact_times(page: &str) -> String {
+    let parts = page.split(r#""lastRefreshTime":"#);
+    parts.map(|part| part.trim_start_matches(|c: char| c.is_ascii_digit())).collect()
+}
 
 /// Served `GET` routes without side effects.
 fn reads() -> impl Iterator<Item = String> {
@@ -55,12 +58,45 @@ async fn fill(cluster: &Cluster) {
         ("POST", "ns/service", service.to_owned()),
         ("PUT", "ns/cluster", format!("{service}&{unchecked}")),
         ("POST", "ns/instance", format!("{service}&ip=127.0.0.1&port=1&ephemeral=false")),
+        ("POST", "ns/instance", "serviceName=beats&ip=127.0.0.1&port=2".to_owned()),
         ("POST", "ai/mcp", r#"serverSpecification={"name":"m","version":"1"}"#.to_owned()),
     ];
     for (number, (verb, path, form)) in writes.into_iter().enumerate() {
         let path = format!("/nacos/v3/admin/{path}");
         let reply = cluster.reply(number % 3, verb, &path, "", &form).await;
         assert_eq!(reply.status, 200, "{path}: {}", reply.text);
+    }
+}
+
+/// Checks that every node shows the only connection, with all that its client does.
+async fn check_client_on_all_nodes(cluster: &Cluster) {
+    for node in 0..3 {
+        let subscribers = data(cluster, node, "ns/client/service/subscriber/list").await;
+        assert_eq!(subscribers, json!([]), "no subscriber has the port in the query");
+        let read = async |target: &str| {
+            let page = cluster.page(node, &format!("/nacos/v3/admin/ns/client{target}")).await;
+            serde_json::from_str::<Value>(&page).expect("JSON")["data"].take()
+        };
+        let subscribers = read("/service/subscriber/list?serviceName=svc&groupName=g").await;
+        let id = subscribers[0]["clientId"].as_str().expect("a subscriber");
+        let all = json!([id, "127.0.0.1:2#true", "127.0.0.1:1#false"]);
+        let has_all = async {
+            // Writes through other nodes can arrive a moment later.
+            while read("/list").await != all {}
+        };
+        soon("all clients are listed", has_all).await;
+        assert_eq!(read(&format!("?clientId={id}")).await["clientType"], "connection");
+        for (list, service) in [("publish", "own"), ("subscribe", "svc")] {
+            let services = read(&format!("/{list}/list?clientId={id}")).await;
+            assert_eq!(services[0]["serviceName"], service, "{services}");
+        }
+        let unknown = format!("{id}000");
+        assert_eq!(
+            read(&format!("?clientId={unknown}")).await,
+            format!("clientId [ {unknown} ] not exist")
+        );
+        let listened = data(cluster, node, "cs/listener").await;
+        assert_eq!(listened["listenersStatus"], json!({"a+g+public": "old"}));
     }
 }
 
@@ -76,6 +112,10 @@ async fn every_node_gives_the_same_admin_responses() {
             "SubscribeServiceRequest",
             json!({"serviceName": "svc", "groupName": "g", "subscribe": true}),
         ),
+        (
+            "InstanceRequest",
+            json!({"serviceName": "own", "type": "registerInstance", "instance": {"ip": "10.0.0.7", "port": 7}}),
+        ),
         ("ConfigBatchListenRequest", json!({"listen": true, "configListenContexts": contexts})),
     ] {
         assert_eq!(client.ask(kind, request).await.json()["resultCode"], 200);
@@ -88,6 +128,7 @@ async fn every_node_gives_the_same_admin_responses() {
         {}
     };
     soon("clients of other nodes are listed", merged).await;
+    check_client_on_all_nodes(&cluster).await;
     let config = data(&cluster, 1, "cs/config").await;
     assert_eq!((&config["content"], &config["desc"]), (&json!("two"), &json!("described")));
     let change = data(&cluster, 1, "cs/history/list").await["pageItems"][2]["id"].take();
@@ -111,6 +152,8 @@ async fn every_node_gives_the_same_admin_responses() {
             loop {
                 let page = |node| cluster.page(node, &target);
                 let (first, second, third) = tokio::join!(page(0), page(1), page(2));
+                let [first, second, third] =
+                    [first, second, third].map(|page| without_contact_times(&page));
                 if first == second && second == third {
                     return first;
                 }

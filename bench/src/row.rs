@@ -25,17 +25,17 @@ pub(crate) struct Row {
     pub(crate) first_wrong: Option<WrongReply>,
 }
 
-/// Largest accepted cost of a call relative to its twin. The margin is for noise: equal calls differ by up to a fifth.
-const TWIN_RATIO_MAX: f64 = 1.2;
-
 /// Upper limit that a workload should stay below.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Goal {
     /// Server CPU per operation, in µs.
     CpuMicros(f64),
-    /// Server CPU per operation of the twin in the same run, in µs. Only this goal can fail a run, because the others
-    /// depend on the machine.
-    TwinCpuMicros(f64),
+    /// Server CPU per operation, relative to that of a twin in the same run. Only this goal can fail a run, because the
+    /// others depend on the machine.
+    Twin {
+        cpu_micros: f64,
+        ratio_max: f64,
+    },
     /// Server CPU, in percent of one core.
     CpuPercent(f64),
     P99Millis(f64),
@@ -59,7 +59,7 @@ impl Row {
     fn measured(&self) -> Option<f64> {
         match self.goal {
             None => self.cpu_micros.or(self.cpu_percent).or(self.p99.map(millis)),
-            Some(Goal::CpuMicros(_) | Goal::TwinCpuMicros(_)) => self.cpu_micros,
+            Some(Goal::CpuMicros(_) | Goal::Twin { .. }) => self.cpu_micros,
             Some(Goal::CpuPercent(_)) => self.cpu_percent,
             Some(Goal::P99Millis(_)) => self.p99.map(millis),
             Some(Goal::RssMegabytes(_)) => self.rss_bytes.map(megabytes),
@@ -68,14 +68,14 @@ impl Row {
 
     /// Whether the call costs more than its twin, beyond noise. Also true if one of them was not measured.
     pub(crate) fn exceeds_twin(&self) -> bool {
-        let Some(Goal::TwinCpuMicros(twin)) = self.goal else { return false };
-        twin == 0.0 || self.cpu_micros.is_none_or(|own| own > twin * TWIN_RATIO_MAX)
+        let Some(Goal::Twin { cpu_micros: twin, ratio_max }) = self.goal else { return false };
+        twin == 0.0 || self.cpu_micros.is_none_or(|own| own > twin * ratio_max)
     }
 
     fn goal_result(&self) -> String {
         let (limit, unit) = match self.goal {
             None => return String::new(),
-            Some(Goal::TwinCpuMicros(twin)) => {
+            Some(Goal::Twin { cpu_micros: twin, .. }) => {
                 let result = if self.exceeds_twin() { "failed" } else { "met" };
                 return format!(
                     "×{} of v1: {result}",
@@ -161,7 +161,7 @@ mod tests {
     #[test]
     fn cost_above_twin_fails_only_beyond_noise() {
         let row = |cpu_micros, goal| Row { cpu_micros, goal: Some(goal), ..Row::default() };
-        let twin = Goal::TwinCpuMicros(10.0);
+        let twin = Goal::Twin { cpu_micros: 10.0, ratio_max: 1.2 };
         assert_eq!(row(Some(11.5), twin).goal_result(), "×1.15 of v1: met");
         assert_eq!(row(Some(12.5), twin).goal_result(), "×1.25 of v1: failed");
         assert!(row(None, twin).exceeds_twin());

@@ -43,13 +43,24 @@ pub(crate) async fn run(source: &ServerSource, length: Duration) -> Result<Vec<R
             v3.push(twins.v3(&source.server().await?, length).await?);
         }
         let v1 = cheapest(v1);
-        let goal = Some(Goal::TwinCpuMicros(v1.cpu_micros.unwrap_or_default()));
+        let cpu_micros = v1.cpu_micros.unwrap_or_default();
+        let goal = Some(Goal::Twin { cpu_micros, ratio_max: twins.ratio_max() });
         rows.extend([v1, Row { goal, ..cheapest(v3) }]);
     }
     Ok(rows)
 }
 
 impl Twins {
+    /// Largest accepted cost of v3 relative to v1. The margin is for noise. It must stay small, because most of the CPU
+    /// time of a call is spent on sockets: encoding a list for each request can add as little as a sixth.
+    fn ratio_max(self) -> f64 {
+        match self {
+            Self::List | Self::Register | Self::Read => 1.1,
+            // The cost also depends on how many publishes share an fsync.
+            Self::Publish => 1.2,
+        }
+    }
+
     async fn v1(self, server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
         match self {
             Self::List => list_http::run(server, length).await,

@@ -190,11 +190,14 @@ impl Clients {
     }
 
     fn begin_store_turn(&mut self, now: Now) {
-        let started = self.server.timing.time();
+        let is_monitored = !self.server.timing.latency_after.is_zero();
+        let started = is_monitored.then(|| self.server.timing.time());
         self.server.store.begin_turn(now);
         self.server.delete_lost_keys();
-        let duration = self.server.timing.time().since(started);
-        self.server.timing.add_event("expire-cycle", duration, now);
+        if let Some(started) = started {
+            let duration = self.server.timing.time().since(started);
+            self.server.timing.add_event("expire-cycle", duration, now);
+        }
         self.server.report_changes(ClientId::default());
         self.server.end_overdue_pauses(now.instant);
     }

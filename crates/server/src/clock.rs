@@ -15,10 +15,14 @@ impl Clock {
     }
 
     pub(crate) fn now(self) -> Now {
-        let nanos = u64::try_from(self.start.elapsed().as_nanos()).unwrap_or(u64::MAX);
         let unix = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO);
         let unix_ms = u64::try_from(unix.as_millis()).unwrap_or(u64::MAX);
-        Now { instant: Instant::from_nanos(nanos), unix_ms }
+        Now { instant: self.instant(), unix_ms }
+    }
+
+    /// Reads only the monotonic clock, which costs half as much as [`Self::now`].
+    pub(crate) fn instant(self) -> Instant {
+        Instant::from_nanos(u64::try_from(self.start.elapsed().as_nanos()).unwrap_or(u64::MAX))
     }
 
     /// Converts an instant of this clock to one of tokio.

@@ -97,7 +97,7 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     peers::write(&mut page, host, gauges, &connection.shared.peer_log);
     write_journal(&mut page, gauges);
     write_rejections(&mut page, gauges, host);
-    cache::write(&mut page, &connection.shared.stores, connection.shared.clock.now().instant);
+    cache::write(&mut page, &connection.shared.stores, connection.shared.clock.instant());
     process::write(&mut page);
     page.finish()
 }

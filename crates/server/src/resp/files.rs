@@ -70,9 +70,9 @@ impl Files {
     pub(super) fn load(&mut self, clients: &mut Clients) -> Result<(), FilesError> {
         let Self::Loading(loading) = self else { return Ok(()) };
         let Loading { recovery, context } = &mut **loading;
-        let until = context.clock.now().instant.after(LOAD_TIME);
+        let until = context.clock.instant().after(LOAD_TIME);
         let mut has_more = true;
-        while has_more && context.clock.now().instant < until {
+        while has_more && context.clock.instant() < until {
             clients.load(|store| {
                 has_more = recovery.step(store)?;
                 let progress = recovery.progress();

@@ -309,9 +309,8 @@ impl Loop {
         let sent = self.sent_replies();
         let has_input = !self.unfinished.is_empty() || self.primary.is_readable || self.has_mail;
         let timeout = if !has_input && sent.is_empty() {
-            let now = self.context.clock.now().instant;
             let deadlines = [self.clients.deadline(), self.files.deadline()];
-            deadlines.into_iter().flatten().min().map(|deadline| deadline.since(now))
+            deadlines.into_iter().flatten().min().map(|it| it.since(self.context.clock.instant()))
         } else {
             Some(base::Duration::ZERO)
         };
@@ -368,7 +367,7 @@ impl Loop {
     }
 
     fn measure_turn(&mut self, begin: base::Instant) {
-        let took = self.context.clock.now().instant.since(begin);
+        let took = self.context.clock.instant().since(begin);
         if let Some(cpu) = self.meter.end_turn(took, self.clients.longest_turn()) {
             self.clients.record_turn(cpu);
         }
@@ -570,7 +569,7 @@ fn configure(clients: &mut Clients, context: &StoreContext) {
     clients.limit_memory(memory.bytes_max, memory.eviction);
     clients.set_primary_login(context.primary_login.clone());
     let clock = context.clock;
-    clients.measure_time(move || clock.now().instant);
+    clients.measure_time(move || clock.instant());
     let connections_max = context.permits.total_max;
     clients.measure_usage(move || {
         let (user_time, system_time) = process::thread_cpu_times().unwrap_or_default();

@@ -102,7 +102,7 @@ impl Queue {
             _ => state.jobs.push_back((Job::Log(bytes.to_vec()), end)),
         }
         state.pending += bytes.len();
-        let now = self.clock.now().instant;
+        let now = self.clock.instant();
         state.oldest.get_or_insert(now);
         if state.is_idle || self.persist == CachePersist::Always {
             self.has_jobs.notify_one();
@@ -111,7 +111,7 @@ impl Queue {
             return;
         }
         state.delays += 1;
-        while !state.stops && self.is_behind(&state, self.clock.now().instant) {
+        while !state.stops && self.is_behind(&state, self.clock.instant()) {
             state = self.has_progress.wait(state).unwrap_or_else(PoisonError::into_inner);
         }
     }
@@ -148,7 +148,7 @@ impl Queue {
         let mut state = self.lock();
         while state.jobs.is_empty() && !state.stops {
             state.is_idle = true;
-            let wait = deadline.map(|deadline| deadline.since(self.clock.now().instant));
+            let wait = deadline.map(|deadline| deadline.since(self.clock.instant()));
             if wait == Some(Duration::ZERO) {
                 break;
             }

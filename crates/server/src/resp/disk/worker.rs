@@ -76,7 +76,7 @@ impl Worker {
         loop {
             let deadline = self.written_at.map(|time| time.after(SYNC_AFTER));
             let Some(jobs) = self.queue.take(deadline) else { break };
-            let taken_at = self.context.clock.now().instant;
+            let taken_at = self.context.clock.instant();
             for (job, end) in jobs {
                 let result = self.handle(job, end);
                 self.check(result);
@@ -103,7 +103,7 @@ impl Worker {
                 let Some(writer) = &mut self.writer else { return Ok(()) };
                 writer.append(&log)?;
                 self.end = end;
-                let now = self.context.clock.now().instant;
+                let now = self.context.clock.instant();
                 self.written_at.get_or_insert(now);
             }
             Job::Save(SaveRequest::Dump, snapshot) => {
@@ -112,7 +112,7 @@ impl Worker {
             }
             Job::Save(SaveRequest::Base, snapshot) => {
                 let salt = self.context.rng.next_u64() as u32;
-                self.base_started = Some(self.context.clock.now().instant);
+                self.base_started = Some(self.context.clock.instant());
                 if let Some(writer) = &mut self.writer {
                     let file = writer.begin_base(snapshot, salt)?;
                     self.begin_save(SaveRequest::Base, Ok(file));
@@ -122,7 +122,7 @@ impl Worker {
             }
             Job::Replace(snapshot) => {
                 let salt = self.context.rng.next_u64() as u32;
-                self.base_started = Some(self.context.clock.now().instant);
+                self.base_started = Some(self.context.clock.instant());
                 let directory = self.context.directory.clone();
                 let (writer, file) = LogWriter::replace(directory, snapshot, salt)?;
                 (self.writer, self.end) = (Some(writer), end);
@@ -141,7 +141,7 @@ impl Worker {
     /// Writes a file with all keys on a thread of its own, because the log must be written meanwhile.
     fn begin_save(&mut self, request: SaveRequest, file: Result<BaseWriter, Error>) {
         match request {
-            SaveRequest::Dump => self.dump_started = self.context.clock.now().instant,
+            SaveRequest::Dump => self.dump_started = self.context.clock.instant(),
             SaveRequest::Base => self.last_base += 1,
         }
         let (queue, number) = (self.queue.clone(), self.last_base);
@@ -199,13 +199,13 @@ impl Worker {
             Err(error) => {
                 tracing::warn!(%error, "log of the cache not shortened");
                 aof::remove_incomplete_base(&*self.context.directory)?;
-                self.next_base = self.context.clock.now().instant.after(BASE_PAUSE);
+                self.next_base = self.context.clock.instant().after(BASE_PAUSE);
                 self.end_base(true);
             }
         }
         if is_replacement {
             let had_failed = self.status.error.take().is_some();
-            self.sync(self.context.clock.now().instant)?;
+            self.sync(self.context.clock.instant())?;
             self.queue.end_replacement();
             if had_failed {
                 tracing::info!("cache writes to disk again");
@@ -255,7 +255,7 @@ impl Worker {
             self.status.base_bytes = writer.base_length();
             wants_base = writer.needs_base()
                 && self.base_started.is_none()
-                && self.context.clock.now().instant >= self.next_base;
+                && self.context.clock.instant() >= self.next_base;
         }
         self.queue.set_status(self.status.clone(), wants_base);
     }

@@ -43,7 +43,7 @@ enum Receiver {
 impl Loop {
     /// Sends the replies of this turn, or keeps them until [`Self::release_replies`].
     pub(super) fn send_replies(&mut self) {
-        let writers = self.clients.confirm_writes(self.context.clock.now().instant);
+        let writers = self.clients.confirm_writes(self.context.clock.instant());
         let (last_command, _) = self.clients.cluster_commands();
         self.held.commanders.extend(self.clients.take_cluster_commanders());
         let disk = self.files.disk().filter(|disk| disk.holds_replies());
@@ -105,7 +105,7 @@ impl Loop {
         let (durable, has_failed) =
             disk.map_or((0, false), |disk| (disk.durable(), disk.has_failed()));
         let (_, saved) = self.clients.cluster_commands();
-        let has_lease = self.clients.has_write_lease(self.context.clock.now().instant);
+        let has_lease = self.clients.has_write_lease(self.context.clock.instant());
         let is_decided = |reply: &HeldReply| {
             reply.cluster_command <= saved && (reply.end <= durable || has_failed)
         };
@@ -133,7 +133,7 @@ impl Loop {
     /// Confirms a write only while the lease is valid. Without a reply, the operator learns that the outcome is unknown.
     fn send_to_operator(&self, (reply, receiver): OperatorReply) {
         let confirms_write = reply == CacheReply::Set(Ok(()));
-        if !confirms_write || self.clients.has_write_lease(self.context.clock.now().instant) {
+        if !confirms_write || self.clients.has_write_lease(self.context.clock.instant()) {
             // Fails if the request has already timed out.
             let _ = receiver.send(reply);
         }

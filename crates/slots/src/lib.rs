@@ -49,6 +49,8 @@
 //!   simultaneous candidates split the votes.
 //! * **Introductions.** All members learn of a new store at once, and the new store receives the list of all members.
 //!   In Redis, both take seconds, because each message lists only a few random stores.
+//! * **Slots always have an owner during a planned failover.** As in Valkey 8, a primary that has become a replica
+//!   passes its slots to its new primary in the view of other stores. In Redis 7.0, the cluster can be down for a moment.
 //! * **Majorities do not shrink** while roles change. In Redis, a candidate can win with two of five votes when a voter
 //!   becomes a replica during the election.
 //!

@@ -11,6 +11,9 @@ impl Bus {
     pub(super) fn compare_slots(&mut self, sender: StoreId, header: &Header) {
         let member = &self.members[sender];
         if self.members.shard_primary(member).slots == header.slots {
+            if member.is_primary() {
+                self.unclaimed = &self.unclaimed - &header.slots;
+            }
             return;
         }
         if member.is_primary() {
@@ -43,32 +46,36 @@ impl Bus {
         let free = &(&wanted - &self.members.owned_slots()) | &(&wanted & &self.unclaimed);
         let older = self.members.iter().filter(|owner| owner.config_epoch < epoch);
         let taken = older.fold(free, |taken, owner| &taken | &(&wanted & &owner.slots));
-
-        let me = self.members.me();
-        let lost = &taken & &me.slots;
-        let shard = me.primary.unwrap_or(me.id);
-        let lost_by_shard = &taken & &self.members[shard].slots;
         if !taken.is_empty() {
-            self.give_slots(&taken, claimer, self.cause_of_claim(claimer));
-            self.unclaimed = &self.unclaimed - &taken;
-            // Redis 7 ignores claims to slots that it imports. After a failover of the source, such a slot then has no
-            // owner, and the store refuses all commands.
-            for (_, source) in self.importing.iter_mut().filter(|(slot, _)| taken.contains(**slot))
-            {
-                *source = claimer;
-            }
-            self.open_votes.settle_won(&self.members);
-            self.changed_durably();
+            self.transfer_slots(&taken, claimer, claimed.len());
         }
+        self.leave_sub_replica();
+    }
+
+    /// Gives slots to a store that claims `claimed_len` slots in total. If this store loses slots, it deletes their keys
+    /// or follows the new owner.
+    pub(super) fn transfer_slots(&mut self, taken: &SlotSet, claimer: StoreId, claimed_len: usize) {
+        let me = self.members.me();
+        let lost = taken & &me.slots;
+        let shard = me.primary.unwrap_or(me.id);
+        let lost_by_shard = taken & &self.members[shard].slots;
+        self.give_slots(taken, claimer, self.cause_of_claim(claimer));
+        self.unclaimed = &self.unclaimed - taken;
+        // Redis 7 ignores claims to slots that it imports. After a failover of the source, such a slot then has no
+        // owner, and the store refuses all commands.
+        for (_, source) in self.importing.iter_mut().filter(|(slot, _)| taken.contains(**slot)) {
+            *source = claimer;
+        }
+        self.open_votes.settle_won(&self.members);
+        self.changed_durably();
         let replaced = !lost_by_shard.is_empty() && self.members[shard].slots.is_empty();
-        let follows = self.settings.allow_replica_migration || claimed.len() == lost_by_shard.len();
+        let follows = self.settings.allow_replica_migration || claimed_len == lost_by_shard.len();
         if replaced && follows {
             self.log(format!("primary changed, because all slots moved primary={claimer}"));
             self.follow(claimer);
         } else if !lost.is_empty() {
             self.output(Output::DeleteKeys(lost));
         }
-        self.leave_sub_replica();
     }
 
     /// A store that was a replica a moment ago receives its first slots by a failover.

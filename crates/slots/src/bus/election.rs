@@ -174,6 +174,7 @@ impl Bus {
         self.give_slots(&slots, me, cause);
         self.election = Election::default();
         self.reset_manual_failover();
+        self.begin_lease_wait();
         self.output(Output::Lead);
         self.changed_durably();
         self.broadcast_pong(|_, _| true);

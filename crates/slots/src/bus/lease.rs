@@ -7,10 +7,14 @@
 //! `TAKEOVER`, and all voters must implement it.
 
 use super::member::Member;
-use super::{Bus, Instant, LinkId};
+use super::{Bus, Instant, LinkId, Output};
 use crate::message::{Body, Header, MessageFlags};
 use crate::{NodeFlags, StoreId};
 use alloc::vec::Vec;
+use base::Duration;
+
+/// Maximum time for which a new primary delays writes until it has a lease. Afterwards, it refuses them.
+const FIRST_LEASE_WAIT: Duration = Duration::from_secs(1);
 
 impl Bus {
     /// Time until which this store may acknowledge writes for its slots, or `None` if it must not.
@@ -76,6 +80,18 @@ impl Bus {
             if self.members[id].is_voter() {
                 self.ping(id);
             }
+        }
+    }
+
+    /// Delays writes on a new primary. Its first lease takes a round trip, and redirected clients can be faster.
+    pub(super) fn begin_lease_wait(&mut self) {
+        self.awaits_lease = true;
+        self.output(Output::PauseWrites(self.now.instant.after(FIRST_LEASE_WAIT)));
+    }
+
+    pub(super) fn end_lease_wait(&mut self) {
+        if core::mem::take(&mut self.awaits_lease) {
+            self.output(Output::ResumeWrites);
         }
     }
 

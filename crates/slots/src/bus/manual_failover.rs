@@ -133,6 +133,7 @@ impl Bus {
     }
 
     pub(super) fn reset_manual_failover(&mut self) {
+        self.end_lease_wait();
         let failover = core::mem::take(&mut self.manual_failover);
         if failover.replica.is_some() {
             self.output(Output::ResumeWrites);

@@ -83,6 +83,8 @@ pub struct Bus {
     voters_len: (usize, Instant),
     /// Answers to pings before this time do not extend the write lease.
     lease_start: Instant,
+    /// Whether this store has replaced its primary, and delays writes until it has its first lease.
+    awaits_lease: bool,
     report: StoreReport,
     /// Time of the latest report of the store.
     reported: Instant,
@@ -141,6 +143,7 @@ impl Bus {
             open_votes: OpenVotes::default(),
             voters_len: (0, now.instant),
             lease_start: now.instant,
+            awaits_lease: false,
             report: StoreReport { offset: 0, primary_contact: None, paused_until: None },
             reported: now.instant,
             traffic: Traffic::default(),
@@ -225,6 +228,9 @@ impl Bus {
         if self.changes.any {
             self.count_voters();
             self.update_availability();
+        }
+        if self.awaits_lease && self.write_lease().is_some() {
+            self.end_lease_wait();
         }
         let changes = core::mem::take(&mut self.changes);
         if changes.any {

@@ -42,7 +42,10 @@ impl Bus {
         let sender = &mut self.members[id];
         sender.data_received = Some(now);
         sender.offset = header.offset;
-        if header.config_epoch > sender.config_epoch {
+        // The header of a replica contains the epoch of its primary. This epoch must not strengthen a claim that the
+        // sender made before it became a replica.
+        let is_demoted = header.primary.is_some() && sender.is_voter();
+        if header.config_epoch > sender.config_epoch && !is_demoted {
             sender.config_epoch = header.config_epoch;
             self.changed_durably();
         }
@@ -136,8 +139,7 @@ impl Bus {
             None => self.promote(sender),
             Some(primary) => {
                 if !member.slots.is_empty() {
-                    let slots = member.slots.clone();
-                    self.members.assign(&slots, None);
+                    self.release_slots(sender, primary, header);
                 }
                 self.members.demote(sender, Some(primary))
             }
@@ -145,6 +147,24 @@ impl Bus {
         if changed {
             self.changed();
         }
+    }
+
+    /// Takes the slots from a primary that has become a replica of `successor`. The claim of the successor may still be
+    /// on its way. So the header, which repeats this claim, counts like an `UPDATE` for these slots.
+    fn release_slots(&mut self, sender: StoreId, successor: StoreId, header: &Header) {
+        let (former, epoch) = (&self.members[sender], header.config_epoch);
+        let slots = former.slots.clone();
+        let moved = &slots & &header.slots;
+        let known = self.members.get(successor).filter(|it| it.id != self.id() && it.id != sender);
+        let is_newest =
+            epoch > former.config_epoch && known.is_some_and(|it| it.config_epoch <= epoch);
+        if is_newest && !moved.is_empty() {
+            self.promote(successor);
+            self.members[successor].config_epoch = epoch;
+            self.transfer_slots(&moved, successor, header.slots.len());
+        }
+        let rest = self.members[sender].slots.clone();
+        self.members.assign(&rest, None);
     }
 
     /// Makes another store a primary. Returns `false` if it already was a primary.

@@ -27,7 +27,7 @@ pub struct Host {
     pub writes_paused_until: Option<Instant>,
     /// End of a requested pause, and the offset at which the pause begins. The store has its own thread, so it first
     /// completes some more writes.
-    pause_request: Option<(Instant, u64)>,
+    pub pause_request: Option<(Instant, u64)>,
     /// Number of messages for subscribers.
     pub published: usize,
     /// Slots for which the store may acknowledge writes, with the end of its lease in true time.

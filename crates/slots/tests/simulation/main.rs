@@ -4,6 +4,7 @@ mod faults;
 mod host;
 mod laws;
 mod network;
+mod planned_failover;
 mod traffic;
 mod world;
 

@@ -23,7 +23,7 @@
 //! | message | from → to | if it is lost |
 //! |---|---|---|
 //! | `Ping`, `Pong` | every store ⇄ every other store | the sender suspects the receiver after a node timeout |
-//! | `Meet` | store that runs `CLUSTER MEET` → store to add | the operator repeats the command |
+//! | `Meet` | store that runs `CLUSTER MEET` → store to add | repeated on each new connection for 15 s or a node timeout, and later by a store that the other one does not know |
 //! | `Fail` | store that has reports of a majority → all | other stores count the reports themselves |
 //! | `FailoverAuthRequest`, `FailoverAuthAck` | replica ⇄ voters | the replica starts another election |
 //! | `Update` | any store → sender of outdated slots | the next ping with outdated slots causes another `Update` |

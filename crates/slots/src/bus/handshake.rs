@@ -5,6 +5,12 @@ use super::{Bus, LinkId};
 use crate::message::{Body, Gossip, Header, MessageFlags};
 use crate::{NodeAddress, NodeFlags, StoreId};
 use alloc::format;
+use base::Duration;
+
+/// Minimum time for a handshake. Redis allows one node timeout, which can be too short on an overloaded machine.
+const TIMEOUT_MIN: Duration = Duration::from_secs(15);
+/// Interval of `MEET` to a member that does not know this store.
+const MEET_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Bus {
     /// Learns the IP address of this store from a connection that another store has opened. A configured address takes
@@ -84,12 +90,39 @@ impl Bus {
         }
         let role = header.flags.0 & (NodeFlags::PRIMARY | NodeFlags::REPLICA).0;
         let member = &mut self.members[header.sender];
-        member.flags.set(NodeFlags::HANDSHAKE, false);
+        member.flags.set(NodeFlags::HANDSHAKE | NodeFlags::MEET, false);
         member.flags.set(NodeFlags(role), true);
         member.needs_members = true;
+        member.may_not_know_me = true;
         self.log(format!("node joined node={}", header.sender));
         self.changed();
         self.introduce(header.sender);
+    }
+
+    /// Whether a handshake that began together with the entry of this member is over by now.
+    pub(super) fn is_past_handshake_timeout(&self, member: &Member) -> bool {
+        self.now.instant.since(member.created) > self.settings.node_timeout.max(TIMEOUT_MIN)
+    }
+
+    /// Gives up a handshake.
+    pub(super) fn abandon_handshake(&mut self, id: StoreId) {
+        let member = &self.members[id];
+        if let Some(address) = member.address.bus().filter(|_| member.flags.any(NodeFlags::MEET)) {
+            self.warn(format!(
+                "CLUSTER MEET got no answer: check the address and repeat the command address={address}"
+            ));
+        }
+        self.remove_member(id);
+    }
+
+    /// Whether another `MEET` is due, because the member has given up its handshake with this store. A member that has
+    /// once known this store receives none: it has forgotten this store because of `CLUSTER FORGET` or `CLUSTER RESET`.
+    pub(super) fn needs_meet(&self, id: StoreId) -> bool {
+        let member = &self.members[id];
+        member.may_not_know_me
+            && member.inbound.is_none()
+            && self.is_past_handshake_timeout(member)
+            && self.is_ping_due(member, MEET_INTERVAL)
     }
 
     /// Announces a new store to all other stores. Random gossip would take seconds in a large cluster.

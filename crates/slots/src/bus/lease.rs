@@ -99,14 +99,8 @@ impl Bus {
     /// interval of other pings can exceed the length of the lease.
     pub(super) fn needs_lease_ping(&self, id: StoreId) -> bool {
         let member = &self.members[id];
-        let link = member.link.and_then(|link| self.links.get(&link)).filter(|link| link.open);
-        let interval = self.settings.node_timeout / 5;
         let voters = self.members.me().is_voter() && member.is_voter();
-        let due = |link: &super::Link| {
-            link.pings.is_empty()
-                && link.last_ping.is_none_or(|time| self.now.instant.since(time) >= interval)
-        };
-        voters && link.is_some_and(due)
+        voters && self.is_ping_due(member, self.settings.node_timeout / 5)
     }
 
     /// Answers a ping. The flags of the answer decide whether it extends the write lease of the receiver.

@@ -1,11 +1,12 @@
 //! Connections to other stores. Each store opens a connection to every other store, so each pair has two. The answer to
 //! a ping uses the connection of the ping. All other messages use the connection that their sender has opened.
 
+use super::member::Member;
 use super::{Bus, LinkId, Output};
 use crate::StoreId;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
-use base::{Instant, Now};
+use base::{Duration, Instant, Now};
 use core::net::IpAddr;
 
 #[derive(Clone, Debug)]
@@ -112,10 +113,21 @@ impl Bus {
         }
     }
 
+    /// Whether the connection to a member is open, has no unanswered ping, and has had no ping for `interval`.
+    pub(super) fn is_ping_due(&self, member: &Member, interval: Duration) -> bool {
+        member.link.and_then(|link| self.links.get(&link)).is_some_and(|link| {
+            link.open
+                && link.pings.is_empty()
+                && link.last_ping.is_none_or(|time| self.now.instant.since(time) >= interval)
+        })
+    }
+
     /// Records which store has opened an inbound connection.
     pub(super) fn identify_inbound(&mut self, id: LinkId, sender: StoreId) {
-        let Some(link) = self.links.get_mut(&id) else { return };
-        if !link.inbound || link.member == Some(sender) {
+        let Some(link) = self.links.get_mut(&id).filter(|link| link.inbound) else { return };
+        if link.member == Some(sender) {
+            // A handshake sends one message per connection, so a further message proves that it is complete.
+            self.members[sender].may_not_know_me = false;
             return;
         }
         let previous = link.member.replace(sender);

@@ -11,6 +11,9 @@ pub struct Member {
     pub created: Instant,
     /// Whether the member has joined through this store, and must still receive the list of members.
     pub needs_members: bool,
+    /// Whether this store has completed a handshake with the member, but has no proof yet that the member has completed
+    /// its own handshake.
+    pub may_not_know_me: bool,
     pub flags: NodeFlags,
     pub address: NodeAddress,
     pub hostname: String,
@@ -52,6 +55,7 @@ impl Member {
             id,
             created,
             needs_members: false,
+            may_not_know_me: false,
             flags,
             address,
             hostname: String::new(),

@@ -66,10 +66,9 @@ impl Bus {
     /// Sends a ping, and records its time unless an older ping is still unanswered.
     pub(super) fn ping(&mut self, member: StoreId) {
         let gossip = self.gossip();
+        let meets = self.members[member].flags.any(NodeFlags::MEET) || self.needs_meet(member);
         let member = &mut self.members[member];
         member.ping_sent.get_or_insert(self.now.instant);
-        let meets = member.flags.any(NodeFlags::MEET);
-        member.flags.set(NodeFlags::MEET, false);
         let link = member.link;
         let body = if meets { Body::Meet(gossip) } else { Body::Ping(gossip) };
         self.send(link, body, MessageFlags::default());

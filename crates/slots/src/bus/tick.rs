@@ -10,7 +10,6 @@ const INTERVAL: Duration = Duration::from_millis(100);
 const RANDOM_PING_TICKS: u64 = 10;
 /// Number of random candidates for such a ping. The candidate with the oldest answer receives it.
 const RANDOM_PING_CANDIDATES: usize = 5;
-const HANDSHAKE_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 
 impl Bus {
     /// Does the work that is due. The host calls this method at [`Self::deadline`].
@@ -42,15 +41,13 @@ impl Bus {
     }
 
     fn connect_members(&mut self) {
-        let handshake_timeout = self.settings.node_timeout.max(HANDSHAKE_TIMEOUT_MIN);
         for id in self.members.others() {
             let member = &self.members[id];
-            let age = self.now.instant.since(member.created);
             if member.flags.any(NodeFlags::NO_ADDRESS) {
                 continue;
             }
-            if member.in_handshake() && age > handshake_timeout {
-                self.remove_member(id);
+            if member.in_handshake() && self.is_past_handshake_timeout(member) {
+                self.abandon_handshake(id);
             } else if member.link.is_none() {
                 self.connect(id);
             }
@@ -101,6 +98,7 @@ impl Bus {
             self.disconnect(link);
         } else if link_age.is_some() && !pending && age(member.pong_received) > timeout / 2
             || self.needs_lease_ping(id)
+            || self.needs_meet(id)
             || self.awaits_failover_by(id)
         {
             return self.ping(id);

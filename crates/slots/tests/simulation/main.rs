@@ -3,6 +3,7 @@
 mod faults;
 mod host;
 mod laws;
+mod meet;
 mod network;
 mod planned_failover;
 mod traffic;
@@ -28,20 +29,16 @@ fn cluster_forms_after_meet() {
 fn new_store_is_known_everywhere_at_once() {
     let mut world = World::new(16, 12);
     world.kill(11, false);
-    let meet = |world: &mut World, host: usize, other: usize| {
-        let ip = world.hosts[other].ip;
-        world.run(host, Command::Meet { ip, port: 6379, bus_port: host::BUS_PORT }).unwrap();
-    };
     let connected = |world: &World, count: usize| {
         (0..count).all(|host| {
             let nodes = world.bus(host).nodes();
             nodes.len() == count && nodes.iter().all(|node| node.connected)
         })
     };
-    (1..11).for_each(|host| meet(&mut world, 0, host));
+    (1..11).for_each(|host| world.meet(0, host));
     world.pass_until(Duration::from_secs(1), |world| connected(world, 11));
     world.start(11);
-    meet(&mut world, 7, 11);
+    world.meet(7, 11);
     world.pass_until(Duration::from_millis(500), |world| connected(world, 12));
 }
 

@@ -366,10 +366,7 @@ impl World {
             self.run(host, Command::AddSlots(slots)).unwrap();
             self.run(host, Command::SetConfigEpoch(host as u64 + 1)).unwrap();
         }
-        for host in 1..self.hosts.len() {
-            let ip = self.hosts[host].ip;
-            self.run(0, Command::Meet { ip, port: 6379, bus_port: crate::host::BUS_PORT }).unwrap();
-        }
+        (1..self.hosts.len()).for_each(|host| self.meet(0, host));
         let all = self.hosts.len();
         self.pass_until(Duration::from_secs(20), |world| {
             (0..all).all(|host| {

@@ -35,6 +35,7 @@ def unsupported(binary, step, start):
         until(lambda: late.call("CLUSTER REPLICATE", stock.id()))
         until(lambda: key in late.log())
         expect(stock.call("WAIT", 1, 100), 0)
+        expect(b"loading:1" in late.call("INFO", "persistence").split(), True)
     with step("a stream stays at the source of MIGRATE"):
         slot = stock.call("CLUSTER KEYSLOT", key)
         check(ours)

@@ -330,6 +330,36 @@ fn unsupported_command_stops_replication() {
     assert_eq!(pair.primary.info("sync_full"), "2");
 }
 
+/// The first bytes that arrive contain a key, and then a type that the store lacks.
+#[test]
+fn keys_of_refused_file_are_never_served() {
+    let mut store = Store::new(1);
+    store.clients.follow(Some(("10.0.0.1".to_owned(), 6379)));
+    store.clients.open_link();
+    let greeting = format!("+PONG\r\n+OK\r\n+OK\r\n+OK\r\n+FULLRESYNC {} 0\r\n", "a".repeat(40));
+    store.clients.receive_from_primary(greeting.as_bytes());
+    store.clients.receive_from_primary(b"$100\r\nREDIS0010\x00\x01a\x011\x13\x06events\x00");
+    let event = store.clients.take_replication_event();
+    let Some(ReplicationEvent::Lost { reason, .. }) = event else { panic!("{event:?}") };
+    assert!(reason.contains("events"), "{reason}");
+    for command in ["get a", "dbsize", "save"] {
+        assert!(store.ask(command).starts_with("-LOADING "), "{command}");
+    }
+    assert_eq!(store.clients.replication().primary_contact, None, "it starts no election");
+    store.clients.follow(Some(("10.0.0.2".to_owned(), 6379)));
+    assert!(store.ask("get a").starts_with("-LOADING "));
+    store.clients.follow(None);
+    assert_eq!(store.ask("dbsize"), ":0\r\n");
+}
+
+#[test]
+fn masterauth_names_the_settings_of_trine() {
+    for name in ["masterauth", "masteruser", "primaryauth", "primaryuser"] {
+        let reply = Store::new(1).ask(&format!("config set {name} secret"));
+        assert!(reply.starts_with("-ERR ") && reply.contains("primary_password_file"), "{reply}");
+    }
+}
+
 #[test]
 fn new_keys_disconnect_replicas_of_replica() {
     let mut pair = Pair::new(1);

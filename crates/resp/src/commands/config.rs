@@ -214,6 +214,8 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             (row.set)(settings, &value).ok_or_else(|| failed("argument is invalid"))?;
         } else if let Some((name, _)) = WITHOUT_EFFECT.iter().find(|(known, _)| *known == name) {
             overrides.insert(name, value);
+        } else if PRIMARY_LOGIN.contains(&name.as_str()) {
+            return Err(failed(PRIMARY_LOGIN_ADVICE));
         } else if !known.contains_key(name.as_str()) {
             return Err(CommandError::Other(
                 format!("ERR Unknown option or number of arguments for CONFIG SET - '{name}'")
@@ -238,6 +240,11 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     context.reply.ok();
     Ok(())
 }
+
+/// Names of Redis and Valkey for the account with which a replica logs in to its primary.
+const PRIMARY_LOGIN: [&str; 4] = ["masterauth", "masteruser", "primaryauth", "primaryuser"];
+const PRIMARY_LOGIN_ADVICE: &str =
+    "set `primary_user` and `primary_password_file` in the section `cache`, and restart the node";
 
 /// Reads a size such as `100mb`. `k` is 1000, `kb` is 1024.
 fn parse_size(text: &str) -> Option<usize> {

@@ -402,7 +402,9 @@ impl Server {
             let Some(line) = take_line(&mut link.input)? else { return Ok(false) };
             transfer.begin(&line)?;
             store.clear();
+            // Commands are refused until a file is complete, even if the first bytes of this one are refused.
             store.is_loading = true;
+            persistence.loading = Some(transfer.progress());
             replication.replaces_files = true;
             // A pending `BGREWRITEAOF` is dropped, because the files that replace the present ones begin with a new
             // base anyway.

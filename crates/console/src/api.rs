@@ -6,6 +6,7 @@ mod agreement;
 mod anonymous_clients;
 mod cache;
 mod cache_stores;
+mod cache_warnings;
 mod cause;
 mod config_archive;
 mod config_gray;
@@ -68,7 +69,7 @@ pub use services::{
     BeatResult, COPIED_FROM, Instance, InstanceUpdate, Registration, RegistrationResult, Service,
     ServiceList, ServiceStates, ServiceSummary, ServiceUpdate, SubscriberCounts,
 };
-pub use slot_cause::{SlotCause, SlotOrigin};
+pub use slot_cause::{NoFailover, SlotCause, SlotOrigin};
 pub(crate) use status::state_name;
 pub use status::{Counts, Disk, Raft, Status};
 pub(crate) use subscribers::WATCH;

@@ -3,8 +3,8 @@
 mod stores;
 
 pub use stores::{
-    KeyOrSlot, KeyRedirect, OwnerCause, OwnerChange, SlotState, StoreDescription, StoreHealth,
-    StoreState, WriteObstacle,
+    KeyOrSlot, KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreState,
+    WriteObstacle,
 };
 
 use base::Instant;

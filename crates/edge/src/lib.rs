@@ -52,8 +52,7 @@ pub use archive::{
 pub use backup::{Backup, BackupParts, BackupRefusal};
 pub use cache::{
     CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus, HotCacheKey, KeyOrSlot,
-    KeyRedirect, OwnerCause, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreState,
-    WriteObstacle,
+    KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreState, WriteObstacle,
 };
 pub use client::{CallId, ConnectedClient, HostPort, Login, MoveClients, Requester};
 pub use config_archive::{

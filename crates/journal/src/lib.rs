@@ -14,6 +14,8 @@ extern crate std;
 
 mod event;
 mod ring;
+mod slot;
 
 pub use event::{Cause, Event, EventId, Kind, Subject};
 pub use ring::{Journal, merge};
+pub use slot::{FailoverObstacle, OwnerCause};

@@ -188,14 +188,13 @@ fn store_rows(stores: &[CacheStore]) -> Rows {
             (StoreRole::Replica, None) => "replica".to_owned(),
             (StoreRole::Replica, Some(primary)) => format!("replica of {}", primary.name),
         };
-        let slots: usize = store.slots.iter().map(|[first, last]| (*first..=*last).len()).sum();
         let numbers = store.numbers.as_ref();
         rows.push([
             store.name.clone(),
             store.address.clone(),
             role,
             store.epoch.to_string(),
-            slots.to_string(),
+            store.slots_len().to_string(),
             numbers.map_or("-".to_owned(), |numbers| numbers.keys.to_string()),
             numbers.map_or("-".to_owned(), |numbers| numbers.offset.to_string()),
             state(store).to_owned(),
@@ -216,6 +215,16 @@ fn state(store: &CacheStore) -> &'static str {
     }
 }
 
+fn name_with_problem(store: &CacheStore) -> String {
+    // A broken link matters most for a replica, because it prevents a failover without loss.
+    let is_unlinked = store.numbers.as_ref().is_some_and(|it| it.link_up == Some(false));
+    match state(store) {
+        _ if is_unlinked => format!("{} (link down)", store.name),
+        "ok" => store.name.clone(),
+        problem => format!("{} ({problem})", store.name),
+    }
+}
+
 fn range_rows(slots: &CacheSlots) -> Rows {
     let mut rows = Rows::new(&["SLOTS", "STORE", "EPOCH", "REPLICAS", "LEASE", "STATE"]);
     let mut ranges: Vec<_> = slots
@@ -230,7 +239,7 @@ fn range_rows(slots: &CacheSlots) -> Rows {
         next = last.saturating_add(1);
         let replicas =
             slots.stores.iter().filter(|it| it.primary.is_some() && it.primary == store.id);
-        let replicas: Vec<&str> = replicas.map(|replica| replica.name.as_str()).collect();
+        let replicas: Vec<String> = replicas.map(name_with_problem).collect();
         let lease = store.numbers.as_ref().and_then(|numbers| numbers.lease_ms);
         rows.push([
             format!("{first}-{last}"),

@@ -6,15 +6,36 @@ use crate::{
     output::{self, Format, Rows},
     problem::Failure,
 };
-use console::api::Status;
+use console::api::{CacheStatus, Status, Warning};
 
 pub(crate) async fn run(client: &Client, format: Format) -> Result<(), Failure> {
     let status: Status = client.call(Call::get(&["v1", "status"])).await?;
-    output::write(format, &status, || rows(&status));
+    let cache =
+        if format == Format::Table { describe_cache(client, &status).await } else { Vec::new() };
+    output::write(format, &status, || rows(&status, &cache));
     Ok(())
 }
 
-fn rows(status: &Status) -> Rows {
+/// Fields and values that describe the cache. For a Redis Cluster, they include its warnings.
+async fn describe_cache(client: &Client, status: &Status) -> Vec<(&'static str, String)> {
+    if let Some(member) = status.cluster.members.iter().find(|member| member.cache) {
+        return vec![("cache", format!("on {}", member.node))];
+    }
+    let cache: Result<CacheStatus, Failure> = client.call(Call::get(&["v1", "cache"])).await;
+    match cache {
+        Ok(CacheStatus { stores, .. }) => {
+            let unit = if stores.len() == 1 { "store" } else { "stores" };
+            let mut fields = vec![("cache", format!("Redis Cluster of {} {unit}", stores.len()))];
+            let warnings = Warning::of_stores(&stores).into_iter();
+            fields.extend(warnings.map(|warning| ("cache warning", warning.text)));
+            fields
+        }
+        Err(failure) if failure.code() == "no-cache" => vec![("cache", "none".to_owned())],
+        Err(failure) => vec![("cache", format!("unknown: {}", failure.why()))],
+    }
+}
+
+fn rows(status: &Status, cache: &[(&str, String)]) -> Rows {
     let mut rows = Rows::new(&["FIELD", "VALUE"]);
     let mut row = |field: &str, value: String| rows.push([field.to_owned(), value]);
     let Status { node, state, version, uptime_s, raft, cluster, counts, listen, disk, auth } =
@@ -29,8 +50,9 @@ fn rows(status: &Status) -> Rows {
     row("voters", raft.voters.join(", "));
     let id = cluster.id.as_deref().unwrap_or("none");
     row("cluster", format!("{id} ({})", cluster.formation));
-    let cache = cluster.members.iter().find(|member| member.cache);
-    row("cache", cache.map_or_else(|| "none".to_owned(), |member| format!("on {}", member.node)));
+    for (field, value) in cache {
+        row(field, value.clone());
+    }
     for member in cluster.members.iter().filter(|member| !member.is_self) {
         let (role, link, lag) =
             (cluster::role(member), cluster::link(member), cluster::lag(member));

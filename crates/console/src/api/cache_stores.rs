@@ -16,7 +16,7 @@ pub struct CacheStore {
     /// Id in a Redis Cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
-    /// Address for clients. The host is empty if the store announces none.
+    /// Address for clients. The id of the store if its address is unknown.
     pub address: String,
     /// Role in a Redis Cluster.
     pub role: StoreRole,
@@ -33,6 +33,14 @@ pub struct CacheStore {
     /// Statistics that only the store itself reports. Absent if `node` is absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub numbers: Option<StoreNumbers>,
+}
+
+impl CacheStore {
+    /// Number of slots that the store owns.
+    #[must_use]
+    pub fn slots_len(&self) -> usize {
+        self.slots.iter().map(|[first, last]| (*first..=*last).len()).sum()
+    }
 }
 
 /// Role of a store.

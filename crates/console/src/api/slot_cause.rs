@@ -42,6 +42,9 @@ pub enum SlotCause {
     OwnerSilent {
         /// Whether a majority of the primaries agrees, so that a replica may replace the owner.
         failed: bool,
+        /// Reason why no replica replaces the owner. Absent if a failover is still possible.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        no_failover: Option<NoFailover>,
     },
     /// Commands with keys are refused, because the cluster is down. If both numbers are 0, the store has just started
     /// or rejoined.
@@ -74,6 +77,21 @@ pub enum SlotCause {
     },
     /// Writes wait because of `CLIENT PAUSE`, `MIGRATE` or a planned failover.
     WritesPaused {},
+}
+
+/// Reason why no replica replaces a primary that does not answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum NoFailover {
+    /// At most half of the primaries answer, and an election needs a majority.
+    MajorityMissing,
+    /// The primary has no replica.
+    ReplicaMissing,
+    /// Each replica does not answer, or has `cluster-replica-no-failover`.
+    ReplicasUnable,
+    /// The only replica that could take over lacks the keys of the primary, or its keys are too old.
+    ReplicaOutdated,
 }
 
 /// Way in which a store became the owner of a slot.

@@ -15,7 +15,7 @@ const LAG_MS_MAX: u128 = 5_000;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Warnings {
-    /// The conditions: first those of nodes, then those of services.
+    /// The conditions: first those of nodes, then those of services, then those of the cache.
     pub items: Vec<Warning>,
     /// Nodes that did not answer.
     pub silent: Vec<String>,
@@ -26,7 +26,8 @@ pub struct Warnings {
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Warning {
     /// `no-leader`, `node-down`, `link-down`, `other-cluster`, `key-refused`, `member-expected`, `join-ignored`,
-    /// `join-missing`, `registry-differs`, `disk-full`, `service-unhealthy` or `service-disabled`.
+    /// `join-missing`, `registry-differs`, `disk-full`, `service-unhealthy` or `service-disabled`. For a Redis Cluster,
+    /// and only without the parameter `node`: `slots-unassigned`, `store-down`, `cache-down` or `replica-link-down`.
     pub kind: String,
     /// Nodes with this condition.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -1,8 +1,9 @@
 //! Explains who owns a hash slot of the cache, and why writes to it are refused.
 
 use super::Explanation;
-use crate::api::{Cause, SlotCause, SlotOrigin, Time};
-use edge::{KeyOrSlot, OwnerCause, SlotState, StoreDescription, StoreHealth, WriteObstacle};
+use crate::api::{Cause, NoFailover, SlotCause, SlotOrigin, Time};
+use edge::{KeyOrSlot, SlotState, StoreDescription, StoreHealth, WriteObstacle};
+use journal::{FailoverObstacle, OwnerCause};
 
 /// Explains a slot as the store with the name `store` sees it.
 pub(crate) fn explain_slot(subject: &KeyOrSlot, store: &str, state: &SlotState) -> Explanation {
@@ -16,8 +17,10 @@ pub(crate) fn explain_slot(subject: &KeyOrSlot, store: &str, state: &SlotState) 
         return Explanation { opening, exists: false, causes };
     };
     let failed = owner.health == StoreHealth::Failed;
+    let silent =
+        SlotCause::OwnerSilent { failed, no_failover: state.failover_obstacle.map(no_failover) };
     let causes = std::iter::once(owned(store, owner, state))
-        .chain((owner.health != StoreHealth::Ok).then_some(SlotCause::OwnerSilent { failed }))
+        .chain((owner.health != StoreHealth::Ok).then_some(silent))
         .chain(state.obstacles.iter().cloned().map(obstacle))
         .chain(state.migrating_to.clone().map(|to| SlotCause::SlotMigrating { to }));
     Explanation { opening, exists: true, causes: causes.map(Cause::Slot).collect() }
@@ -39,6 +42,15 @@ fn owned(store: &str, owner: &StoreDescription, state: &SlotState) -> SlotCause 
         }),
         previous: change.and_then(|change| change.previous.clone()),
         seen_by: (!state.is_mine).then(|| store.to_owned()),
+    }
+}
+
+fn no_failover(obstacle: FailoverObstacle) -> NoFailover {
+    match obstacle {
+        FailoverObstacle::NoMajority => NoFailover::MajorityMissing,
+        FailoverObstacle::NoReplica => NoFailover::ReplicaMissing,
+        FailoverObstacle::NoCandidate => NoFailover::ReplicasUnable,
+        FailoverObstacle::CandidateOutdated => NoFailover::ReplicaOutdated,
     }
 }
 
@@ -70,8 +82,13 @@ impl SlotCause {
             }
             Self::SlotUnassigned {} => "has no owner, so commands with its keys are refused".to_owned(),
             Self::SlotMigrating { to } => format!("its keys are being moved to {to}"),
-            Self::OwnerSilent { failed: false } => "this store does not answer on the cluster bus".to_owned(),
-            Self::OwnerSilent { failed: true } => "this store has failed, and no replica has replaced it".to_owned(),
+            Self::OwnerSilent { failed, no_failover } => {
+                let state = if *failed { "has failed" } else { "does not answer on the cluster bus" };
+                match no_failover {
+                    Some(reason) => format!("this store {state}, and is not replaced, because {}", reason.text()),
+                    None => format!("this store {state}, and no replica has replaced it yet"),
+                }
+            }
             Self::ClusterDown { unassigned, unreachable } => {
                 let why = match (unassigned, unreachable) {
                     (0, 0) => "the store has just started or rejoined".to_owned(),
@@ -94,6 +111,21 @@ impl SlotCause {
             Self::WritesPaused {} => {
                 "writes wait because of `CLIENT PAUSE`, `MIGRATE` or a planned failover".to_owned()
             }
+        }
+    }
+}
+
+impl NoFailover {
+    fn text(self) -> &'static str {
+        match self {
+            Self::MajorityMissing => {
+                "an election needs a majority of the primaries, and too few of them answer"
+            }
+            Self::ReplicaMissing => "it has no replica",
+            Self::ReplicasUnable => {
+                "its replicas do not answer, or have `cluster-replica-no-failover`"
+            }
+            Self::ReplicaOutdated => "its replica has no complete and recent copy of its keys",
         }
     }
 }

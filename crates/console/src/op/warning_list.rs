@@ -1,8 +1,8 @@
 //! GET /v1/warnings: returns the conditions that need the attention of an operator, as all nodes see them.
 
-use super::{naming_reply, service_resource};
+use super::{cache, naming_reply, service_resource};
 use crate::{
-    all_nodes::{AllNodes, Merge},
+    all_nodes::{self, Merge},
     api::{Warning, Warnings},
     operation::{
         Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
@@ -20,9 +20,39 @@ const SERVICES_MAX: usize = 100;
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let right = Right::To(Action::Read, Resource::Server);
     Ok(match request.all_nodes() {
-        Some(uri) => Plan::new(right, AllNodes::<Warnings>::new(uri)),
+        Some(uri) => Plan::new(right, AllWarnings { uri, of_nodes: None }),
         None => Plan::new(right, OwnWarnings::default()),
     })
+}
+
+/// Conditions that all nodes see, and those of a Redis Cluster. The stores receive a request of their own, so that a
+/// busy store cannot hide the other warnings of its node.
+#[derive(Debug)]
+struct AllWarnings {
+    uri: Arc<str>,
+    of_nodes: Option<Warnings>,
+}
+
+impl Operation for AllWarnings {
+    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
+        let (responses, silent) = match reply {
+            None => return Ok(cache::ask_all_nodes(cx, Arc::clone(&self.uri))),
+            Some(edge::Reply::Responses { responses, silent }) => (responses, silent),
+            other => unexpected_reply(&other),
+        };
+        if let Some(mut warnings) = self.of_nodes.take() {
+            cache::status::add_warnings(cx, responses, &silent, &mut warnings);
+            return Ok(HttpResponse::json(&warnings));
+        }
+        Ok(match all_nodes::merge::<Warnings>(cx.facts.connection.node, responses, silent) {
+            Err(response) => Next::Relay(response),
+            Ok(warnings) if cache::single_owner(cx).is_some() => HttpResponse::json(&warnings),
+            Ok(warnings) => {
+                self.of_nodes = Some(warnings);
+                cache::ask_all_nodes(cx, cache::status::PATH.into())
+            }
+        })
+    }
 }
 
 /// Conditions that this node sees.

@@ -5,9 +5,10 @@ use crate::{Input, Output};
 use base::NodeId;
 use edge::{
     CacheDisk, CacheKey, CacheReply, CacheStatus, HostReply, HotCacheKey, KeyRedirect, Login,
-    NodeRead, NodeResponse, OwnerCause, OwnerChange, Session as _, SessionEvent, SlotState,
-    StoreDescription, StoreHealth, StoreState, WriteObstacle,
+    NodeRead, NodeResponse, OwnerChange, Session as _, SessionEvent, SlotState, StoreDescription,
+    StoreHealth, StoreState, WriteObstacle,
 };
+use journal::{FailoverObstacle, OwnerCause};
 
 /// Reply of the host for a text such as `cache moved, key`, with one name for each store.
 pub(super) fn answer(text: &str) -> edge::Reply {
@@ -65,6 +66,12 @@ fn reply(name: &str) -> CacheReply {
     match name.split(' ').collect::<Vec<_>>()[..] {
         ["status"] => CacheReply::Status(single()),
         ["status", "of", store] => CacheReply::Status(member(store)),
+        ["status", "of", store, "unlinked"] => {
+            let mut state = member(store);
+            state.status.is_link_up = Some(false);
+            state.others[1].health = StoreHealth::Failed;
+            CacheReply::Status(state)
+        }
         ["slots"] => CacheReply::Slots(single(), vec![(12_182, 2), (7, 1)]),
         ["slots", "of", store] => CacheReply::Slots(member(store), vec![(7, 1)]),
         ["keys"] => CacheReply::Keys(vec!["user:1".to_owned()], Some(77)),
@@ -160,6 +167,11 @@ fn slot(words: &[&str]) -> SlotState {
                 match *word {
                     "itself" => state.is_mine = true,
                     "failed" => owner.health = StoreHealth::Failed,
+                    "minority" => state.failover_obstacle = Some(FailoverObstacle::NoMajority),
+                    "alone" => state.failover_obstacle = Some(FailoverObstacle::NoReplica),
+                    "outdated" => {
+                        state.failover_obstacle = Some(FailoverObstacle::CandidateOutdated)
+                    }
                     "failover" => state.change = change(OwnerCause::Failover),
                     "migration" => state.change = change(OwnerCause::Migration),
                     "claim" => state.change = change(OwnerCause::Claim),

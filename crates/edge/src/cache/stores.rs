@@ -1,6 +1,7 @@
 //! Stores of the cache and their hash slots, as one store sees them.
 
 use super::CacheStatus;
+use journal::{FailoverObstacle, OwnerCause};
 use std::sync::Arc;
 
 /// A store, and the other members of its Redis Cluster.
@@ -19,7 +20,8 @@ pub struct StoreState {
 pub struct StoreDescription {
     /// Id in a Redis Cluster. `None` outside of one.
     pub id: Option<String>,
-    /// Address for clients. The host is empty while it is unknown.
+    /// Address for clients. The host is empty while the store does not know its own. For another store without an
+    /// address, its id.
     pub address: String,
     /// Whether the store is a replica in a Redis Cluster.
     pub is_replica: bool,
@@ -82,6 +84,8 @@ pub struct SlotState {
     pub started_unix_ms: u64,
     /// Address of the store to which the answering store moves the slot.
     pub migrating_to: Option<String>,
+    /// Reason why no replica replaces an owner that does not answer.
+    pub failover_obstacle: Option<FailoverObstacle>,
     /// Reasons why the owner refuses writes. Other stores only know whether the cluster is down.
     pub obstacles: Vec<WriteObstacle>,
 }
@@ -95,21 +99,6 @@ pub struct OwnerChange {
     pub previous: Option<String>,
     /// Reason of the change.
     pub cause: OwnerCause,
-}
-
-/// Reason why a store owns a slot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OwnerCause {
-    /// The store has taken a slot without an owner.
-    Assignment,
-    /// The store has replaced its primary.
-    Failover,
-    /// The store has replaced its primary because of `CLUSTER FAILOVER`.
-    ManualFailover,
-    /// `CLUSTER SETSLOT` has moved the slot.
-    Migration,
-    /// The store has claimed the slot on the bus, for an unknown reason.
-    Claim,
 }
 
 /// Reason why a store refuses or delays writes.

@@ -2,8 +2,8 @@
 
 use crate::{clients::Clients, cluster::Member, server::Server};
 use edge::{
-    CacheRequest, KeyOrSlot, KeyRedirect, OwnerCause, OwnerChange, SlotState, StoreDescription,
-    StoreHealth, StoreState, WriteObstacle,
+    CacheRequest, KeyOrSlot, KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth,
+    StoreState, WriteObstacle,
 };
 use slots::{Bus, KeyAccess, KeysPresent, NodeDescription, NodeFlags, Route, SLOTS, StoreId};
 
@@ -108,14 +108,9 @@ fn slot_in_cluster(bus: &Bus, slot: u16) -> SlotState {
         change: bus.owner_change(slot).map(|change| OwnerChange {
             unix_ms: change.unix_ms,
             previous: change.previous.map(|id| find(&nodes, id).address),
-            cause: match change.cause {
-                slots::OwnerCause::Assignment => OwnerCause::Assignment,
-                slots::OwnerCause::Failover => OwnerCause::Failover,
-                slots::OwnerCause::ManualFailover => OwnerCause::ManualFailover,
-                slots::OwnerCause::Migration => OwnerCause::Migration,
-                slots::OwnerCause::Claim => OwnerCause::Claim,
-            },
+            cause: change.cause,
         }),
+        failover_obstacle: bus.failover_obstacle(slot),
         migrating_to: target.map(|id| find(&nodes, *id).address),
         obstacles: cluster_down.into_iter().collect(),
         ..SlotState::default()
@@ -133,7 +128,11 @@ fn find(nodes: &[NodeDescription], id: StoreId) -> StoreDescription {
 
 fn describe(node: &NodeDescription) -> StoreDescription {
     let (ip, port) = (node.address.ip, node.address.port);
-    let address = ip.map(|ip| std::net::SocketAddr::new(ip, port).to_string());
+    let address = match ip {
+        Some(ip) => std::net::SocketAddr::new(ip, port).to_string(),
+        None if node.flags.any(NodeFlags::MYSELF) => format!(":{port}"),
+        None => node.id.to_string(),
+    };
     let health = if node.flags.any(NodeFlags::FAIL) {
         StoreHealth::Failed
     } else if node.flags.any(NodeFlags::PFAIL) {
@@ -143,7 +142,7 @@ fn describe(node: &NodeDescription) -> StoreDescription {
     };
     StoreDescription {
         id: Some(node.id.to_string()),
-        address: address.unwrap_or_else(|| format!(":{port}")),
+        address,
         is_replica: node.flags.any(NodeFlags::REPLICA),
         primary: node.primary.map(|id| id.to_string()),
         epoch: node.config_epoch,

@@ -1,7 +1,7 @@
 //! Availability of the cluster (`cluster_state`). While the cluster is unavailable, stores refuse commands with keys.
 
 use super::Bus;
-use crate::{NodeFlags, SLOTS};
+use crate::SLOTS;
 use alloc::format;
 use base::{Duration, Instant};
 
@@ -30,9 +30,7 @@ impl Bus {
         if is_primary && !self.availability.ok && now.since(self.started) < RESTART_DELAY {
             return;
         }
-        let voters = self.members.voters();
-        let reachable = voters.filter(|voter| !voter.flags.any(NodeFlags::FAILING)).count();
-        let in_majority = reachable >= self.members.quorum();
+        let in_majority = self.members.has_majority();
         if !in_majority {
             self.availability.in_minority = Some(now);
         }

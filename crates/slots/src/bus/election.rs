@@ -1,11 +1,12 @@
 //! Elections: a replica replaces its failed primary if a majority of the voters agrees.
 
 use super::{Bus, Output, OwnerCause};
-use crate::StoreId;
 use crate::message::{Body, Header, Message, MessageFlags};
+use crate::{NodeFlags, StoreId};
 use alloc::collections::BTreeSet;
 use alloc::format;
 use base::{Duration, Instant};
+use journal::FailoverObstacle;
 
 /// Minimum delay of an election, in which the failure becomes known to all voters.
 const DELAY: Duration = Duration::from_millis(500);
@@ -110,6 +111,29 @@ impl Bus {
         let automatic =
             primary.has_failed() && !self.settings.replica_no_failover && self.has_recent_data();
         (!primary.slots.is_empty() && (manual || automatic)).then_some(primary.id)
+    }
+
+    /// Reason why no replica replaces the owner of a slot. `None` if the owner answers, or if this store knows no
+    /// reason. Only a replica itself knows whether it is outdated.
+    #[must_use]
+    pub fn failover_obstacle(&self, slot: u16) -> Option<FailoverObstacle> {
+        let owner = self.members.voters().find(|voter| voter.slots.contains(slot));
+        let owner = owner.filter(|owner| owner.flags.any(NodeFlags::FAILING))?;
+        let unable = NodeFlags::FAILING | NodeFlags::NO_FAILOVER;
+        let mut candidates = self.members.replicas(owner.id).filter(|it| !it.flags.any(unable));
+        if self.members.replicas(owner.id).next().is_none() {
+            return Some(FailoverObstacle::NoReplica);
+        }
+        if !self.members.has_majority() {
+            return Some(FailoverObstacle::NoMajority);
+        }
+        match (candidates.next(), candidates.next()) {
+            (None, _) => Some(FailoverObstacle::NoCandidate),
+            (Some(only), None) if only.id == self.id() && !self.has_recent_data() => {
+                Some(FailoverObstacle::CandidateOutdated)
+            }
+            _ => None,
+        }
     }
 
     fn has_recent_data(&self) -> bool {

@@ -23,7 +23,7 @@ impl Bus {
         {
             let (sender, ip) = (header.sender, link.peer_ip);
             self.warn(format!(
-                "messages ignored, because their epoch is impossible node={sender} ip={ip} epoch={epoch} own={own}"
+                "messages ignored, because their epoch is impossible member={sender} ip={ip} epoch={epoch} own={own}"
             ));
         }
         accepts

@@ -48,7 +48,7 @@ impl Bus {
 
     fn declare_failure(&mut self, id: StoreId) {
         self.set_failed(id);
-        self.log(format!("node failed node={id}"));
+        self.log(format!("node failed member={id}"));
         let header = self.header(MessageFlags::default());
         self.broadcast(&Message { header, body: Body::Fail(id) }, |_| true);
     }
@@ -57,7 +57,7 @@ impl Bus {
         let known = self.members.get(id).is_some_and(|member| !member.has_failed());
         if known && id != self.id() {
             self.set_failed(id);
-            self.log(format!("node failed node={id} reporter={sender}"));
+            self.log(format!("node failed member={id} reporter={sender}"));
         }
     }
 
@@ -77,7 +77,7 @@ impl Bus {
         let waited = member.failed.is_none_or(|time| now.since(time) > delay);
         if !member.is_voter() || waited {
             member.flags.set(NodeFlags::FAIL, false);
-            self.log(format!("node reachable again node={id}"));
+            self.log(format!("node reachable again member={id}"));
             self.changed();
         }
     }

@@ -71,7 +71,7 @@ impl Bus {
             return true;
         }
         self.warn(format!(
-            "address reused by another node node={expected} found={}",
+            "address reused by another node member={expected} found={}",
             header.sender
         ));
         let member = &mut self.members[expected];
@@ -94,7 +94,7 @@ impl Bus {
         member.flags.set(NodeFlags(role), true);
         member.needs_members = true;
         member.may_not_know_me = true;
-        self.log(format!("node joined node={}", header.sender));
+        self.log(format!("node joined member={}", header.sender));
         self.changed();
         self.introduce(header.sender);
     }
@@ -156,7 +156,7 @@ impl Bus {
         let address = NodeAddress { ip: Some(ip), ..header.address };
         let member = &self.members[sender];
         if member.link != Some(link) && member.address != address {
-            self.log(format!("address changed node={sender} ip={ip} port={}", address.port));
+            self.log(format!("address changed member={sender} ip={ip} port={}", address.port));
             self.set_address(sender, address);
         }
     }

@@ -104,6 +104,11 @@ impl Members {
         self.voters().count() / 2 + 1
     }
 
+    /// Whether a majority of the voters is neither suspected nor failed.
+    pub fn has_majority(&self) -> bool {
+        self.voters().filter(|voter| !voter.flags.any(NodeFlags::FAILING)).count() >= self.quorum()
+    }
+
     /// Slots that have an owner.
     pub fn owned_slots(&self) -> SlotSet {
         self.map.values().fold(SlotSet::default(), |owned, member| &owned | &member.slots)

@@ -28,7 +28,7 @@ mod vote;
 
 pub use command::{Command, CommandError, FailoverMode, Keys, SlotChange};
 pub use members::MEMBERS_LEN_MAX;
-pub use owner_changes::{OwnerCause, OwnerChange};
+pub use owner_changes::OwnerChange;
 pub use settings::Settings;
 pub use surface::{LinkId, LogLevel, Output, StoreReport};
 pub use view::{
@@ -43,6 +43,7 @@ use alloc::vec::Vec;
 use availability::Availability;
 use base::{Instant, Now, Rng};
 use election::Election;
+use journal::OwnerCause;
 use link::Link;
 use manual_failover::ManualFailover;
 use members::Members;

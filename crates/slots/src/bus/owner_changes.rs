@@ -4,21 +4,7 @@ use super::Bus;
 use crate::{SLOTS, SlotSet, StoreId};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-
-/// Reason why a store owns a slot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OwnerCause {
-    /// The store has taken a slot without an owner, for example with `CLUSTER ADDSLOTS`.
-    Assignment,
-    /// The store has replaced its primary.
-    Failover,
-    /// The store has replaced its primary because of `CLUSTER FAILOVER`. Other stores see a `Failover`.
-    ManualFailover,
-    /// `CLUSTER SETSLOT` has moved the slot.
-    Migration,
-    /// Another store has claimed the slot on the bus. Its message contains no reason.
-    Claim,
-}
+use journal::OwnerCause;
 
 /// A change of the owner of a slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

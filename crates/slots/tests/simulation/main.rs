@@ -11,6 +11,7 @@ mod world;
 
 use base::Duration;
 use host::NODE_TIMEOUT;
+use journal::FailoverObstacle;
 use slots::{Command, FailoverMode, NodesFile, SlotChange};
 use std::hash::Hasher;
 use std::ops::Range;
@@ -52,6 +53,24 @@ fn replica_replaces_killed_primary() {
     world.start(0);
     world.pass_until(Duration::from_secs(10), World::is_settled);
     assert_eq!(world.hosts[0].following, Some(world.id(3)));
+}
+
+/// Host 3 is the replica of host 0, which owns slot 0. Host 2 has no replica.
+#[test]
+fn missing_failover_has_a_reason() {
+    let obstacle = |killed: &[usize], restarted: &[usize], host: usize, slot: u16| {
+        let mut world = World::new(23, 5);
+        world.form_cluster(3);
+        killed.iter().for_each(|host| world.kill(*host, false));
+        restarted.iter().for_each(|host| world.start(*host));
+        world.pass(NODE_TIMEOUT * 3);
+        world.bus(host).failover_obstacle(slot)
+    };
+    assert_eq!(obstacle(&[0], &[], 1, 0), None);
+    assert_eq!(obstacle(&[2], &[], 1, 16383), Some(FailoverObstacle::NoReplica));
+    assert_eq!(obstacle(&[0, 1], &[], 2, 0), Some(FailoverObstacle::NoMajority));
+    assert_eq!(obstacle(&[0, 3], &[], 1, 0), Some(FailoverObstacle::NoCandidate));
+    assert_eq!(obstacle(&[0, 3], &[3], 3, 0), Some(FailoverObstacle::CandidateOutdated));
 }
 
 #[test]

@@ -2,7 +2,8 @@
 
 use crate::world::World;
 use base::Duration;
-use slots::{Command, FailoverMode, OwnerCause};
+use journal::OwnerCause;
+use slots::{Command, FailoverMode};
 
 /// A slot of host 1, whose replica is host 4.
 const SLOT: u16 = 6000;

@@ -3,9 +3,13 @@
 //! Each store explains the slot as it sees it. The claim with the highest epoch wins, as on the cluster bus. For equal
 //! epochs, the owner knows more than the other stores.
 
-use super::{CacheRead, NodeResponses, StoreReplies, stores::SLOTS, unexpected_store_reply};
+use super::{
+    CacheRead, NodeResponses, StoreReplies,
+    stores::{SLOTS, add_host},
+    unexpected_store_reply,
+};
 use crate::{
-    api::{Cause, Explanation, History, SlotCause},
+    api::{Cause, Explanation, History, NoFailover, SlotCause},
     explanation::{Arguments, explain_slot},
     operation::{Context, HttpRequest, HttpResponse, Next, Plan, Right},
     problem::Problem,
@@ -42,9 +46,14 @@ impl CacheRead for ExplainSlot {
     }
 
     fn of_node(&self, cx: &Context<'_>, replies: StoreReplies) -> Result<Next, Problem> {
-        let parts = replies.replies.iter().map(|(store, reply)| match reply {
-            CacheReply::Slot(state) => self.explain(cx, store, state),
-            other => unexpected_store_reply(other),
+        let parts = replies.replies.into_iter().map(|(store, reply)| match reply {
+            CacheReply::Slot(mut state) => {
+                if let Some(owner) = &mut state.owner {
+                    add_host(cx, owner);
+                }
+                self.explain(cx, &store, &state)
+            }
+            other => unexpected_store_reply(&other),
         });
         Ok(choose(parts.collect(), replies.silent))
     }
@@ -73,7 +82,10 @@ impl ExplainSlot {
 
 fn choose(mut parts: Vec<Explanation>, mut silent: Vec<String>) -> Next {
     silent.extend(parts.iter_mut().flat_map(|part| std::mem::take(&mut part.history.silent)));
-    let mut best = parts.into_iter().max_by_key(authority).expect("a store has answered");
+    let mut best = parts
+        .into_iter()
+        .max_by_key(|part| (authority(part), failover_insight(part)))
+        .expect("a store has answered");
     best.history.silent = silent;
     HttpResponse::json(&best)
 }
@@ -81,11 +93,28 @@ fn choose(mut parts: Vec<Explanation>, mut silent: Vec<String>) -> Next {
 /// Rank of an explanation: the epoch of the slot's owner, and whether the explanation comes from the owner itself.
 /// `None` if the slot has no owner.
 fn authority(explanation: &Explanation) -> Option<(Option<u64>, bool)> {
-    let mut findings = std::iter::once(&explanation.cause).chain(&explanation.also);
-    findings.find_map(|finding| match &finding.cause {
+    causes(explanation).find_map(|cause| match cause {
         Cause::Slot(SlotCause::SlotOwned { epoch, seen_by, .. }) => {
             Some((*epoch, seen_by.is_none()))
         }
         _ => None,
     })
+}
+
+/// Rank among stores that are not the owner. A store without a majority may be cut off itself, and only a replica knows
+/// that it is outdated.
+fn failover_insight(explanation: &Explanation) -> u8 {
+    let reason = causes(explanation).find_map(|cause| match cause {
+        Cause::Slot(SlotCause::OwnerSilent { no_failover, .. }) => *no_failover,
+        _ => None,
+    });
+    match reason {
+        Some(NoFailover::MajorityMissing) => 0,
+        Some(NoFailover::ReplicaMissing | NoFailover::ReplicasUnable) | None => 1,
+        Some(NoFailover::ReplicaOutdated) => 2,
+    }
+}
+
+fn causes(explanation: &Explanation) -> impl Iterator<Item = &Cause> {
+    std::iter::once(&explanation.cause).chain(&explanation.also).map(|finding| &finding.cause)
 }

@@ -141,7 +141,7 @@ fn problem_code(response: &NodeResponse) -> Option<String> {
 }
 
 /// The node that runs the cache with `cluster = "single"`.
-fn single_owner(cx: &Context<'_>) -> Option<NodeId> {
+pub(super) fn single_owner(cx: &Context<'_>) -> Option<NodeId> {
     cx.views.cluster()?.cache
 }
 
@@ -153,7 +153,7 @@ fn ask_stores(request: CacheRequest) -> Next {
     Next::Request(HostRequest::Cache(request).into())
 }
 
-fn ask_all_nodes(cx: &Context<'_>, uri: Arc<str>) -> Next {
+pub(super) fn ask_all_nodes(cx: &Context<'_>, uri: Arc<str>) -> Next {
     Next::Request(all_nodes::request(cx.principal, cx.requester(), uri))
 }
 

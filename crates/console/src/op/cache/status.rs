@@ -2,14 +2,15 @@
 
 use super::{CacheRead, NodeResponses, StoreReplies, stores, unexpected_store_reply};
 use crate::{
-    api::CacheStatus,
+    api::{CacheStatus, Warning, Warnings},
     operation::{Context, HttpRequest, HttpResponse, Next, Plan, Right},
     problem::Problem,
 };
 use access::{Action, Resource};
+use base::NodeId;
 use edge::{CacheDisk, CacheReply, CacheRequest, NodeResponse, StoreState};
 
-pub(super) const PATH: &str = "/v1/cache";
+pub(crate) const PATH: &str = "/v1/cache";
 
 /// Disk states in order of priority. The whole cache reports the first state in this list that any store is in.
 const DISK_STATES: [CacheDisk; 4] =
@@ -52,6 +53,25 @@ pub(super) fn of_cluster(
     responses: NodeResponses,
 ) -> Result<CacheStatus, NodeResponse> {
     responses.parts().map(|(parts, silent)| sum(cx, parts, silent))
+}
+
+/// Adds the conditions of a Redis Cluster, from the responses of all nodes for `PATH`.
+pub(crate) fn add_warnings(
+    cx: &Context<'_>,
+    responses: Vec<(NodeId, NodeResponse)>,
+    silent: &[NodeId],
+    warnings: &mut Warnings,
+) {
+    let responses = NodeResponses::new(cx, responses, silent).ok();
+    match responses.and_then(|responses| of_cluster(cx, responses).ok()) {
+        Some(status) => {
+            warnings.items.extend(Warning::of_stores(&status.stores));
+            warnings.silent.extend(status.silent);
+        }
+        None => warnings.silent.extend(silent.iter().map(ToString::to_string)),
+    }
+    warnings.silent.sort_unstable();
+    warnings.silent.dedup();
 }
 
 fn of_store(cx: &Context<'_>, name: String, state: StoreState) -> CacheStatus {

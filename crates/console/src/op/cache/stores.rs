@@ -12,7 +12,8 @@ pub(super) const SLOTS: u16 = 16384;
 
 /// Describes a store of this node, followed by the other stores that it knows from the cluster bus.
 pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreState) -> Vec<CacheStore> {
-    let StoreState { status, myself, others } = state;
+    let StoreState { status, mut myself, others } = state;
+    add_host(cx, &mut myself);
     let lease = status.lease_end.filter(|_| status.slots > 0);
     let numbers = StoreNumbers {
         keys: status.keys,
@@ -25,6 +26,17 @@ pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreState) -> Vec
     let node = Some(cx.facts.connection.node.to_string());
     let myself = CacheStore { name, node, numbers: Some(numbers), ..describe(myself) };
     std::iter::once(myself).chain(others.into_iter().map(describe)).collect()
+}
+
+/// Completes the address of a store that does not know its own host, with the host that this node advertises.
+pub(super) fn add_host(cx: &Context<'_>, store: &mut StoreDescription) {
+    let Some(cluster) = cx.views.cluster().filter(|_| store.address.starts_with(':')) else {
+        return;
+    };
+    let api = cluster.members.iter().find(|member| member.is_self).and_then(|it| it.api.as_ref());
+    if let Some((host, _)) = api.and_then(|api| api.as_str().rsplit_once(':')) {
+        store.address.insert_str(0, host);
+    }
 }
 
 fn describe(store: StoreDescription) -> CacheStore {

@@ -181,7 +181,7 @@ impl Bus {
             self.members.me_mut().config_epoch = 0;
             let id = StoreId::random(&mut self.rng);
             self.members.rename(me, id);
-            self.log(format!("node id changed by a hard reset node={id} previous={me}"));
+            self.log(format!("node id changed by a hard reset member={id} previous={me}"));
         }
         self.changed_durably();
         Ok(())

@@ -2,7 +2,7 @@
 //! connections. The stores contain no code for them.
 
 use crate::world::World;
-use slots::{Message, Output};
+use slots::{Body, Message, Output};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PlantedBug {
@@ -59,6 +59,12 @@ impl World {
         }
         let mut message = Message::decode(frame).expect("own messages are valid");
         message.header.config_epoch = 0;
+        // An `UPDATE` about the store itself is a claim, too. The old primary would pass its true epoch on.
+        if let Body::Update(update) = &mut message.body
+            && update.owner == message.header.sender
+        {
+            update.config_epoch = 0;
+        }
         message.encode()
     }
 }

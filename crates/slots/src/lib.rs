@@ -23,7 +23,7 @@
 //! | message | from → to | if it is lost |
 //! |---|---|---|
 //! | `Ping`, `Pong` | every store ⇄ every other store | the sender suspects the receiver after a node timeout |
-//! | `Meet` | store that runs `CLUSTER MEET` → store to add | the operator repeats the command |
+//! | `Meet` | store that runs `CLUSTER MEET` → store to add | repeated on each new connection for 15 s or a node timeout, and later by a store that the other one does not know |
 //! | `Fail` | store that has reports of a majority → all | other stores count the reports themselves |
 //! | `FailoverAuthRequest`, `FailoverAuthAck` | replica ⇄ voters | the replica starts another election |
 //! | `Update` | any store → sender of outdated slots | the next ping with outdated slots causes another `Update` |
@@ -49,6 +49,8 @@
 //!   simultaneous candidates split the votes.
 //! * **Introductions.** All members learn of a new store at once, and the new store receives the list of all members.
 //!   In Redis, both take seconds, because each message lists only a few random stores.
+//! * **Slots always have an owner during a planned failover.** As in Valkey 8, a primary that has become a replica
+//!   passes its slots to its new primary in the view of other stores. In Redis 7.0, the cluster can be down for a moment.
 //! * **Majorities do not shrink** while roles change. In Redis, a candidate can win with two of five votes when a voter
 //!   becomes a replica during the election.
 //!
@@ -94,9 +96,8 @@ mod store_id;
 
 pub use bus::{
     Bus, ClusterInfo, Command, CommandError, FailoverMode, KeyAccess, Keys, KeysPresent,
-    LinkDescription, LinkId, LogLevel, MEMBERS_LEN_MAX, MessageCount, Output, OwnerCause,
-    OwnerChange, Route, Settings, Shard, ShardNode, SlotChange, SlotMap, SlotOwner, SlotRange,
-    StoreReport,
+    LinkDescription, LinkId, LogLevel, MEMBERS_LEN_MAX, MessageCount, Output, OwnerChange, Route,
+    Settings, Shard, ShardNode, SlotChange, SlotMap, SlotOwner, SlotRange, StoreReport,
 };
 pub use key_slot::{SLOTS, slot};
 pub use message::{

@@ -7,10 +7,14 @@
 //! `TAKEOVER`, and all voters must implement it.
 
 use super::member::Member;
-use super::{Bus, Instant, LinkId};
+use super::{Bus, Instant, LinkId, Output};
 use crate::message::{Body, Header, MessageFlags};
 use crate::{NodeFlags, StoreId};
 use alloc::vec::Vec;
+use base::Duration;
+
+/// Maximum time for which a new primary delays writes until it has a lease. Afterwards, it refuses them.
+const FIRST_LEASE_WAIT: Duration = Duration::from_secs(1);
 
 impl Bus {
     /// Time until which this store may acknowledge writes for its slots, or `None` if it must not.
@@ -79,18 +83,24 @@ impl Bus {
         }
     }
 
+    /// Delays writes on a new primary. Its first lease takes a round trip, and redirected clients can be faster.
+    pub(super) fn begin_lease_wait(&mut self) {
+        self.awaits_lease = true;
+        self.output(Output::PauseWrites(self.now.instant.after(FIRST_LEASE_WAIT)));
+    }
+
+    pub(super) fn end_lease_wait(&mut self) {
+        if core::mem::take(&mut self.awaits_lease) {
+            self.output(Output::ResumeWrites);
+        }
+    }
+
     /// Whether the write lease needs another ping. Voters ping each other every fifth of a node timeout, because the
     /// interval of other pings can exceed the length of the lease.
     pub(super) fn needs_lease_ping(&self, id: StoreId) -> bool {
         let member = &self.members[id];
-        let link = member.link.and_then(|link| self.links.get(&link)).filter(|link| link.open);
-        let interval = self.settings.node_timeout / 5;
         let voters = self.members.me().is_voter() && member.is_voter();
-        let due = |link: &super::Link| {
-            link.pings.is_empty()
-                && link.last_ping.is_none_or(|time| self.now.instant.since(time) >= interval)
-        };
-        voters && link.is_some_and(due)
+        voters && self.is_ping_due(member, self.settings.node_timeout / 5)
     }
 
     /// Answers a ping. The flags of the answer decide whether it extends the write lease of the receiver.

@@ -28,7 +28,7 @@ mod vote;
 
 pub use command::{Command, CommandError, FailoverMode, Keys, SlotChange};
 pub use members::MEMBERS_LEN_MAX;
-pub use owner_changes::{OwnerCause, OwnerChange};
+pub use owner_changes::OwnerChange;
 pub use settings::Settings;
 pub use surface::{LinkId, LogLevel, Output, StoreReport};
 pub use view::{
@@ -43,6 +43,7 @@ use alloc::vec::Vec;
 use availability::Availability;
 use base::{Instant, Now, Rng};
 use election::Election;
+use journal::OwnerCause;
 use link::Link;
 use manual_failover::ManualFailover;
 use members::Members;
@@ -83,6 +84,8 @@ pub struct Bus {
     voters_len: (usize, Instant),
     /// Answers to pings before this time do not extend the write lease.
     lease_start: Instant,
+    /// Whether this store has replaced its primary, and delays writes until it has its first lease.
+    awaits_lease: bool,
     report: StoreReport,
     /// Time of the latest report of the store.
     reported: Instant,
@@ -141,6 +144,7 @@ impl Bus {
             open_votes: OpenVotes::default(),
             voters_len: (0, now.instant),
             lease_start: now.instant,
+            awaits_lease: false,
             report: StoreReport { offset: 0, primary_contact: None, paused_until: None },
             reported: now.instant,
             traffic: Traffic::default(),
@@ -225,6 +229,9 @@ impl Bus {
         if self.changes.any {
             self.count_voters();
             self.update_availability();
+        }
+        if self.awaits_lease && self.write_lease().is_some() {
+            self.end_lease_wait();
         }
         let changes = core::mem::take(&mut self.changes);
         if changes.any {

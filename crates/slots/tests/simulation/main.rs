@@ -3,12 +3,15 @@
 mod faults;
 mod host;
 mod laws;
+mod meet;
 mod network;
+mod planned_failover;
 mod traffic;
 mod world;
 
 use base::Duration;
 use host::NODE_TIMEOUT;
+use journal::FailoverObstacle;
 use slots::{Command, FailoverMode, NodesFile, SlotChange};
 use std::hash::Hasher;
 use std::ops::Range;
@@ -27,20 +30,16 @@ fn cluster_forms_after_meet() {
 fn new_store_is_known_everywhere_at_once() {
     let mut world = World::new(16, 12);
     world.kill(11, false);
-    let meet = |world: &mut World, host: usize, other: usize| {
-        let ip = world.hosts[other].ip;
-        world.run(host, Command::Meet { ip, port: 6379, bus_port: host::BUS_PORT }).unwrap();
-    };
     let connected = |world: &World, count: usize| {
         (0..count).all(|host| {
             let nodes = world.bus(host).nodes();
             nodes.len() == count && nodes.iter().all(|node| node.connected)
         })
     };
-    (1..11).for_each(|host| meet(&mut world, 0, host));
+    (1..11).for_each(|host| world.meet(0, host));
     world.pass_until(Duration::from_secs(1), |world| connected(world, 11));
     world.start(11);
-    meet(&mut world, 7, 11);
+    world.meet(7, 11);
     world.pass_until(Duration::from_millis(500), |world| connected(world, 12));
 }
 
@@ -54,6 +53,24 @@ fn replica_replaces_killed_primary() {
     world.start(0);
     world.pass_until(Duration::from_secs(10), World::is_settled);
     assert_eq!(world.hosts[0].following, Some(world.id(3)));
+}
+
+/// Host 3 is the replica of host 0, which owns slot 0. Host 2 has no replica.
+#[test]
+fn missing_failover_has_a_reason() {
+    let obstacle = |killed: &[usize], restarted: &[usize], host: usize, slot: u16| {
+        let mut world = World::new(23, 5);
+        world.form_cluster(3);
+        killed.iter().for_each(|host| world.kill(*host, false));
+        restarted.iter().for_each(|host| world.start(*host));
+        world.pass(NODE_TIMEOUT * 3);
+        world.bus(host).failover_obstacle(slot)
+    };
+    assert_eq!(obstacle(&[0], &[], 1, 0), None);
+    assert_eq!(obstacle(&[2], &[], 1, 16383), Some(FailoverObstacle::NoReplica));
+    assert_eq!(obstacle(&[0, 1], &[], 2, 0), Some(FailoverObstacle::NoMajority));
+    assert_eq!(obstacle(&[0, 3], &[], 1, 0), Some(FailoverObstacle::NoCandidate));
+    assert_eq!(obstacle(&[0, 3], &[3], 3, 0), Some(FailoverObstacle::CandidateOutdated));
 }
 
 #[test]

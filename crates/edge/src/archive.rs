@@ -13,8 +13,9 @@
 use bytes::Bytes;
 use flate2::{Compression, Crc, read::DeflateDecoder, write::DeflateEncoder};
 use rawzip::{
-    CompressionMethod, CreatorSystem, ZipArchive, ZipArchiveWriter, ZipFileHeaderRecord,
-    ZipSliceArchive, ZipVerification, path::EntryPath, time::UtcDateTime,
+    CompressionMethod, CreatorSystem, DataDescriptorOutput, ZipArchive, ZipArchiveWriter,
+    ZipFileBuilder, ZipFileHeaderRecord, ZipSliceArchive, ZipVerification, path::EntryPath,
+    time::UtcDateTime,
 };
 use std::{
     collections::BTreeSet,
@@ -83,6 +84,7 @@ struct File {
     /// Range of its compressed bytes in the archive.
     packed: Range<usize>,
     deflated: bool,
+    is_executable: bool,
     /// Size and checksum of the content, according to the directory.
     expected: ZipVerification,
 }
@@ -126,6 +128,22 @@ impl Archive {
         let mut content = Vec::with_capacity(file.expected.uncompressed_size as usize);
         inflate(file, &self.bytes, &mut |chunk| content.extend_from_slice(chunk));
         String::from_utf8(content).ok()
+    }
+
+    /// Creates an archive of the same files with other names, without decompressing them. A file is omitted if `rename`
+    /// returns `None`. The caller must choose valid, unique names.
+    ///
+    /// # Errors
+    /// A new name is longer than 65 535 bytes.
+    pub fn renamed(&self, rename: impl Fn(&str) -> Option<String>) -> Result<Bytes, ArchiveError> {
+        let mut archive = ZipArchiveWriter::new(Vec::new());
+        for file in &self.files {
+            if let Some(name) = rename(&file.name) {
+                copy(&mut archive, &name, file, &self.bytes[file.packed.clone()])
+                    .map_err(|_| invalid_file(&name, "its name is too long"))?;
+            }
+        }
+        Ok(archive.finish().expect("a Vec takes any bytes").into())
     }
 }
 
@@ -204,7 +222,8 @@ fn entry(
     }
     // Both offsets are within `bytes`, so they fit into `usize`.
     let packed = start as usize..end as usize;
-    let file = File { name, packed, deflated, expected: found.claim_verifier() };
+    let is_executable = of_unix && (record.external_attributes() >> 16) & 0o100 != 0;
+    let file = File { name, packed, deflated, is_executable, expected: found.claim_verifier() };
     Ok((file, record.local_header_offset()..end))
 }
 
@@ -321,18 +340,50 @@ fn add(
     name: &str,
     content: &str,
 ) -> Result<(), rawzip::Error> {
-    // `rawzip` could also normalize names, but it would treat the part of a data id before a `:` as a drive.
-    let (mut entry, config) = archive
-        .new_file(EntryPath::verbatim(name.as_bytes()))
-        .compression_method(CompressionMethod::DEFLATE)
-        .last_modified(UtcDateTime::from_unix(FIRST_DAY_UNIX_SECONDS))
-        .start()?;
+    let (mut entry, config) = new_file(archive, name).start()?;
     let mut writer = config.wrap(DeflateEncoder::new(&mut entry, Compression::fast()));
     writer.write_all(content.as_bytes())?;
     let (encoder, verification) = writer.finish()?;
     encoder.finish()?;
     entry.finish(verification)?;
     Ok(())
+}
+
+fn copy(
+    archive: &mut ZipArchiveWriter<Vec<u8>>,
+    name: &str,
+    file: &File,
+    packed: &[u8],
+) -> Result<(), rawzip::Error> {
+    let mode = if file.is_executable { 0o100_755 } else { 0o100_644 };
+    let (mut entry, _) = new_file(archive, name).unix_permissions(mode).start()?;
+    if file.deflated {
+        entry.write_all(packed)?;
+    } else {
+        let mut encoder = DeflateEncoder::new(&mut entry, Compression::none());
+        encoder.write_all(packed)?;
+        encoder.finish()?;
+    }
+    entry.finish(DataDescriptorOutput::new(file.expected.crc, file.expected.uncompressed_size))?;
+    Ok(())
+}
+
+/// Begins a deflated file. `rawzip` writes sizes after the content, and Java's `ZipInputStream` accepts that for no other
+/// method.
+fn new_file<'archive, 'name>(
+    archive: &'archive mut ZipArchiveWriter<Vec<u8>>,
+    name: &'name str,
+) -> ZipFileBuilder<'archive, 'name, Vec<u8>> {
+    // `rawzip` marks a name as UTF-8 only if it also normalizes the name. That would change some names: for example, it
+    // treats the part of a data id before a `:` as a drive.
+    let is_normal =
+        !name.contains([':', '\\']) && name.split('/').all(|part| !matches!(part, "" | "." | ".."));
+    let path =
+        if is_normal { EntryPath::conformant(name) } else { EntryPath::verbatim(name.as_bytes()) };
+    archive
+        .new_file(path)
+        .compression_method(CompressionMethod::DEFLATE)
+        .last_modified(UtcDateTime::from_unix(FIRST_DAY_UNIX_SECONDS))
 }
 
 #[cfg(test)]

@@ -391,3 +391,26 @@ fn archives_of_java_and_python_are_accepted() {
         assert_eq!(archive.content(1).as_deref(), Some(metadata));
     }
 }
+
+#[test]
+fn renamed_files_keep_content_and_executable_bit() {
+    let script = Forged { mode: 0o104_777, ..file("run", b"exit") };
+    let stored = Forged { method: STORED, packed: b"text".into(), ..file("plain", b"text") };
+    let archive = Archive::inspect(forge(&[script, file("omitted", b""), stored]).into()).unwrap();
+    let renamed = archive.renamed(|name| (name != "omitted").then(|| format!("in/{name}")));
+    let renamed = Archive::inspect(renamed.unwrap()).unwrap();
+    let files = renamed.files.iter().map(|it| (&*it.name, it.is_executable, it.deflated));
+    assert_eq!(files.collect::<Vec<_>>(), [("in/run", true, true), ("in/plain", false, true)]);
+    assert_eq!([0, 1].map(|index| renamed.content(index).unwrap()), ["exit", "text"]);
+
+    let too_long = archive.renamed(|_| Some("a".repeat(1 << 16))).unwrap_err();
+    assert!(too_long.to_string().ends_with("its name is too long"), "{too_long}");
+}
+
+// Without the flag, many programs decode a name with a code page of DOS.
+#[test]
+fn written_name_is_marked_as_utf8() {
+    let zip = pack(&[("技能/说明.md".into(), "a".into())]);
+    let flags = u16::from_le_bytes([zip[6], zip[7]]);
+    assert_eq!(flags & 0x800, 0x800);
+}

@@ -21,10 +21,16 @@ pub(super) struct Search {
 }
 
 impl Search {
-    pub(super) fn from_http(form: &Form, name: &str) -> Result<Self, ApiError> {
+    /// `name` is the parameter with the pattern. `default` applies if the parameter `search` is absent.
+    pub(super) fn from_http(
+        form: &Form,
+        name: &str,
+        default: fn(&str) -> Filter,
+    ) -> Result<Self, ApiError> {
         let filter = match form.non_blank("search") {
+            None => default,
             Some("blur") => Filter::containing,
-            None | Some("accurate") => Filter::accurate,
+            Some("accurate") => Filter::accurate,
             Some(_) => {
                 let text = "Param 'search' is illegal, it should be blur or accurate.";
                 return Err(ApiError::plain(text));

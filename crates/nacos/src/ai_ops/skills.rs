@@ -3,7 +3,7 @@
 //! | group | data id | content |
 //! |---|---|---|
 //! | `skill-versions` | `NAME` | index: description, versions, labels |
-//! | `skill-archives` | `NAME:VERSION` | the uploaded zip file, in Base64 |
+//! | `skill-archives` | `NAME:VERSION` | zip file with the folder `NAME/`, in Base64 |
 //!
 //! This layout differs from that of Nacos, whose clients read skills only through the API.
 

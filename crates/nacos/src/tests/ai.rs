@@ -387,8 +387,10 @@ fn skill_versions_are_downloaded_by_label() {
     let labels = format!("PUT {SKILLS}/labels?skillName=pdf | labels=");
     assert_eq!(driver.codes(&format!(r#"{labels}{{"stable":"9"}}"#)), (404, json!(20_004)));
     driver.data(&format!(r#"{labels}{{"stable":"0.0.1"}}"#));
-    let listed = driver.data(&format!("GET {SKILLS}/list"))["pageItems"][0].take();
+    let listed = driver.data(&format!("GET {SKILLS}/list?skillName=d"))["pageItems"][0].take();
     assert_eq!(listed["description"], "Reads files");
+    assert_eq!((&listed["enable"], &listed["onlineCnt"]), (&json!(true), &json!(2)));
+    assert_eq!(listed["versions"][0]["status"], "online");
     assert_eq!(listed["labels"], json!({"latest": "0.0.2", "stable": "0.0.1"}));
 
     let client = "GET /nacos/v3/client/ai/skills?name=pdf";
@@ -408,6 +410,22 @@ fn skill_versions_are_downloaded_by_label() {
     assert_eq!(driver.configs(), [""; 0]);
 }
 
+// The official command line unpacks a download into the directory of all skills.
+#[test]
+fn downloaded_skill_is_in_folder_of_its_name() {
+    let mut driver = Driver::new(Login::Open);
+    for folder in ["", "pdf/", "pdf-main/"] {
+        let (manifest, script) = (format!("{folder}SKILL.md"), format!("{folder}bin/run"));
+        let files = [(&*manifest, MANIFEST), ("__MACOSX/._run", "x"), (&*script, "exit")];
+        assert_eq!(driver.upload("", &files).0, 200);
+        let zip = driver.send(request("GET /nacos/v3/client/ai/skills?name=pdf")).into_body();
+        let archive = Archive::inspect(zip).unwrap();
+        let names: Vec<&str> = archive.names().map(|name| &**name).collect();
+        assert_eq!(names, ["pdf/SKILL.md", "pdf/bin/run"], "from {folder:?}");
+        assert_eq!(archive.content(1).unwrap(), "exit");
+    }
+}
+
 #[test]
 fn unsafe_skill_is_refused() {
     let mut driver = Driver::new(Login::Open);
@@ -417,6 +435,7 @@ fn unsafe_skill_is_refused() {
         (&[("SKILL.md", MANIFEST), ("bomb", &bomb)][..], "per compressed byte"),
         (&[("SKILL.md", MANIFEST), ("../a", "x")], "leads out of the archive"),
         (&[("SKILL.md", MANIFEST), ("a\nb", "x")], "control characters"),
+        (&[("pdf/SKILL.md", MANIFEST), ("other/SKILL.md", "x")], "outside of the folder"),
         (&[("a/b/SKILL.md", MANIFEST)], "no SKILL.md"),
         (&[("SKILL.md", &long)], "more than 1 MiB"),
         (&[("SKILL.md", "---\nname: ..\n---")], "name of the skill is illegal"),

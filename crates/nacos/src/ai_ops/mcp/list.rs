@@ -7,6 +7,7 @@ use super::{
 use crate::{
     ai_ops::search::Search,
     error::ApiError,
+    filter::Filter,
     form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
 };
@@ -17,7 +18,7 @@ pub(crate) struct ListMcpServers(Search);
 
 impl ListMcpServers {
     pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self(Search::from_http(form, "mcpName")?).into())
+        Ok(Self(Search::from_http(form, "mcpName", Filter::accurate)?).into())
     }
 }
 

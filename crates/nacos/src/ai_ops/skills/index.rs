@@ -40,6 +40,11 @@ pub(super) struct Version {
 
 /// Key of the index of a skill.
 pub(super) fn key(namespace: &Arc<str>, name: &str) -> Result<ConfigKey, ApiError> {
+    check_name(name)?;
+    Ok(store::key(namespace, INDEX_GROUP, name))
+}
+
+pub(super) fn check_name(name: &str) -> Result<(), ApiError> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     if !(1..=NAME_CHARS_MAX).contains(&name.len())
         || !name.chars().all(is_allowed)
@@ -49,7 +54,7 @@ pub(super) fn key(namespace: &Arc<str>, name: &str) -> Result<ConfigKey, ApiErro
             "the name of the skill is illegal: use 1 to {NAME_CHARS_MAX} letters, digits, `-`, `_` or `.`, and no `.` at the start"
         )));
     }
-    Ok(store::key(namespace, INDEX_GROUP, name))
+    Ok(())
 }
 
 /// Key of the index of the skill that this parameter names.

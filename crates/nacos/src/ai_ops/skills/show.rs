@@ -4,6 +4,7 @@ use super::index::{self, INDEX_GROUP, Index};
 use crate::{
     ai_ops::{search::Search, store},
     error::ApiError,
+    filter::Filter,
     form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
     response::Response,
@@ -25,20 +26,28 @@ impl ShowSkills {
     }
 
     pub(crate) fn list(form: &Form) -> Result<Operation, ApiError> {
-        let search = Search::from_http(form, "skillName")?;
+        let search = Search::from_http(form, "skillName", Filter::containing)?;
         let key = store::key(&search.namespace, INDEX_GROUP, "*");
         Ok(Self { key, search: Some(search) }.into())
     }
 
     fn item(&self, index: &Index) -> Value {
         let latest = index.labeled(store::LATEST).ok();
+        // Trine has no drafts, and cannot disable a skill. Without these fields, clients show it as disabled.
+        let online = |version| {
+            let mut version = json!(version);
+            version["status"] = json!("online");
+            version
+        };
         json!({
+            "enable": true,
+            "onlineCnt": index.versions.len(),
             "namespaceId": &*self.key.namespace,
             "name": index.name,
             "description": latest.map(|latest| &latest.description),
             "updateTime": latest.map(|latest| latest.update_time),
             "labels": index.labels,
-            "versions": index.versions,
+            "versions": index.versions.iter().map(online).collect::<Vec<_>>(),
         })
     }
 

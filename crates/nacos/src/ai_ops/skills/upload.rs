@@ -1,6 +1,7 @@
 //! Stores a zip file as the latest version of a skill: `POST ai/skills/upload` of the admin and console APIs.
 //!
 //! Clients unpack the file, so a worker thread first inspects it (`Archive`) for unsafe paths, links and zip bombs.
+//! They also expect all files in a folder with the name of the skill, so the files are moved there before they are stored.
 
 use super::index::{self, Index, TAG, Version};
 use crate::{
@@ -30,11 +31,13 @@ const SKILL_FILES_MAX: usize = 500;
 const MANIFEST_BYTES_MAX: u64 = 1 << 20;
 /// Lists show at most this part of a description or a commit message.
 const TEXT_CHARS_MAX: usize = 1024;
+/// Folder with file attributes that macOS adds to the archives it creates.
+const MACOS_FOLDER: &str = "__MACOSX/";
 
 #[derive(Debug)]
 pub(crate) struct UploadSkill {
     namespace: Arc<str>,
-    /// Empty if the form has no file.
+    /// Empty if the form has no file. After the inspection, its files are in the folder of the skill.
     zip: Bytes,
     version: Option<String>,
     message: String,
@@ -51,6 +54,8 @@ struct Manifest {
     name: String,
     description: String,
     version: Option<String>,
+    /// Folder of `SKILL.md` in the uploaded archive: empty, or ending with `/`.
+    folder: String,
 }
 
 impl Manifest {
@@ -77,7 +82,27 @@ impl Manifest {
             )
         })?;
         let description = field(&text, "description").unwrap_or_default();
-        Ok(Self { name, description, version: field(&text, "version") })
+        let path = position.and_then(|position| archive.names().nth(position));
+        let folder = path.and_then(|path| path.strip_suffix("SKILL.md")).unwrap_or_default();
+        Ok(Self { name, description, version: field(&text, "version"), folder: folder.to_owned() })
+    }
+
+    /// The archive with all files in the folder `NAME/`.
+    fn repack(&self, archive: &Archive) -> Result<Bytes, ApiError> {
+        let Self { name, folder, .. } = self;
+        index::check_name(name)?;
+        let is_kept = |path: &str| !path.starts_with(MACOS_FOLDER);
+        if let Some(path) = archive.names().find(|it| is_kept(it) && !it.starts_with(folder)) {
+            return Err(ApiError::plain(format!(
+                "the file {:?} is outside of the folder of SKILL.md: upload one skill at a time",
+                shortened(path)
+            )));
+        }
+        let rename = |path: &str| {
+            let rest = path.strip_prefix(folder).filter(|_| is_kept(path))?;
+            Some(format!("{name}/{rest}"))
+        };
+        archive.renamed(rename).map_err(|error| ApiError::plain(error.to_string()))
     }
 }
 
@@ -123,7 +148,7 @@ impl UploadSkill {
     }
 
     fn plan(&self, context: &Context<'_>, manifest: &Manifest) -> Result<Plan, ApiError> {
-        let Manifest { name, description, version } = manifest;
+        let Manifest { name, description, version, .. } = manifest;
         let key = index::key(&self.namespace, name)?;
         store::authorize(context, Action::Write, &resource(&key))?;
         let stored = store::find(context, &key)?;
@@ -148,6 +173,12 @@ impl UploadSkill {
             update_time: context.now.unix_ms,
         });
         Ok(Plan::new(vec![archive, index.change(key)], Response::text(name.clone())))
+    }
+
+    fn accept(&mut self, archive: &Archive) -> Result<Manifest, ApiError> {
+        let manifest = Manifest::read(archive)?;
+        self.zip = manifest.repack(archive)?;
+        Ok(manifest)
     }
 
     fn publish(&mut self, context: &Context<'_>, manifest: Manifest) -> Step {
@@ -180,7 +211,7 @@ impl Operate for UploadSkill {
         match (self.manifest.take(), event) {
             (None, Event::Reply(edge::Reply::Host(edge::HostReply::Inspected(archive)))) => {
                 let archive = archive.map_err(|error| ApiError::plain(error.to_string()));
-                let manifest = archive.and_then(|archive| Manifest::read(&archive));
+                let manifest = archive.and_then(|archive| self.accept(&archive));
                 manifest.map_or_else(Step::Fail, |manifest| self.publish(context, manifest))
             }
             (None, event) => fail(event),

@@ -15,7 +15,7 @@ pub(super) const LOCAL_CACHE: &str =
     "each node reads its own replica of the configs, so there is no cache to refresh";
 pub(super) const LOG_LEVEL: &str =
     "Trine has no Java loggers; set `log.level` and reload the settings";
-pub(super) const MCP_HEARTBEATS: &str = "endpoints of MCP servers end with a connection, not by heartbeats; use the gRPC transport, which is the default of the SDK";
+pub(super) const MCP_HEARTBEATS: &str = "these heartbeats name only a client, and Trine tracks HTTP registrations by service and address; use gRPC, the default of the SDK (`nacosAiMcpTransportMode=grpc`), or register an instance in the `serviceRef` of the MCP server with `/nacos/v3/client/ns/instance`";
 pub(super) const MEMBERS: &str =
     "members change through the Raft log; add and remove them with `trine cluster`";
 pub(super) const PLUGINS: &str = "Trine has no plugins; its features are turned on by settings";

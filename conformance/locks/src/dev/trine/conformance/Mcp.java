@@ -12,6 +12,7 @@ import com.alibaba.nacos.api.ai.model.mcp.registry.ServerVersionDetail;
 import com.alibaba.nacos.api.exception.NacosException;
 import com.alibaba.nacos.api.exception.runtime.NacosRuntimeException;
 import java.util.List;
+import java.util.Properties;
 import java.util.concurrent.Callable;
 
 /** The step `mcp`, described in ../README.md. It is in this suite because it needs nacos-client 3.3, too. */
@@ -36,11 +37,28 @@ final class Mcp {
         awaitEndpoints(second, name, List.of("10.0.0.7:8080"));
         first.deregisterMcpServerEndpoint(name, "10.0.0.7", 8080);
         awaitEndpoints(second, name, List.of());
+        useHttp(name, id);
 
         require(errorCode(() -> first.getAgentCard(name)) == 501, "an agent call is not 501");
         require(errorCode(() -> first.getPrompt(name)) == 501, "a prompt call is not 501");
         first.shutdown();
         second.shutdown();
+    }
+
+    /** Over HTTP, a client reads servers. Its endpoints are refused with an error that names the alternative. */
+    private static void useHttp(String name, String id) throws Exception {
+        Properties settings = Suite.settings(Suite.checkAddress(), Suite.env("TRINE_PASSWORD"));
+        settings.setProperty("nacosAiMcpTransportMode", "http");
+        AiService service = AiFactory.createAiService(settings);
+        require(service.getMcpServer(name).getId().equals(id), "a client reads another id over HTTP");
+        String error = "none";
+        try {
+            service.registerMcpServerEndpoint(name, "10.0.0.8", 8080, "1.0.0");
+        } catch (NacosException refused) {
+            error = refused.getErrCode() + " " + refused.getErrMsg();
+        }
+        require(error.contains("nacosAiMcpTransportMode=grpc"), "the error for an endpoint over HTTP is: " + error);
+        service.shutdown();
     }
 
     private static AiService service(String address) throws Exception {

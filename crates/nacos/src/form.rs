@@ -13,7 +13,9 @@ use base::Limit;
 use bytes::Bytes;
 use http::{HeaderMap, header::CONTENT_TYPE};
 use naming::ServiceKey;
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
+
+type Metadata = BTreeMap<Arc<str>, Arc<str>>;
 
 /// Group of requests that have none, as in Nacos.
 pub(crate) const DEFAULT_GROUP: &str = "DEFAULT_GROUP";
@@ -86,6 +88,11 @@ impl Form {
     /// Boolean parameter, or the default if it is absent or blank.
     pub(crate) fn flag(&self, name: &str, default: bool) -> Result<bool, ApiError> {
         Ok(self.boolean(name)?.unwrap_or(default))
+    }
+
+    /// Parameter `metadata`; `None` if it is absent or blank. Java clients send absent metadata as `null`.
+    pub(crate) fn metadata(&self) -> Result<Option<Metadata>, ApiError> {
+        self.non_blank("metadata").filter(|text| *text != "null").map(metadata).transpose()
     }
 
     /// Boolean parameter; `None` if it is absent or blank.
@@ -277,14 +284,10 @@ pub(crate) fn clusters(list: Option<&str>) -> naming::ClusterNames {
 }
 
 /// Parses metadata in JSON, or as `k=v,k=v`.
-pub(crate) fn metadata(
-    text: &str,
-) -> Result<std::collections::BTreeMap<Arc<str>, Arc<str>>, ApiError> {
+pub(crate) fn metadata(text: &str) -> Result<Metadata, ApiError> {
     #[derive(serde::Deserialize)]
     #[serde(transparent)]
-    struct Texts(
-        #[serde(deserialize_with = "json::texts")] std::collections::BTreeMap<Arc<str>, Arc<str>>,
-    );
+    struct Texts(#[serde(deserialize_with = "json::texts")] Metadata);
     if text.chars().count() > check::METADATA_CHARS_MAX * 8 {
         // Too long even if every character is a JSON escape.
         return Err(check::metadata_too_long(check::METADATA_CHARS_MAX));

@@ -25,6 +25,14 @@ pub(crate) fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
     serde_json::from_slice(bytes).map_err(|error| JsonError::Malformed(error.to_string()))
 }
 
+/// Reads an object whose keys may repeat. As in Jackson, the last value of a key counts.
+///
+/// Java clients write the key `type` twice if it is both a property of the object and the name of its subclass.
+pub(crate) fn read_polymorphic<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
+    let fields: BTreeMap<String, Box<RawValue>> = read(bytes)?;
+    read(&serde_json::to_vec(&fields).expect("the keys are strings"))
+}
+
 /// Nesting depth of valid JSON. With at most `JSON_DEPTH_MAX` brackets, the result is only an upper bound: the number
 /// of brackets, which is faster to count. For invalid JSON the result has no meaning, but the parser rejects it.
 fn depth(bytes: &[u8]) -> usize {
@@ -158,6 +166,16 @@ mod tests {
             assert!(read::<Fields>(format!(r#"{{"text":{value}}}"#).as_bytes()).is_err());
             assert!(read::<Fields>(format!(r#"{{"texts":{{"k":{value}}}}}"#).as_bytes()).is_err());
         }
+    }
+
+    #[test]
+    fn last_value_of_repeated_key_counts() {
+        #[derive(Deserialize)]
+        struct Selector {
+            r#type: String,
+        }
+        let text = br#"{"type":"NoneSelector","type":"none"}"#;
+        assert_eq!(read_polymorphic::<Selector>(text).unwrap().r#type, "none");
     }
 
     #[test]

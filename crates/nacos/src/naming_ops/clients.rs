@@ -131,6 +131,8 @@ impl ShowClient {
             ephemeral: bool,
             client_type: &'static str,
             #[serde(skip_serializing_if = "Option::is_none")]
+            connect_type: Option<&'static str>,
+            #[serde(skip_serializing_if = "Option::is_none")]
             app_name: Option<&'a str>,
             #[serde(skip_serializing_if = "Option::is_none")]
             version: Option<&'a str>,
@@ -139,15 +141,16 @@ impl ShowClient {
             #[serde(skip_serializing_if = "Option::is_none")]
             client_port: Option<u16>,
         }
-        let (address, client_type) = match self.client_id.rsplit_once('#') {
-            Some((address, _)) => (Some(address), "ipPort"),
-            None => (subscriber.map(|subscriber| &*subscriber.address), "connection"),
+        let (address, client_type, connect_type) = match self.client_id.rsplit_once('#') {
+            Some((address, _)) => (Some(address), "ipPort", None),
+            None => (subscriber.map(|subscriber| &*subscriber.address), "connection", Some("GRPC")),
         };
         let address = address.and_then(|address| address.rsplit_once(':'));
         Response::json(&Client {
             client_id: &self.client_id,
             ephemeral: !self.client_id.ends_with("#false"),
             client_type,
+            connect_type,
             app_name: subscriber.map(|subscriber| &*subscriber.application),
             version: subscriber.map(|subscriber| &*subscriber.agent),
             client_ip: address.map(|(ip, _)| ip),

@@ -7,7 +7,7 @@ use super::fields::{outcome, resource, success_response};
 use crate::{
     check,
     error::ApiError,
-    form::{self, Form},
+    form::Form,
     json,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
 };
@@ -32,8 +32,7 @@ impl UpdateCluster {
         required("useInstancePort4Check")?;
         let checks_instance_port = form.flag("useInstancePort4Check", true)?;
         let checker = checker(required("healthChecker")?)?;
-        let metadata =
-            form.non_blank("metadata").map(form::metadata).transpose()?.unwrap_or_default();
+        let metadata = form.metadata()?.unwrap_or_default();
         let settings = ClusterSettings { checker, check_port, checks_instance_port, metadata };
         Ok(Self { service, cluster_name, settings }.into())
     }
@@ -52,7 +51,7 @@ fn checker(text: &str) -> Result<Checker, ApiError> {
         #[serde(deserialize_with = "json::number")]
         expected_response_code: Option<f64>,
     }
-    let parameter: CheckerParameter = json::read(text.as_bytes())
+    let parameter: CheckerParameter = json::read_polymorphic(text.as_bytes())
         .map_err(|error| ApiError::plain(format!("Param 'healthChecker' is illegal: {error}")))?;
     match parameter.r#type.as_deref() {
         Some("NONE") => Ok(Checker::None),

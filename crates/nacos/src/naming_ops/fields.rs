@@ -198,7 +198,7 @@ fn instance_operation(body: &[u8], kind: ServiceKind) -> Result<Operation, ApiEr
 /// Reads an instance from HTTP parameters.
 pub(crate) fn read_instance(form: &Form) -> Result<Instance, ApiError> {
     let (ip, port) = form.address()?;
-    let metadata = form.non_blank("metadata").map(form::metadata).transpose()?.unwrap_or_default();
+    let metadata = form.metadata()?.unwrap_or_default();
     let weight = match form.non_blank("weight") {
         Some(text) => text.parse().unwrap_or(f64::NAN),
         None => 1.0,

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     check,
     error::ApiError,
-    form::{self, Form},
+    form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
 };
 use naming::{Edit, InstanceAddress, Request, ServiceKey};
@@ -43,7 +43,7 @@ impl EditInstance {
         let edit = Edit::Patch {
             enabled: enabled(form)?,
             weight: weight.map(check::weight).transpose()?,
-            metadata: form.non_blank("metadata").map(form::metadata).transpose()?,
+            metadata: form.metadata()?,
         };
         Ok(Self { service, address, edit }.into())
     }

@@ -3,7 +3,7 @@
 use super::fields::{outcome, resource, success_response};
 use crate::{
     error::ApiError,
-    form::{self, Form},
+    form::Form,
     json,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
 };
@@ -94,7 +94,7 @@ fn read_metadata(form: &Form, threshold: &str) -> Result<ServiceMetadata, ApiErr
     Ok(ServiceMetadata {
         // Minus zero would be encoded as `-0.0`.
         protect_threshold: protect_threshold.abs(),
-        metadata: form.non_blank("metadata").map(form::metadata).transpose()?.unwrap_or_default(),
+        metadata: form.metadata()?.unwrap_or_default(),
         selector: form.non_blank("selector").map(selector).transpose()?.unwrap_or_default(),
         kind: None,
     })
@@ -109,7 +109,7 @@ fn selector(text: &str) -> Result<Selector, ApiError> {
         #[serde(deserialize_with = "json::text")]
         expression: Option<String>,
     }
-    let parameter: SelectorParameter = json::read(text.as_bytes())
+    let parameter: SelectorParameter = json::read_polymorphic(text.as_bytes())
         .map_err(|error| ApiError::plain(format!("not match any type of selector! {error}")))?;
     match parameter.r#type.as_deref() {
         Some(NO_SELECTOR) => Ok(Selector::default()),

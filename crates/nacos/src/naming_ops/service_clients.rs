@@ -94,7 +94,8 @@ impl Operate for ListServiceClients {
                 .filter_map(|SubscribingClient { connection, subscriber, .. }| {
                     let (ip, port) = subscriber.address.rsplit_once(':').unwrap_or_default();
                     let port = port.parse().ok();
-                    self.matches(ip, port).then(|| ServiceClient {
+                    // The list of subscribers shows connections with port 0, as Nacos does.
+                    (self.matches(ip, port) || self.matches(ip, Some(0))).then(|| ServiceClient {
                         client_id: format_client_id(&ClientName::Connection(*connection)),
                         ip: ip.to_owned(),
                         port: port.unwrap_or(0),

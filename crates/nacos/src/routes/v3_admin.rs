@@ -72,6 +72,8 @@ pub(super) const ROUTES: &[Route] = &[
     ("GET", "/v3/admin/core/state", Served(ServerState::from_http)),
     ("GET", "/v3/admin/core/state/liveness", Served(Probe::liveness)),
     ("GET", "/v3/admin/core/state/readiness", Served(Probe::readiness)),
+    // The path that nacos-maintainer-client uses.
+    ("GET", "/v3/admin/core/ops/readiness", Served(Probe::readiness)),
     ("GET", "/v3/admin/core/namespace", ForAdministrators(ListNamespaces::one)),
     ("POST", "/v3/admin/core/namespace", Unfiltered(ChangeNamespace::create_v3)),
     ("PUT", "/v3/admin/core/namespace", Served(ChangeNamespace::update_v2)),
@@ -93,6 +95,7 @@ pub(super) const ROUTES: &[Route] = &[
     ("PUT", "/v3/admin/core/ops/log", Refused(reason::LOG_LEVEL)),
     ("GET", "/v3/admin/core/plugin/list", ForAdministrators(ShowPlugins::all)),
     ("GET", "/v3/admin/core/plugin/detail", ForAdministrators(ShowPlugins::one)),
+    ("GET", "/v3/admin/core/plugin/availability", ForAdministrators(ShowPlugins::one)),
     ("PUT", "/v3/admin/core/plugin/status", Refused(reason::PLUGINS)),
     ("PUT", "/v3/admin/core/plugin/config", Refused(reason::PLUGINS)),
 ];

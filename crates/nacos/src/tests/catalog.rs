@@ -57,6 +57,7 @@ fn client_pages_show_registrations_and_subscriptions() {
         "service/publisher/list?serviceName=p",
         "service/publisher/list?serviceName=nope",
         "service/subscriber/list?serviceName=t",
+        "service/subscriber/list?serviceName=t&port=0",
         "service/subscriber/list?serviceName=t&port=1",
     ] {
         let separator = if page.starts_with('?') { "" } else { "/" };
@@ -67,7 +68,7 @@ fn client_pages_show_registrations_and_subscriptions() {
         &transcript,
         r#"
         list -> 200 application/json | {"code":0,"message":"success","data":["1-0-1","10.0.0.2:80#true","10.0.0.3:80#false"]}
-        ?clientId=1-0-1 -> 200 application/json | {"code":0,"message":"success","data":{"clientId":"1-0-1","ephemeral":true,"clientType":"connection","appName":"","version":"Test:1","clientIp":"10.0.0.1","clientPort":5000}}
+        ?clientId=1-0-1 -> 200 application/json | {"code":0,"message":"success","data":{"clientId":"1-0-1","ephemeral":true,"clientType":"connection","connectType":"GRPC","appName":"","version":"Test:1","clientIp":"10.0.0.1","clientPort":5000}}
         ?clientId=10.0.0.2:80%23true -> 200 application/json | {"code":0,"message":"success","data":{"clientId":"10.0.0.2:80#true","ephemeral":true,"clientType":"ipPort","clientIp":"10.0.0.2","clientPort":80}}
         ?clientId=10.0.0.3:80%23false -> 200 application/json | {"code":0,"message":"success","data":{"clientId":"10.0.0.3:80#false","ephemeral":false,"clientType":"ipPort","clientIp":"10.0.0.3","clientPort":80}}
         ?clientId=nope -> 404 application/json | {"code":20004,"message":"resource not found","data":"clientId [ nope ] not exist"}
@@ -84,6 +85,7 @@ fn client_pages_show_registrations_and_subscriptions() {
         service/publisher/list?serviceName=p -> 200 application/json stale@7 | {"code":0,"message":"success","data":[{"clientId":"10.0.0.3:80#false","ip":"10.0.0.3","port":80,"clusterName":"DEFAULT"}]}
         service/publisher/list?serviceName=nope -> 200 application/json stale@7 | {"code":0,"message":"success","data":[]}
         service/subscriber/list?serviceName=t -> 200 application/json stale@7 | {"code":0,"message":"success","data":[{"clientId":"1-0-1","ip":"10.0.0.1","port":5000}]}
+        service/subscriber/list?serviceName=t&port=0 -> 200 application/json stale@7 | {"code":0,"message":"success","data":[{"clientId":"1-0-1","ip":"10.0.0.1","port":5000}]}
         service/subscriber/list?serviceName=t&port=1 -> 200 application/json stale@7 | {"code":0,"message":"success","data":[]}
         "#,
     );

@@ -1,4 +1,4 @@
-"""What the suites of applications share: processes, steps, and the server seen by an operator.
+"""Shared by the suites of applications and of the command line: processes, steps, and the server seen by an operator.
 
 The contract (environment, steps, output) is in README.md.
 """
@@ -33,6 +33,10 @@ class Unmet(Exception):
     """What a step expected and did not find."""
 
 
+class NotOffered(Exception):
+    """The step does not apply in this setting."""
+
+
 def until(check, limit_s: float = SETTLE_S):
     """Polls until check succeeds and gives what it returns; its last exception tells what was still missing."""
     end = time.monotonic() + limit_s
@@ -63,7 +67,8 @@ def http(url: str, form: dict | None = None) -> str:
 # The server, past the applications
 
 
-def _token() -> dict:
+def token() -> dict:
+    """The parameter with an access token; empty without authentication."""
     if not USER:
         return {}
     answer = http(f"http://{CHECK_ADDRESS}/nacos/v1/auth/login", {"username": USER, "password": PASSWORD})
@@ -71,12 +76,12 @@ def _token() -> dict:
 
 
 def publish(data_id: str, group: str, content: str) -> None:
-    form = {"dataId": data_id, "group": group, "content": content, **_token()}
+    form = {"dataId": data_id, "group": group, "content": content, **token()}
     want(http(f"http://{CHECK_ADDRESS}/nacos/v1/cs/configs", form), "true")
 
 
 def instances(service: str) -> list[dict]:
-    query = urllib.parse.urlencode({"serviceName": service, **_token()})
+    query = urllib.parse.urlencode({"serviceName": service, **token()})
     return json.loads(http(f"http://{CHECK_ADDRESS}/nacos/v1/ns/instance/list?{query}"))["hosts"]
 
 
@@ -145,6 +150,9 @@ def run(steps, started) -> int:
                 try:
                     body()
                     print(f"step {name} ok", flush=True)
+                    continue
+                except NotOffered as why:
+                    print(f"step {name} n/a {why}", flush=True)
                     continue
                 except Exception as error:  # Whatever it is, it is the outcome of this step.
                     broken = f"because of {name}"

@@ -176,6 +176,7 @@ export interface Config extends ConfigSummary {
 export interface GrayVersion extends Config {
   name: string
   ips: string[]
+  labels?: { expression: string; priority: number }
 }
 
 /** Running rollout of a config, or the result of the last one. */

@@ -19,6 +19,7 @@
     'service-unhealthy': 'warning.service_unhealthy',
     'service-disabled': 'warning.service_disabled',
   }
+  const OF_CACHE = ['slots-unassigned', 'store-down', 'cache-down', 'replica-link-down']
 
   let { warnings, services }: { warnings: Warnings; services: ServiceSummary[] } = $props()
   const shown = $derived(withStopped(warnings.items, cluster.stopped))
@@ -32,7 +33,7 @@
     {#each shown as { kind, nodes = [], service, text, command }}
       {const key = $derived(TEXTS[kind])}
       <li>
-        <a href={service ? link('service', [service.group, service.name], { namespace: service.namespace }) : link('cluster')}>
+        <a href={service ? link('service', [service.group, service.name], { namespace: service.namespace }) : link(OF_CACHE.includes(kind) ? 'cache' : 'cluster')}>
           <i class="mark bad"></i>
           <span>
             {#if key}<Say text={key} values={{ nodes: { nodes }, service: { bold: service?.name ?? '' } }} />{:else}{text}{/if}

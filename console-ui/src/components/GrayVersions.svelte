@@ -40,7 +40,7 @@
   {#each versions.data.items as version (version.name)}
     <section>
       <div class="tools">
-        <h2>{version.ips.length > 0 ? t('gray.for_ips', { ips: version.ips.join(', ') }) : t('gray.for_tag', { tag: version.name.replace(/^tag_/, '') })}</h2>
+        <h2>{version.labels ? t('gray.for_labels', { ...version.labels }) : version.ips.length > 0 ? t('gray.for_ips', { ips: version.ips.join(', ') }) : t('gray.for_tag', { tag: version.name.replace(/^tag_/, '') })}</h2>
         <span class="grow"></span>
         {#if mayChange}
           <button class="button strong" onclick={() => publish(version)}>{t('gray.publish')}</button>

@@ -280,6 +280,7 @@ export const texts = {
   'gray.none_why': ['Change the text and publish it for some clients first.', '修改内容后，可先发布给部分客户端。'],
   'gray.for_ips': ['For {ips}', '面向 {ips}'],
   'gray.for_tag': ['For clients with the tag {tag}', '面向带标签 {tag} 的客户端'],
+  'gray.for_labels': ['For clients with {expression}, priority {priority}', '面向满足 {expression} 的客户端，优先级 {priority}'],
   'gray.publish': ['Publish for all', '发布给全部'],
   'gray.end': ['End', '结束灰度'],
   'rollout.pending': ['A rollout is about to start', '分批发布即将开始'],

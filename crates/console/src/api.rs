@@ -46,7 +46,7 @@ pub use cause::{
     MissingCause, Time, Trigger,
 };
 pub use config_archive::{ImportResult, UnpublishedConfig};
-pub use config_gray::{GrayUpdate, GrayVersion};
+pub use config_gray::{GrayLabels, GrayUpdate, GrayVersion};
 pub use config_listeners::{
     ConfigListener, ConfigListeners, GrayListeners, ListenerCount, ListenerCounts,
 };

@@ -47,11 +47,15 @@ pub(crate) struct VersionArgs {
     /// Tag that selects the clients; default: the clients are selected by their addresses
     #[arg(long)]
     tag: Option<String>,
+    /// Name of an existing version that selects its clients by labels
+    #[arg(long = "name", id = "gray_name", conflicts_with = "tag", value_name = "NAME")]
+    name: Option<String>,
 }
 
 impl VersionArgs {
     fn call(&self, method: Method, subpath: &[&str]) -> Call {
-        let name = self.tag.as_ref().map_or_else(|| "beta".to_owned(), |tag| format!("tag_{tag}"));
+        let of_tag = self.tag.as_ref().map(|tag| format!("tag_{tag}"));
+        let name = self.name.clone().or(of_tag).unwrap_or_else(|| "beta".to_owned());
         self.config.call(method, &[&["gray", &name], subpath].concat())
     }
 }
@@ -84,12 +88,16 @@ pub(super) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
 
 fn rows(list: &List<GrayVersion>) -> Rows {
     let mut rows =
-        Rows::new(&["VERSION", "ADDRESSES", "BYTES", "REVISION", "MODIFIED", "USER", "MD5"]);
-    for GrayVersion { name, ips, config } in &list.items {
+        Rows::new(&["VERSION", "CLIENTS", "BYTES", "REVISION", "MODIFIED", "USER", "MD5"]);
+    for GrayVersion { name, ips, labels, config } in &list.items {
+        let clients = labels.as_ref().map_or_else(
+            || ips.join(","),
+            |labels| format!("{} (priority {})", labels.expression, labels.priority),
+        );
         let summary = &config.summary;
         rows.push([
             name.clone(),
-            ips.join(","),
+            clients,
             summary.bytes.to_string(),
             summary.revision.to_string(),
             summary.modified_at.clone(),

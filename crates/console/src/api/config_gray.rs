@@ -11,13 +11,26 @@ use std::sync::Arc;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct GrayVersion {
-    /// `beta` for clients with certain addresses, or `tag_…` for clients that send this tag.
+    /// `beta` for clients with certain addresses, or `tag_…` for clients that send this tag. Other versions have `labels`.
     pub name: String,
-    /// Addresses of the clients that see this version. Empty for a tag.
+    /// Addresses of the clients that see this version. Empty unless the name is `beta`.
     pub ips: Vec<Arc<str>>,
+    /// Rule of a version for clients with certain labels. Only the Nacos API creates such versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub labels: Option<GrayLabels>,
     /// Content and details of this version.
     #[serde(flatten)]
     pub config: Config,
+}
+
+/// Rule that selects clients by their labels.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+pub struct GrayLabels {
+    /// Condition in the syntax of Nacos, such as `region=east`.
+    pub expression: Arc<str>,
+    /// Of several matching versions, a client sees the one with the highest priority.
+    pub priority: i32,
 }
 
 /// Request to publish a gray version. The version `beta` is for the clients in `ips`, and a version `tag_…` for clients
@@ -39,6 +52,12 @@ impl From<&config::Gray> for GrayVersion {
             GrayRule::Beta(ips) => ips.split(',').map(|ip| ip.trim().into()).collect(),
             GrayRule::Tag(_) | GrayRule::Rollout { .. } | GrayRule::Labels(_) => Vec::new(),
         };
-        Self { name: gray.rule.name().to_string(), ips, config: Config::from(&gray.entry) }
+        let labels = match &gray.rule {
+            GrayRule::Labels(rule) => {
+                Some(GrayLabels { expression: rule.expression.clone(), priority: rule.priority })
+            }
+            GrayRule::Beta(_) | GrayRule::Tag(_) | GrayRule::Rollout { .. } => None,
+        };
+        Self { name: gray.rule.name().to_string(), ips, labels, config: Config::from(&gray.entry) }
     }
 }

@@ -10,6 +10,7 @@
 mod download;
 mod edit;
 mod index;
+mod manifest;
 mod show;
 mod upload;
 

@@ -347,6 +347,11 @@ fn mcp_registry_api_pages_servers_and_versions() {
     assert_eq!(second["metadata"], json!({"count": 1}));
     assert_ne!(first["servers"], second["servers"]);
     assert_eq!(get("?search=a/").1["metadata"]["count"], 1);
+    assert_eq!(get("?version=1").1["metadata"]["count"], 2);
+    assert_eq!(get("?version=2").1["metadata"]["count"], 1);
+    assert_eq!(get("?updated_since=1970-01-01T00:00:00Z").1["metadata"]["count"], 2);
+    assert_eq!(get("?updated_since=2999-01-01T00:00:00Z").1["metadata"]["count"], 0);
+    assert_eq!(get("?updated_since=yesterday").0, 400);
     assert_eq!(get("/a%2Fb/versions").1["metadata"]["count"], 2);
     let (_, latest) = get("/a%2Fb/versions/latest");
     assert_eq!(latest["server"]["version"], "2");
@@ -355,6 +360,25 @@ fn mcp_registry_api_pages_servers_and_versions() {
         json!([{"type": "sse", "url": "http://10.0.0.5:80/sse"}])
     );
     assert_eq!(get("/c/versions/2"), (404, json!({"error": "Server not found"})));
+}
+
+#[test]
+fn mcp_registry_api_omits_disabled_servers() {
+    let mut driver = Driver::new(Login::Open);
+    let disabled = r#"serverSpecification={"name":"a","version":"1","enabled":false}"#;
+    driver.data(&format!("POST {MCP} | {disabled}"));
+    for path in ["", "/a/versions"] {
+        assert_eq!(driver.http(&format!("GET /nacos/v0/servers{path}")).1["servers"], json!([]));
+    }
+    assert_eq!(driver.http("GET /nacos/v0/servers/a/versions/1").0, 404);
+}
+
+// Clients build URLs from the address.
+#[test]
+fn mcp_endpoint_must_be_a_host() {
+    let mut driver = Driver::new(Login::Open);
+    let form = server("a", "1").replace("10.0.0.5", "a@evil/x");
+    assert_eq!(driver.http(&format!("POST {MCP} | {form}")).0, 400);
 }
 
 #[test]
@@ -436,6 +460,10 @@ fn unsafe_skill_is_refused() {
         (&[("SKILL.md", MANIFEST), ("../a", "x")], "leads out of the archive"),
         (&[("SKILL.md", MANIFEST), ("a\nb", "x")], "control characters"),
         (&[("pdf/SKILL.md", MANIFEST), ("other/SKILL.md", "x")], "outside of the folder"),
+        (&[("SKILL.md", MANIFEST), ("skill.md", "x")], "only in letter case"),
+        (&[("SKILL.md", MANIFEST), ("SKILL.md/x", "x")], "also a folder"),
+        (&[("SKILL.md", MANIFEST), (".. /x", "x")], "a space or a dot"),
+        (&[("SKILL.md", MANIFEST), (".Git/hooks/post-checkout", "x")], "belongs to `.git`"),
         (&[("a/b/SKILL.md", MANIFEST)], "no SKILL.md"),
         (&[("SKILL.md", &long)], "more than 1 MiB"),
         (&[("SKILL.md", "---\nname: ..\n---")], "name of the skill is illegal"),

@@ -104,7 +104,8 @@ async fn configs(
     let read =
         in_parallel(keys, read, |done| progress.show("compare", "gray versions", done, total));
     for (key, grays) in read.await? {
-        configs.entry(key).or_default().grays = grays.into_iter().map(gray).collect();
+        configs.entry(key).or_default().grays =
+            grays.into_iter().filter(|it| it.labels.is_none()).map(gray).collect();
     }
     Ok(configs)
 }
@@ -129,6 +130,7 @@ pub(super) fn config_call(method: http::Method, key: &ConfigKey, subpath: &[&str
         .query(vec![("namespace", key.namespace.to_string()), ("group", key.group.to_string())])
 }
 
+/// Converts a version for addresses or for a tag. A migration does not compare versions for labels.
 fn gray(version: GrayVersion) -> (GrayName, migrate::GrayVersion) {
     let rule = match version.name.strip_prefix("tag_") {
         Some(tag) => GrayRule::Tag(tag.into()),

@@ -30,12 +30,20 @@ pub(crate) struct ChangeMcpEndpoint {
     remaining: BTreeSet<ServiceKey>,
 }
 
+/// Whether an address can be put into a URL without changing the other parts of the URL.
+pub(super) fn is_host(address: &str) -> bool {
+    address.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:[]".contains(c))
+}
+
 /// Instance for an endpoint.
 pub(super) fn instance(ip: &str, port: Option<i64>, ephemeral: bool) -> Result<Instance, ApiError> {
     if ip.is_empty() {
         return Err(ApiError::required("address"));
     }
     check::ip(ip)?;
+    if !is_host(ip) {
+        return Err(ApiError::plain("the address is illegal: use an IP address or a host name"));
+    }
     Ok(Instance {
         ip: ip.into(),
         port: check::port(port)?,

@@ -2,10 +2,13 @@
 //! `/v0/servers/NAME/versions/VERSION`.
 
 use super::{
+    endpoint::is_host,
     model::{Endpoint, Specification, Version, object},
     server::{Server, Target, endpoints},
 };
 use crate::{
+    ai_ops::store::LATEST,
+    dates,
     error::ApiError,
     form::{self, Form},
     operation::{Context, Operate, Operation, Requirement, Step},
@@ -15,7 +18,7 @@ use access::Action;
 use http::StatusCode;
 use serde::Serialize;
 use serde_json::{Value, json, value::RawValue};
-use std::sync::Arc;
+use std::{sync::Arc, time::UNIX_EPOCH};
 
 const SCHEMA: &str = "https://static.modelcontextprotocol.io/schemas/2025-09-29/server.schema.json";
 const LIMIT_DEFAULT: usize = 30;
@@ -29,16 +32,55 @@ pub(crate) struct ReadMcpRegistry(Selection);
 
 #[derive(Debug)]
 enum Selection {
-    /// Latest versions of the servers whose name contains `search`. The cursor is the id of the last server of the
-    /// previous page, so concurrent changes cannot shift a page.
-    Servers {
-        namespace: Arc<str>,
-        search: String,
-        cursor: String,
-        limit: usize,
-    },
+    Servers(ServerFilter),
     Versions(Target),
     Version(Target, String),
+}
+
+/// A page with one version of each server whose name contains `search`.
+#[derive(Debug)]
+struct ServerFilter {
+    namespace: Arc<str>,
+    search: String,
+    /// Wanted version; `None` means the latest one.
+    version: Option<String>,
+    /// Earliest wanted release date, in the stored format. Empty for all.
+    updated_since: String,
+    /// Id of the last server of the previous page. Unlike with an offset, concurrent changes cannot shift a page.
+    cursor: String,
+    limit: usize,
+}
+
+impl ServerFilter {
+    fn read(&self, context: &Context<'_>) -> Result<Response, ApiError> {
+        let (mut page, mut servers) = (Page::default(), Server::all(context, &self.namespace)?);
+        servers.retain(|it| it.index.id > self.cursor && it.index.name.contains(&self.search));
+        let matching: Vec<_> =
+            servers.iter().filter_map(|it| Some((it, self.version(it)?))).collect();
+        for (count, (server, version)) in (1..).zip(&matching) {
+            // A damaged server, or one whose service the caller may not read, must not hide the others.
+            page.push(entry(context, server, version).unwrap_or(None));
+            if count == self.limit || page.bytes > PAGE_BYTES_MAX {
+                return Ok(page.into_response((count < matching.len()).then_some(&server.index.id)));
+            }
+        }
+        Ok(page.into_response(None))
+    }
+
+    fn version<'a>(&self, server: &'a Server) -> Option<&'a Version> {
+        let version = server.index.version(self.version.as_deref())?;
+        (version.release_date.as_deref().unwrap_or_default() >= self.updated_since.as_str())
+            .then_some(version)
+    }
+}
+
+/// Converts a time of RFC 3339 in UTC to the format of release dates, whose texts sort by time.
+fn release_date(text: &str) -> Result<String, ApiError> {
+    let time =
+        humantime::parse_rfc3339(text).ok().and_then(|it| it.duration_since(UNIX_EPOCH).ok());
+    time.map(|time| dates::iso(time.as_millis() as u64)).ok_or_else(|| {
+        ApiError::plain("Param 'updated_since' is illegal: use UTC, such as 2026-01-31T12:00:00Z")
+    })
 }
 
 impl ReadMcpRegistry {
@@ -48,9 +90,17 @@ impl ReadMcpRegistry {
             ApiError::plain("Param 'limit' is illegal, it should be a positive number.")
         })?;
         let text = |name| form.non_blank(name).unwrap_or_default().to_owned();
-        let namespace = form::canonical(form.get("namespaceId"));
-        let (search, cursor, limit) = (text("search"), text("cursor"), limit.min(LIMIT_MAX));
-        Ok(Self(Selection::Servers { namespace, search, cursor, limit }).into())
+        let filter = ServerFilter {
+            namespace: form::canonical(form.get("namespaceId")),
+            search: text("search"),
+            version: form.non_blank("version").filter(|it| *it != LATEST).map(str::to_owned),
+            updated_since: form
+                .non_blank("updated_since")
+                .map_or(Ok(String::new()), release_date)?,
+            cursor: text("cursor"),
+            limit: limit.min(LIMIT_MAX),
+        };
+        Ok(Self(Selection::Servers(filter)).into())
     }
 
     /// Reads the path from its end, because names contain slashes. A name alone means its latest version.
@@ -67,45 +117,26 @@ impl ReadMcpRegistry {
     }
 
     fn read(&self, context: &Context<'_>) -> Result<Response, ApiError> {
-        let mut page = Page::default();
         match &self.0 {
-            Selection::Servers { namespace, search, cursor, limit } => {
-                let mut servers = Server::all(context, namespace)?;
-                servers.retain(|it| it.index.id > *cursor && it.index.name.contains(search));
-                for (count, server) in (1..).zip(&servers) {
-                    // A damaged server, or one whose service the caller may not read, must not hide the others.
-                    if let Ok(entry) =
-                        server.version(None).and_then(|it| entry(context, server, it))
-                    {
-                        page.push(&entry);
-                    }
-                    if count == *limit || page.bytes > PAGE_BYTES_MAX {
-                        let next = (count < servers.len()).then_some(&server.index.id);
-                        return Ok(page.into_response(next));
-                    }
-                }
-            }
+            Selection::Servers(filter) => filter.read(context),
             Selection::Versions(target) => {
-                let server = target.read(context)?;
+                let (mut page, server) = (Page::default(), target.read(context)?);
                 for version in &server.index.version_details {
                     if page.bytes > PAGE_BYTES_MAX {
                         return Err(ApiError::plain(
                             "the versions are too large: read them one by one",
                         ));
                     }
-                    page.push(&entry(context, &server, version)?);
+                    page.push(entry(context, &server, version)?);
                 }
+                Ok(page.into_response(None))
             }
             Selection::Version(target, version) => {
                 let server = target.read(context)?;
-                return Ok(Response::json(&entry(
-                    context,
-                    &server,
-                    server.version(Some(version))?,
-                )?));
+                let entry = entry(context, &server, server.version(Some(version))?)?;
+                Ok(Response::json(&entry.ok_or_else(|| target.not_found())?))
             }
         }
-        Ok(page.into_response(None))
     }
 }
 
@@ -117,8 +148,9 @@ struct Page {
 }
 
 impl Page {
-    fn push(&mut self, entry: &Value) {
-        let text = serde_json::value::to_raw_value(entry).expect("a value is valid JSON");
+    fn push(&mut self, entry: Option<Value>) {
+        let Some(entry) = entry else { return };
+        let text = serde_json::value::to_raw_value(&entry).expect("a value is valid JSON");
         self.bytes += text.get().len();
         self.entries.push(text);
     }
@@ -134,8 +166,16 @@ impl Page {
     }
 }
 
-fn entry(context: &Context<'_>, server: &Server, version: &Version) -> Result<Value, ApiError> {
+/// Describes a version; `None` if it is disabled.
+fn entry(
+    context: &Context<'_>,
+    server: &Server,
+    version: &Version,
+) -> Result<Option<Value>, ApiError> {
     let specification = server.specification(context, &version.version)?;
+    if specification.enabled == Some(false) {
+        return Ok(None);
+    }
     let (backends, frontends) = endpoints(context, &specification)?;
     let reachable = if frontends.is_empty() { backends } else { frontends };
     let remotes: Vec<_> = reachable.iter().filter_map(|it| remote(&specification, it)).collect();
@@ -158,10 +198,10 @@ fn entry(context: &Context<'_>, server: &Server, version: &Version) -> Result<Va
         "isLatest": version.is_latest,
     });
     let meta = json!({"io.modelcontextprotocol.registry/official": object(&official)});
-    Ok(json!({"server": object(&described), "_meta": meta}))
+    Ok(Some(json!({"server": object(&described), "_meta": meta})))
 }
 
-/// Describes an endpoint; `None` if the server has no transport of MCP.
+/// Describes an endpoint; `None` if the server has no transport of MCP, or if the address is no host.
 fn remote(specification: &Specification, endpoint: &Endpoint) -> Option<Value> {
     let kind = match specification.front_protocol.as_deref()? {
         "mcp-sse" => "sse",
@@ -169,6 +209,10 @@ fn remote(specification: &Specification, endpoint: &Endpoint) -> Option<Value> {
         _ => return None,
     };
     let Endpoint { protocol, address, port, path, headers } = endpoint;
+    // Instances of a referenced service can have any text as their address.
+    if !is_host(address) {
+        return None;
+    }
     let scheme = if protocol.as_deref() == Some("https") { "https" } else { "http" };
     let is_ipv6 = address.contains(':') && !address.starts_with('[');
     let host = if is_ipv6 { format!("[{address}]") } else { address.clone() };
@@ -180,7 +224,7 @@ fn remote(specification: &Specification, endpoint: &Endpoint) -> Option<Value> {
 impl Operate for ReadMcpRegistry {
     fn requirement(&self) -> Requirement {
         match &self.0 {
-            Selection::Servers { namespace, .. } => Server::list_requirement(namespace),
+            Selection::Servers(filter) => Server::list_requirement(&filter.namespace),
             Selection::Versions(target) | Selection::Version(target, _) => {
                 target.requirement(Action::Read)
             }

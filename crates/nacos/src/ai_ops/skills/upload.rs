@@ -3,7 +3,10 @@
 //! Clients unpack the file, so a worker thread first inspects it (`Archive`) for unsafe paths, links and zip bombs.
 //! They also expect all files in a folder with the name of the skill, so the files are moved there before they are stored.
 
-use super::index::{self, Index, TAG, Version};
+use super::{
+    index::{self, Index, TAG, Version},
+    manifest::{Manifest, shortened},
+};
 use crate::{
     ai_ops::{
         commit::{Commit, Plan},
@@ -25,14 +28,6 @@ use std::sync::Arc;
 
 /// Maximum size of the zip file. In Base64 it must fit into a config.
 const SKILL_BYTES_MAX: usize = 7 << 20;
-/// Maximum number of files in a skill, as in Nacos.
-const SKILL_FILES_MAX: usize = 500;
-/// Maximum size of `SKILL.md`. It is read before the permission is checked, because it contains the name.
-const MANIFEST_BYTES_MAX: u64 = 1 << 20;
-/// Lists show at most this part of a description or a commit message.
-const TEXT_CHARS_MAX: usize = 1024;
-/// Folder with file attributes that macOS adds to the archives it creates.
-const MACOS_FOLDER: &str = "__MACOSX/";
 
 #[derive(Debug)]
 pub(crate) struct UploadSkill {
@@ -46,80 +41,6 @@ pub(crate) struct UploadSkill {
     /// Known after the inspection.
     manifest: Option<Manifest>,
     commit: Commit,
-}
-
-/// Front matter of `SKILL.md`.
-#[derive(Debug)]
-struct Manifest {
-    name: String,
-    description: String,
-    version: Option<String>,
-    /// Folder of `SKILL.md` in the uploaded archive: empty, or ending with `/`.
-    folder: String,
-}
-
-impl Manifest {
-    fn read(archive: &Archive) -> Result<Self, ApiError> {
-        if archive.names().count() > SKILL_FILES_MAX {
-            return Err(ApiError::plain(format!(
-                "a skill can have {SKILL_FILES_MAX} files at most"
-            )));
-        }
-        let at_top = archive.names().position(|name| &**name == "SKILL.md");
-        let is_in_folder = |name: &Arc<str>| matches!(name.split_once('/'), Some((_, "SKILL.md")));
-        let position = at_top.or_else(|| archive.names().position(is_in_folder));
-        if position.and_then(|position| archive.size(position)) > Some(MANIFEST_BYTES_MAX) {
-            return Err(ApiError::plain("SKILL.md has more than 1 MiB: move text to other files"));
-        }
-        let text = position.and_then(|position| archive.content(position)).ok_or_else(|| {
-            ApiError::plain(
-                "the archive has no SKILL.md in UTF-8: put it at the top, or into a folder there",
-            )
-        })?;
-        let name = field(&text, "name").ok_or_else(|| {
-            ApiError::plain(
-                "SKILL.md has no name: begin it with the lines `---`, `name: NAME` and `---`",
-            )
-        })?;
-        let description = field(&text, "description").unwrap_or_default();
-        let path = position.and_then(|position| archive.names().nth(position));
-        let folder = path.and_then(|path| path.strip_suffix("SKILL.md")).unwrap_or_default();
-        Ok(Self { name, description, version: field(&text, "version"), folder: folder.to_owned() })
-    }
-
-    /// The archive with all files in the folder `NAME/`.
-    fn repack(&self, archive: &Archive) -> Result<Bytes, ApiError> {
-        let Self { name, folder, .. } = self;
-        index::check_name(name)?;
-        let is_kept = |path: &str| !path.starts_with(MACOS_FOLDER);
-        if let Some(path) = archive.names().find(|it| is_kept(it) && !it.starts_with(folder)) {
-            return Err(ApiError::plain(format!(
-                "the file {:?} is outside of the folder of SKILL.md: upload one skill at a time",
-                shortened(path)
-            )));
-        }
-        let rename = |path: &str| {
-            let rest = path.strip_prefix(folder).filter(|_| is_kept(path))?;
-            Some(format!("{name}/{rest}"))
-        };
-        archive.renamed(rename).map_err(|error| ApiError::plain(error.to_string()))
-    }
-}
-
-/// Text of a top-level field in the YAML front matter. Indented lines continue it.
-fn field(text: &str, name: &str) -> Option<String> {
-    let mut lines = text.trim_start_matches('\u{feff}').lines();
-    lines.next().filter(|first| first.trim_end() == "---")?;
-    let mut lines = lines.take_while(|line| line.trim_end() != "---");
-    let first = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))?.trim();
-    let first = Some(first).filter(|first| !first.starts_with(['|', '>']));
-    let continued = lines.take_while(|line| line.starts_with(' ')).map(str::trim);
-    let value = first.into_iter().chain(continued).collect::<Vec<_>>().join(" ");
-    Some(shortened(value.trim().trim_matches(['"', '\'']))).filter(|value| !value.is_empty())
-}
-
-fn shortened(text: &str) -> String {
-    text.chars().take(TEXT_CHARS_MAX).collect()
 }
 
 /// Version for an upload that names none: `0.0.N`, above all such versions.

@@ -11,7 +11,7 @@ use base::{LogIndex, Revision, Row};
 use journal::Kind;
 use std::sync::Arc;
 
-/// Index, time and author of a command, common to all entries that it publishes.
+/// Log index, time and author of a command. All entries that the command publishes share these values.
 pub(crate) struct Publication {
     pub(crate) revision: Revision,
     pub(crate) at_ms: u64,
@@ -19,7 +19,8 @@ pub(crate) struct Publication {
 }
 
 impl Publication {
-    /// Creates the entry. An existing config keeps its id and creation time.
+    /// Creates the entry for `content`. If the config already exists (`replaced`), it keeps its id (`created`) and its
+    /// creation time.
     pub(crate) fn entry(
         &self,
         replaced: Option<&Entry>,
@@ -139,7 +140,7 @@ impl Config {
                 "the current md5 differs from the required one",
             ));
         }
-        // An entry may always shrink, even when the quota is exceeded.
+        // Only growth is refused. An entry may always shrink, even if the total size is above the quota.
         let bytes_max = self.contents_bytes_max;
         let exceeds = self.contents_bytes - before + after > bytes_max;
         let outcome = Outcome::QuotaExceeded { bytes_max };

@@ -6,8 +6,8 @@ use crate::{
 };
 use std::{sync::Arc, time::Duration};
 
-/// Maximum size of a content in bytes: 10 MiB, as in Nacos. Settings can only lower it, because log entries are limited
-/// too.
+/// Maximum size of a content in bytes: 10 MiB, as in Nacos. The settings can lower this limit but not raise it, because the
+/// size of a log entry is limited too.
 pub const CONTENT_BYTES_MAX: usize = 10 << 20;
 /// Content types of Nacos. Any other type is stored as `text`.
 pub const CONTENT_TYPES: [&str; 8] =
@@ -34,7 +34,7 @@ pub const GRAY_TAG_CHARS_MAX: usize = 16;
 /// Maximum length of the address list of a beta version, in characters.
 pub const BETA_ADDRESSES_CHARS_MAX: usize = 32_768;
 
-/// Maximum length of the message of a change, in characters, as in Nacos.
+/// Maximum length of the message in which an author explains a change, in characters. Nacos has the same limit.
 const MESSAGE_CHARS_MAX: usize = 512;
 const TAGS_MAX: usize = 5;
 const TAG_CHARS_MAX: usize = 64;
@@ -145,7 +145,7 @@ pub(crate) fn details(details: Details) -> Result<Details, Refusal> {
 }
 
 fn no_longer_than(what: &'static str, text: &str, limit: usize) -> Result<(), Refusal> {
-    // A text has at most as many characters as bytes, so its characters are counted only if its bytes exceed the limit.
+    // The byte length is tested first, because that is cheap and a text never has more characters than bytes.
     if text.len() > limit && text.chars().count() > limit {
         return Err(Refusal::DetailTooLong { what, limit });
     }

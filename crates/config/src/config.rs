@@ -45,17 +45,17 @@ pub struct Config {
     pub(crate) retention: Retention,
     pub(crate) contents_bytes_max: u64,
     pub(crate) entries: BTreeMap<ConfigKey, Arc<Entry>>,
-    /// Gray versions by config. No set is empty.
+    /// Gray versions by config. A config without gray versions has no entry in this map.
     pub(crate) grays: BTreeMap<ConfigKey, Arc<Grays>>,
     /// Size of all entries and gray versions.
     pub(crate) contents_bytes: u64,
     pub(crate) history: History,
     /// Entries from before the last `Reset` that are not restored yet.
     pub(crate) before_reset: BTreeMap<ConfigKey, Arc<Entry>>,
-    /// Gray versions as published to readers. Differs from `grays` only during a restore, so that a client never falls
-    /// back to the formal version for a moment.
+    /// Gray versions as readers currently see them. During a restore, this map keeps the old versions while `grays` is
+    /// rebuilt, so that no client briefly falls back to the formal version. At all other times, it equals `grays`.
     pub(crate) published_grays: BTreeMap<ConfigKey, Arc<Grays>>,
-    /// Running rollouts, and the results of the last ones.
+    /// For each config, its running rollout or the result of its most recent rollout.
     pub(crate) rollouts: BTreeMap<ConfigKey, Arc<Rollout>>,
     pub(crate) driver: Driver,
     pub(crate) restoring: bool,
@@ -71,7 +71,7 @@ pub struct Config {
 struct HistoryReader {
     to: ConnectionId,
     id: RequestId,
-    /// Total number of changes, if a page was requested.
+    /// Total number of history rows of the config. Set only for a `Request::HistoryPage`.
     count: Option<usize>,
 }
 
@@ -110,7 +110,7 @@ impl Config {
         }
     }
 
-    /// Number of listened keys, counted once per listener.
+    /// Number of pairs of a listener and a key that it listens to.
     #[must_use]
     pub fn listeners_len(&self) -> usize {
         self.listeners.len()
@@ -242,7 +242,7 @@ impl Config {
         Reply::Watching
     }
 
-    /// Checks that apply to every publish.
+    /// Validates the key and the content. Every kind of publish needs these checks.
     pub(crate) fn check(&self, key: &ConfigKey, content: &Content) -> Result<(), Refusal> {
         check::key(key)?;
         check::content(content, self.settings.content_bytes_max)
@@ -296,8 +296,8 @@ impl Config {
         })
     }
 
-    /// Registers a listener, and replies with the keys whose current md5 differs from that of the client. The client is
-    /// notified of later changes only.
+    /// Registers a listener. The reply lists the keys whose current md5 differs from the md5 that the client sent.
+    /// Notifications are sent only for changes that happen after this call.
     fn listen(
         &mut self,
         listener: (ConnectionId, u64),
@@ -403,8 +403,8 @@ impl Config {
         Ok(())
     }
 
-    /// Ends a restore: publishes the restored gray versions, and retires the entries that the new state does not
-    /// contain.
+    /// Ends a restore. Publishes the restored gray versions, and removes the views of old entries that the new state does
+    /// not contain.
     pub(crate) fn finish_restore(&mut self) {
         if !std::mem::take(&mut self.restoring) {
             return;
@@ -427,7 +427,7 @@ impl Config {
         self.notify(&entry.key);
     }
 
-    /// Removes an entry, retires its view and notifies its listeners.
+    /// Removes an entry and its view, and notifies its listeners.
     pub(crate) fn retire(&mut self, key: &ConfigKey) -> Option<Arc<Entry>> {
         let entry = self.entries.remove(key)?;
         self.contents_bytes -= weight_of(&entry);
@@ -448,7 +448,7 @@ impl Config {
         }
     }
 
-    /// Notifies the listeners whose visible md5 of the key has changed.
+    /// Notifies each listener of `key` for which the md5 of the visible version (gray or formal) has changed.
     pub(crate) fn notify(&mut self, key: &ConfigKey) {
         let formal = self.formal_md5(key);
         let grays = self.published_grays.get(key);
@@ -464,7 +464,8 @@ impl Config {
     }
 }
 
-/// Checks the details and the author of a publish, and converts its content for the log.
+/// Validates the details and the author of a publish. Returns the content with its md5 and details, in the form that the
+/// Raft log stores.
 pub(crate) fn stamp(
     content: Content,
     details: crate::Details,
@@ -486,8 +487,8 @@ pub(crate) fn weight_of(entry: &Entry) -> u64 {
     weight(&entry.content, &entry.details)
 }
 
-/// Size of an entry with this content and these details as it counts against the quota: its long texts, and 512 bytes
-/// for everything else.
+/// Number of bytes that an entry with this content and these details counts against the quota. This is the length of the
+/// content, schema, encrypted data key and tags, plus a fixed 512 bytes for all other fields.
 pub(crate) fn weight(content: &Arc<str>, details: &crate::Details) -> u64 {
     const ENTRY_BYTES: usize = 512;
     let texts = [content, &details.schema, &details.encrypted_data_key, &details.tags];

@@ -1,7 +1,8 @@
 //! Gray versions: contents that only some clients see, until they are published to all or withdrawn.
 //!
-//! They are stored beside the formal entry, which need not exist. `Grays::of` decides which version a client sees.
-//! Listeners here and readers at the edges both use it, so no client is notified of a change that it cannot read.
+//! Gray versions are stored separately from the formal version, which need not exist. `Grays::of` decides which version a
+//! client sees. Both the listeners in this crate and the reads in the edges use that function, so no client is notified of
+//! a change that it cannot read.
 
 use crate::{
     Applied, Audience, Author, Command, Config, ConfigKey, Content, Details, Entry, Gray, GrayName,
@@ -82,7 +83,7 @@ impl Config {
         let Some(gray) = self.take_gray(key, name) else {
             return Applied { outcome: Outcome::Removed { existed: false }, rows: Vec::new() };
         };
-        // The end of a rollout has an event of its own.
+        // No `GrayRemoved` event is emitted for a rollout, because the end of a rollout has its own event.
         if *name != GrayName::Rollout {
             let version = name.to_string().into();
             let removed = Kind::GrayRemoved { version, revision: revision.0 };
@@ -145,7 +146,7 @@ impl Config {
         }
     }
 
-    /// Md5 that this client sees. Empty if there is no content for it.
+    /// Md5 of the version that the client described by `audience` sees. Empty if the client sees no version.
     pub(crate) fn visible_md5(&self, key: &ConfigKey, audience: &Audience) -> Arc<str> {
         let gray = self.published_grays.get(key).and_then(|grays| grays.of(audience));
         gray.map_or_else(|| self.formal_md5(key), |gray| Arc::clone(&gray.entry.md5))

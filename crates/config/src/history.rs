@@ -7,21 +7,22 @@ use std::{
     time::Duration,
 };
 
-/// Maximum number of rows per key. The oldest row is dropped.
+/// Maximum number of history rows per config. Above it, the oldest row is dropped.
 pub const HISTORY_ROWS_MAX: usize = 100;
 /// Maximum age of a row, 30 days as in Nacos.
 pub const HISTORY_AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
-/// Maximum size of all rows on disk (8 GiB). The oldest rows are dropped.
+/// Maximum size of all history rows on disk (8 GiB). Above it, the oldest rows are dropped.
 pub const HISTORY_BYTES_MAX: u64 = 8 << 30;
 /// Maximum number of rows that one command drops because of age or total size.
 pub const HISTORY_PRUNED_MAX: usize = 64;
 /// Maximum size of a `Reply::History` (64 MiB). A larger reply is shortened, but has at least one row.
 pub const HISTORY_REPLY_BYTES_MAX: u64 = 64 << 20;
 
-/// Size of a row besides its content, as it counts against `HISTORY_BYTES_MAX`.
+/// Fixed number of bytes that each row counts against `HISTORY_BYTES_MAX`, in addition to its content, schema and message.
 const ROW_BYTES: u64 = 256;
 
-/// Retention limits. Must be the same on all nodes and in all versions that share a log.
+/// Limits at which history rows are dropped. They must be the same on all nodes and in all program versions that share a
+/// Raft log.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Retention {
     pub rows_max: usize,
@@ -64,7 +65,8 @@ impl History {
         self.by_key.entry(key).or_default().insert(row.revision, line);
     }
 
-    /// Drops the rows beyond the limits, after a change of `key` at `at_ms`.
+    /// Drops the rows that exceed the retention limits, and returns their keys and revisions. Called after `key` was
+    /// changed at the time `at_ms`.
     pub fn prune(
         &mut self,
         retention: &Retention,
@@ -102,8 +104,9 @@ impl History {
         Some(self.by_key.get(key)?.last_key_value()?.1.at_ms)
     }
 
-    /// Revisions of a key before `before`, newest first, after skipping `offset`. Returns at most `limit` revisions and
-    /// about `bytes_max` bytes, but at least one revision if any exists.
+    /// Revisions of `key` that are older than `before`, newest first, without the first `offset` of them. Returns at most
+    /// `limit` revisions, whose rows together have at most `bytes_max` bytes. The first revision is returned even if its
+    /// row is larger.
     pub fn newest(
         &self,
         key: &ConfigKey,

@@ -14,10 +14,10 @@
 //!                        └── Reply (listen, history, refused)          └── Publish, Notify, Event ──► poll
 //! ```
 //!
-//! * `step` validates a request and puts everything that is not replicated state (md5, wall clock, author) into a
-//!   `Command`.
-//! * `apply` decides CAS, quota and history retention. It is a pure function of state and command, without clock,
-//!   randomness or node settings, so every node that applies the same log has the same rows.
+//! * `step` validates a request and creates a `Command`. The command carries all values that `apply` cannot take from the
+//!   replicated state: the md5, the wall clock time and the author.
+//! * `apply` checks CAS and quota, and decides which history rows to drop. It is a pure function of state and command,
+//!   without clock, randomness or node settings. So all nodes that apply the same log have the same rows.
 //! * Poll the outputs of `apply` *before* reporting its outcome, so that the client can read its own write.
 //!
 //! If a proposal is lost because of a leader change or a timeout, this crate has changed nothing. The node reports the
@@ -32,15 +32,16 @@
 //! | 2 | key of table 0, then the name of the gray version (`beta`, `tag_…`, `rollout`) | version byte, postcard of `Gray` |
 //! | 3 | key of table 0 | version byte, postcard of `Rollout` |
 //!
-//! Current contents are held in memory. Of the history, memory holds only an index (revision, time, size), which
-//! suffices to decide which rows to drop. A `Request::History` causes one `Load` of exactly the rows it needs.
+//! Current contents are held in memory. The history is on disk. Memory holds only an index of the history (revision, time,
+//! size), which suffices to decide which rows to drop. A `Request::History` causes one `Effect::Load`, which reads exactly
+//! the required rows from the disk.
 //!
 //! # Gray versions
 //!
-//! A config has at most one version for a list of addresses (beta), one per tag, named versions for clients with
-//! certain labels, and `GRAY_VERSIONS_MAX` in total. The formal version need not exist. A client sees the matching
-//! version with the highest priority, and otherwise the formal one.
-//! Listeners and readers use the same rule, so a client is notified exactly when the content
+//! A gray version is a content that only some clients see. All other clients see the formal version, which need not exist.
+//! A config can have one gray version for a list of addresses (beta), one per tag, and named gray versions for clients with
+//! certain labels, up to `GRAY_VERSIONS_MAX` in total. If several gray versions match a client, the client sees the version
+//! with the highest priority. Listeners and readers use the same rule, so a client is notified exactly when the content
 //! that *it* sees has changed.
 //!
 //! # Rollouts
@@ -50,12 +51,12 @@
 //!
 //! # Atomic changes of several configs
 //!
-//! `Request::PublishMany` changes several configs or none. It is one command, which checks all conditions before it
-//! changes anything.
+//! `Request::PublishMany` changes several configs atomically: either all changes take effect, or none. It becomes one
+//! command, which checks all CAS conditions before it changes anything.
 //!
 //! # Versions from another server
 //!
-//! `Request::RecordPast` adds the history of a config that moves here from another server (`past.rs`).
+//! `Request::RecordPast` imports the history of a config that is migrated from another server (`past.rs`).
 //!
 //! # Watching names
 //!
@@ -67,22 +68,25 @@
 //!
 //! * `contents_bytes = Σ weight(entry) + Σ weight(gray)`, and it never grows above `CONTENTS_BYTES_MAX`.
 //! * `entry.revision ≤` the last applied index, and the revisions of a key increase.
-//! * Per key, `history rows ≤ HISTORY_ROWS_MAX`. Rows older than `HISTORY_AGE_MAX`, by the clock in the command, or
-//!   beyond a total of `HISTORY_BYTES_MAX` are dropped, oldest first. One command drops at most `HISTORY_PRUNED_MAX`
-//!   rows. This bounds its cost, and the damage by a node with a wrong clock.
-//! * Outside a restore, `published_grays = grays`, and every listener was notified of the md5 of the version that it
-//!   sees.
+//! * Per key, `history rows ≤ HISTORY_ROWS_MAX`. Rows are also dropped, oldest first, if they are older than
+//!   `HISTORY_AGE_MAX` or if all rows together exceed `HISTORY_BYTES_MAX`. The age is measured against the time in the
+//!   command. One command drops at most `HISTORY_PRUNED_MAX` rows for age or size. This limits the cost of a command, and
+//!   the damage that a node with a wrong clock can do.
+//! * Unless a restore is in progress, `published_grays = grays`, and every listener has been notified of the md5 of the
+//!   version that its client sees.
 //!
 //! # Restore
 //!
-//! A restore consists of `Reset`, several `Restore` and `Restored`. Readers keep the old views until `Restored`, or
-//! until the first `apply`, which implies it. Entries missing in the new state are retired only then, because
-//! applications fall back to their defaults when a config disappears even briefly. Gray versions are published together
-//! at the end, so that their clients never see the formal version in between.
+//! A restore replaces the state with rows from the disk or from a snapshot. It consists of the inputs `Reset`, `Restore`
+//! (several times) and `Restored`. The first `apply` after a restore implies `Restored`. Entries that the new state lacks
+//! stay readable until `Restored`, because applications fall back to their defaults if a config disappears even briefly.
+//! The restored gray versions are also published only at `Restored`, so that their clients never see the formal version in
+//! between.
 //!
 //! # Left out
 //!
-//! Searching, and listing the names that match a pattern. Edges do both on the published views.
+//! This crate neither searches configs nor lists the names that match a pattern. The edges do both, using the published
+//! views.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]

@@ -1,4 +1,5 @@
-//! Index of listeners: their keys, the content that they hold, and the version that they should have.
+//! Index of listeners. For each key that a client listens to, it stores the md5 of the content that the client has, and the
+//! md5 of the version that the client should have.
 
 use crate::{Audience, ConfigKey, KeyListener, Refusal};
 use base::ConnectionId;
@@ -24,7 +25,7 @@ struct ListenedKey {
     held_md5: Arc<str>,
     /// Md5 of the version that the client should have. Each change of this md5 causes a notification to the client.
     md5: Arc<str>,
-    /// As given in the latest `Listen` for this key.
+    /// Properties of the client, from the latest `Listen` for this key.
     audience: Arc<Audience>,
 }
 
@@ -36,8 +37,9 @@ pub(crate) struct Listeners {
 }
 
 impl Listeners {
-    /// Adds all of `keys`, or none if that exceeds the limit. Each key comes with two md5s: of the content that the
-    /// client holds, and of the version that the client should have.
+    /// Adds all of `keys` to a listener. If the connection would then have more than `limit` keys, adds nothing and fails.
+    /// Each key has two md5s: first that of the content that the client holds, then that of the version that the client
+    /// should have.
     pub fn listen(
         &mut self,
         listener: Listener,
@@ -54,7 +56,8 @@ impl Listeners {
         }
         let audience = Arc::new(audience);
         for (key, (held_md5, md5)) in keys {
-            // Equal texts are shared, because most clients hold the current md5.
+            // If both md5s are equal, they share one allocation. This saves memory, because most clients hold the current
+            // md5.
             let held_md5 = if held_md5 == md5 { Arc::clone(&md5) } else { held_md5 };
             let held = ListenedKey { held_md5, md5, audience: Arc::clone(&audience) };
             let known = self.by_key.get_key_value(&key).map(|(key, _)| key.clone());
@@ -93,7 +96,8 @@ impl Listeners {
         }
     }
 
-    /// Number of keys, counted once per listener. Linear in the number of listeners, so only for metrics.
+    /// Number of pairs of a listener and a key that it listens to. Use it only for metrics, because it iterates over all
+    /// listeners.
     pub fn len(&self) -> usize {
         self.by_listener.values().map(BTreeMap::len).sum()
     }
@@ -105,8 +109,8 @@ impl Listeners {
         }
     }
 
-    /// Updates the md5 of the version that each listener should have. Returns the listeners whose md5 has changed, so
-    /// that each is notified once.
+    /// For each listener of `key`, updates the md5 of the version that the client should have. Returns the listeners whose
+    /// md5 has changed, with the new md5. The caller notifies each of them once.
     pub fn update_md5s(
         &mut self,
         key: &ConfigKey,

@@ -1,8 +1,8 @@
 //! Atomic changes of several configs.
 //!
-//! All changes are in one log entry, so no crash can separate them. All conditions are checked before anything changes,
-//! and all views are published before the first notification. Otherwise each change has the same effect as a separate
-//! publish, including history and quota.
+//! All changes are in one log entry, so a crash cannot leave only some of them applied. All CAS conditions are checked
+//! before anything changes, and all views are published before the first notification. In all other respects, including
+//! history and quota, each change has the same effect as a separate publish.
 
 use crate::{
     Applied, Author, Config, ConfigKey, Content, Details, Outcome, Output, Refusal,
@@ -17,25 +17,26 @@ use std::{collections::BTreeSet, sync::Arc};
 
 /// Maximum number of changes in one request.
 pub const CHANGES_MAX: usize = 256;
-/// Maximum size of all texts in one request besides the contents, in bytes (1 MiB). The contents together may be as
-/// large as a single content.
+/// Maximum total size of the keys, CAS md5s and details in one request, in bytes (1 MiB). The contents have a separate
+/// limit: their total size must not exceed the limit for a single content.
 pub const CHANGES_DETAILS_BYTES_MAX: usize = 1 << 20;
 
-/// Lowest bit of the part of `Entry::created` that numbers the changes of one request. The lower bits contain the log
-/// index. The whole number stays below 2^53, the largest integer that JavaScript represents exactly.
+/// Layout of `Entry::created` for configs that are created together. The bits below `PLACE_SHIFT` hold the log index, and
+/// the bits from `PLACE_SHIFT` on hold the position of the change in its request. The value stays below 2^53, so that
+/// JavaScript represents it exactly.
 const PLACE_SHIFT: u32 = 44;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// Each config may occur once.
+    /// Config to change. A request may contain only one change per config.
     pub key: ConfigKey,
-    /// Required current md5. The empty string requires that the config does not exist.
+    /// CAS condition: the md5 that the config must currently have. An empty string means that the config must not exist.
     pub cas_md5: Option<Arc<str>>,
     /// New content and details. `None` removes the config.
     pub to: Option<(Content, Details)>,
 }
 
-/// Change of one config in the log.
+/// A `Change` as stored in the Raft log, with the md5 of its content.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StampedChange {
     pub key: ConfigKey,
@@ -52,18 +53,18 @@ pub struct StampedContent {
     pub details: Box<Details>,
 }
 
-/// Result of a `cas_md5` condition with a non-empty md5 for a config that does not exist. `Holds` is only for log
-/// entries of older builds.
+/// Decides whether the CAS check passes if the config does not exist although `cas_md5` is non-empty. `Holds` lets the
+/// check pass; this matters only for log entries of older builds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MissingConfig {
     Holds,
     Fails,
 }
 
-/// A condition that was not met.
+/// A change whose CAS condition was not met.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Conflict {
-    /// Number of the change, starting at 0.
+    /// Position of the change in the request, starting at 0.
     pub at: usize,
     /// Current md5. Empty if the config does not exist.
     pub current_md5: Arc<str>,
@@ -163,8 +164,8 @@ impl Config {
             let is_new = replaced.is_none();
             let mut entry = by.entry(replaced, key, content);
             if is_new {
-                // Lists use `created` as the id of a config, so configs that are created together need different
-                // values.
+                // Configs that are created together get different values of `created`, because config lists show this value
+                // as the id.
                 entry.created = Revision(revision.0 | (place as u64) << PLACE_SHIFT);
             }
             self.set(entry, &mut rows);
@@ -210,8 +211,8 @@ impl Config {
         (after > before && exceeds).then_some(Outcome::QuotaExceeded { bytes_max })
     }
 
-    /// Reorders the outputs from index `from` on: view updates come first, so that a notified client can read all
-    /// changes.
+    /// Moves the view updates ahead of the other outputs, so that a notified client can read all changes. Outputs before
+    /// the index `from` stay in place.
     fn publish_views_first(&mut self, from: usize) {
         let outputs: Vec<Output> = self.outputs.drain(from..).collect();
         let is_view = |output: &Output| matches!(output, Output::Publish(_));

@@ -5,8 +5,8 @@ use base::{Revision, matches_pattern};
 use serde::{Deserialize, Serialize};
 use std::{borrow::Cow, cmp::Reverse, collections::BTreeMap, fmt, sync::Arc};
 
-/// Full name of a config. The namespace is canonical, for example `public` instead of an empty one. Edges reply with
-/// the spelling that the client sent.
+/// Full name of a config. The namespace is normalized: for example, an empty namespace is stored as `public`. In replies,
+/// the edges use the spelling that the client sent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ConfigKey {
     /// Does not have to exist in the list of namespaces.
@@ -25,7 +25,7 @@ impl fmt::Display for ConfigKey {
 /// Pattern for config names. `*` in the group or data id matches any characters.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Pattern {
-    /// Canonical namespace. Patterns are not supported here.
+    /// Normalized namespace, as in `ConfigKey`. It is compared exactly: `*` is no wildcard in this field.
     pub namespace: Arc<str>,
     pub group: Arc<str>,
     pub data_id: Arc<str>,
@@ -69,7 +69,8 @@ pub struct Author {
     pub address: Arc<str>,
 }
 
-/// Current version of a config. Immutable; replaced as a whole, and also the view for readers.
+/// Current version of a config. An entry is immutable, and a change replaces it as a whole. Readers use the same value as
+/// their view.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     pub key: ConfigKey,
@@ -80,8 +81,9 @@ pub struct Entry {
     pub details: Details,
     /// Log index of the last change.
     pub revision: Revision,
-    /// Id of the config in lists, constant while it exists: the log index of the first publish. If several configs were
-    /// created together, bits 44 and above hold the position of each config in the request.
+    /// Id of the config, shown in config lists. It is the log index of the first publish, and stays the same while the
+    /// config exists. If one request created several configs, bits 44 and above hold the position of this config in the
+    /// request.
     pub created: Revision,
     /// Wall clock of the first publish, in milliseconds since 1970.
     pub created_ms: u64,
@@ -100,7 +102,8 @@ pub struct HistoryRow {
     pub entry: Entry,
     /// Rule of the changed gray version. `None` for the formal version.
     pub gray: Option<GrayRule>,
-    /// Reason that the author gave for the change; can be empty. `rows` encodes it after the other fields.
+    /// Reason that the author gave for the change; can be empty. Serde skips this field, and the module `rows` appends it
+    /// after the other fields.
     #[serde(skip)]
     pub message: Arc<str>,
 }
@@ -118,20 +121,21 @@ impl HistoryRow {
     }
 }
 
-/// Clients that see a gray version.
+/// Rule that selects the clients that see a gray version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GrayRule {
     /// Clients at these addresses, as a comma-separated list.
     Beta(Arc<str>),
     /// Clients that send this tag.
     Tag(Arc<str>),
-    /// Clients that a rollout has reached: those with a bucket below this limit ([`Audience::bucket`]).
+    /// Clients that a rollout has reached. These are the clients whose bucket ([`Audience::bucket`]) is less than `below`.
     Rollout { percent: u8, below: u64 },
     /// Clients whose labels match an expression.
     Labels(Arc<LabelRule>),
 }
 
-/// Name of a gray version within its config. Of matching versions with equal priority, a client sees the smallest.
+/// Name of a gray version within its config. If several versions with equal priority match a client, the client sees the
+/// version whose name sorts first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum GrayName {
     Beta,
@@ -141,7 +145,7 @@ pub enum GrayName {
 }
 
 impl GrayName {
-    /// Reads a name as `Display` writes it. The result can still be invalid.
+    /// Parses a name in the format that `Display` writes. Does not validate the name.
     #[must_use]
     pub fn of(text: &str) -> Self {
         match (text, text.strip_prefix("tag_")) {
@@ -157,7 +161,8 @@ impl GrayName {
 /// displayed in lists of listeners.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Audience {
-    /// Addresses of the client without port: the remote address, and those that the client reports.
+    /// Addresses of the client, without port: first the remote address of the connection, then the addresses that the
+    /// client itself reports.
     pub addresses: Vec<Arc<str>>,
     pub tag: Option<Arc<str>>,
     pub labels: Labels,
@@ -179,7 +184,8 @@ impl GrayRule {
         }
     }
 
-    /// Priority as in Nacos. A rollout has none, so it ranks below all other versions, like the formal one.
+    /// Priority of the gray version, as in Nacos. `None` for a rollout, which therefore ranks below all other gray
+    /// versions.
     #[must_use]
     pub fn priority(&self) -> Option<i32> {
         match self {
@@ -190,7 +196,8 @@ impl GrayRule {
         }
     }
 
-    /// The addresses, the tag or the expression, as published, or the share of the clients.
+    /// The rule as text: the address list, the tag or the label expression as it was published, or the percentage of a
+    /// rollout.
     #[must_use]
     pub fn text(&self) -> Cow<'_, str> {
         match self {
@@ -221,7 +228,8 @@ impl Audience {
     /// on the client's address, so a client that a rollout has reached keeps the content in later steps, also on other
     /// nodes. `None` without an address.
     ///
-    /// Clients behind a gateway share its address. Therefore the address that the client itself reports has priority.
+    /// An address that the client itself reports takes precedence over the remote address, because all clients behind a
+    /// gateway have the same remote address.
     #[must_use]
     pub fn bucket(&self, key: &ConfigKey) -> Option<u64> {
         self.addresses.last().map(|address| bucket_of(key, address))
@@ -247,10 +255,11 @@ pub struct Gray {
     pub entry: Entry,
 }
 
-/// All gray versions of a config. Immutable; replaced as a whole, and also the view for readers.
+/// All gray versions of a config. The value is immutable, and a change replaces it as a whole. Readers use the same value
+/// as their view.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Grays {
-    /// The config need not have a formal version.
+    /// Key of the config. The config need not have a formal version.
     pub key: ConfigKey,
     /// Empty after the last version was removed.
     pub versions: BTreeMap<GrayName, Arc<Gray>>,
@@ -261,7 +270,7 @@ impl Grays {
     #[must_use]
     pub fn of(&self, audience: &Audience) -> Option<&Arc<Gray>> {
         let matching = self.versions.values().filter(|gray| gray.rule.takes(&self.key, audience));
-        // Of equal elements, `min_by_key` returns the first.
+        // If priorities are equal, `min_by_key` returns the first version, which is the version whose name sorts first.
         matching.min_by_key(|gray| Reverse(gray.rule.priority()))
     }
 }
@@ -271,7 +280,7 @@ pub enum Operation {
     Insert,
     Update,
     Delete,
-    /// Update of the formal version by the content of a rollout, which ends the rollout.
+    /// The content of a rollout became the formal version. This ends the rollout.
     PublishRollout,
 }
 

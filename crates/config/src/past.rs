@@ -1,8 +1,9 @@
-//! Past versions of a config on another server.
+//! Import of the history that a config had on another server.
 //!
-//! They are recorded before the config is first published here, so that its history stays ordered by time. Clients see
-//! none of them. A version is ignored if the config already exists here, or if the version is not newer than the
-//! recorded ones. An interrupted import can therefore be repeated.
+//! The past versions are recorded before the config is first published here, so that its history stays ordered by time.
+//! They appear only in the history, and are never served as the content of the config. A version is recorded only if the
+//! config does not exist here yet and the version is newer than all recorded versions. An interrupted import can therefore
+//! be repeated.
 
 use crate::{
     Applied, Author, Change, Command, Config, ConfigKey, Content, Details, HistoryRow, Operation,
@@ -14,7 +15,8 @@ use serde::{Deserialize, Serialize};
 /// Past change of a config on another server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PastVersion {
-    /// Each config may occur once in a request, because its versions are identified by their log index.
+    /// A request may contain only one version per config, because the log index of the command identifies the version in
+    /// the history.
     pub key: ConfigKey,
     /// `Insert`, `Update` or `Delete`.
     pub operation: Operation,

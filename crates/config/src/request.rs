@@ -15,12 +15,12 @@ pub enum Request {
         key: ConfigKey,
         /// Not blank, at most `CONTENT_BYTES_MAX` long.
         content: Content,
-        /// Required current md5. Ignored if the config does not exist, as in Nacos.
+        /// CAS condition: the md5 that the config must currently have. Ignored if the config does not exist, as in Nacos.
         cas_md5: Option<Arc<str>>,
         details: Details,
         author: Author,
     },
-    /// Like `Publish`, and record the reason for the change in the history.
+    /// Publish a config as `Publish` does, and also record the author's reason for the change in the history.
     PublishWithMessage {
         key: ConfigKey,
         content: Content,
@@ -41,7 +41,7 @@ pub enum Request {
         rule: GrayRule,
         /// As in `Publish`.
         content: Content,
-        /// As in `Publish`, but for the md5 of this version.
+        /// As in `Publish`, but compared with the md5 of this gray version.
         cas_md5: Option<Arc<str>>,
         /// Boxed to keep the enum small, because gray versions are rare.
         details: Box<Details>,
@@ -60,7 +60,8 @@ pub enum Request {
         author: Author,
     },
     Rollout(RolloutRequest),
-    /// Record past versions of configs that do not exist here yet. Clients see none of them.
+    /// Import past versions into the history of configs that do not exist here yet. These versions are never served as the
+    /// content of a config.
     RecordPast {
         /// One to `CHANGES_MAX` versions of different configs.
         versions: Vec<PastVersion>,
@@ -72,11 +73,12 @@ pub enum Request {
     /// Notify this listener of changes of some keys. The reply contains the keys whose md5 already differs from the one
     /// that the client knows. Each later change of the md5 causes one notification.
     Listen {
-        /// Number of the listener within the connection: 0 for gRPC, the call number plus 1 for a long poll.
+        /// Number of the listener within the connection. It is 0 for gRPC. For an HTTP long poll, it is the id of the call
+        /// plus 1.
         listener: u64,
         /// Keys with the md5 that the client knows. The md5 is empty if the client has no content.
         items: Vec<(ConfigKey, Arc<str>)>,
-        /// Decides which version of each key is compared.
+        /// Properties of the client. They select the gray or formal version whose md5 is compared with the md5 in `items`.
         audience: Audience,
     },
     /// Record that a listener has received the content of a key. This is needed because some SDKs report their new md5
@@ -89,7 +91,7 @@ pub enum Request {
     /// Stop notifications for some keys.
     Unlisten {
         listener: u64,
-        /// All keys of the listener, if empty.
+        /// Keys to stop listening to. An empty list means all keys of the listener.
         keys: Vec<ConfigKey>,
     },
     /// Read the changes of a key, newest first. A reply can be shorter than `limit` because of
@@ -108,8 +110,9 @@ pub enum Request {
         /// As in `History`.
         limit: usize,
     },
-    /// Notify this connection when a config with a matching name is created or removed, until it closes or sends
-    /// `Unwatch`. To miss nothing, read the existing names from the views after the reply.
+    /// Notify this connection whenever a config with a matching name is created or removed. The watch ends when the
+    /// connection closes or sends `Unwatch`. To miss no config, read the existing names from the views after the reply has
+    /// arrived.
     Watch {
         pattern: Pattern,
     },
@@ -180,8 +183,8 @@ pub enum Command {
         /// Wall clock, as in `Publish`.
         at_ms: u64,
     },
-    /// Replicated form of `Request::PublishMany` if a change has a non-empty `cas_md5`. For a config that does not
-    /// exist, the condition holds only if `cas_md5` is empty.
+    /// Replicated form of `Request::PublishMany` if at least one change has a non-empty `cas_md5`. In this variant, a
+    /// non-empty `cas_md5` fails the CAS check if the config does not exist.
     PublishManyOver {
         changes: Vec<StampedChange>,
         author: Author,
@@ -208,7 +211,7 @@ pub enum Command {
 /// Result of a committed command, the same on every node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The config has the published content. Contains the revision since which it has had this content.
+    /// The command succeeded. Contains the revision of the change, which is the log index of the command.
     Published(Revision),
     /// The config does not exist any more.
     Removed {
@@ -220,7 +223,7 @@ pub enum Outcome {
         /// Current md5. Empty if the config does not exist.
         current_md5: Arc<str>,
     },
-    /// Nothing changed, because these conditions of a `PublishMany` were not met.
+    /// Nothing changed, because the CAS conditions of these changes in a `PublishMany` were not met.
     Conflicts(Vec<Conflict>),
     /// Nothing changed, because the contents would exceed the total quota.
     QuotaExceeded { bytes_max: u64 },
@@ -247,11 +250,12 @@ pub enum Reply {
     Watching,
     /// Listeners of a key, unordered.
     Listeners(Vec<KeyListener>),
-    /// The running rollout of a config, or the last one.
+    /// The running rollout of a config. If no rollout is running, the result of the most recent rollout.
     Rollout(Option<Arc<Rollout>>),
     /// Answer to `CheckMany`: the outcome with which the changes would be refused, if any.
     Checked(Option<Outcome>),
-    /// Keys with the md5 that the client holds. At most `LISTENERS_SHOWN_MAX`.
+    /// Answer to `ListenersAt`: the keys, each with the md5 of the content that the client holds. Contains at most
+    /// `LISTENERS_SHOWN_MAX` keys.
     ListenersAt(Vec<(ConfigKey, Arc<str>)>),
     /// The request was refused and changed nothing.
     Refused(Refusal),

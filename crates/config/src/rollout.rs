@@ -2,11 +2,11 @@
 //!
 //! # Choice of the clients
 //!
-//! The address of a client determines its bucket, a pseudo-random number. A step reaches all clients whose bucket is
-//! below a limit. The limit only grows, so no client returns to the old content in a later step. The leader requests
-//! the buckets of all listeners from all nodes and chooses the limit that separates the requested share. With a fixed
-//! limit, a step of 10 % would often reach none of five listeners. Clients that connect later fall on either side of
-//! the limit.
+//! The address of a client determines its bucket, a pseudo-random number. Each step has a limit, and all clients whose
+//! bucket is below the limit get the new content. The limit only grows, so no client returns to the old content in a later
+//! step. The leader collects the buckets of the listeners from all nodes, and chooses the limit so that the requested share
+//! of them is below it. A precomputed limit would be too inexact: with five listeners, a step of 10 % would often reach
+//! none. A client that connects later gets the new content if its bucket is below the current limit.
 //!
 //! # Messages, and what happens if one is lost
 //!
@@ -16,23 +16,24 @@
 //!                                         └──► Unhealthy ─► log    the guard counts instances
 //! ```
 //!
-//! * All state is in the log. A new leader restarts the time of the current step, so a step may last longer than
+//! * All state is in the Raft log. A new leader restarts the timer of the current step, so a step may last longer than
 //!   requested, but never shorter.
-//! * `Continue` contains the step that it begins, and `Unhealthy` the instances. So a repeated command changes nothing.
-//!   If a command is lost, the leader repeats it after its next observation.
+//! * Applying a command twice changes nothing, because `Continue` contains the number of its step and `Unhealthy` contains
+//!   the addresses of the instances. If a command is lost, the leader proposes it again after the next `Observed`.
 //! * Until the leader has received the registry from its peers, it proposes nothing, and the rollout waits.
 //!
 //! # Guard
 //!
-//! Before the first step, the leader writes the instances of the guarded service to the log. After that it counts each
-//! instance that was healthy and is no longer, and each new instance that is unhealthy. Instances that have disappeared
-//! count, too: if an application with a gRPC connection crashes, its instances disappear at once.
+//! A guard rolls back the rollout if too many instances of a chosen service become unhealthy. Before the first step, the
+//! leader writes the instances of this service to the log, as the baseline. After that, the guard counts each instance that
+//! was healthy and has become unhealthy, and each new instance that is unhealthy. It also counts healthy instances that
+//! have disappeared, because the instances of a gRPC client disappear at once when the application crashes.
 //!
 //! # Other changes of the config
 //!
-//! A publish of another content, or a removal, takes effect for all clients at once and ends the rollout. So an urgent
-//! correction never waits, and no acknowledged publish is replaced later by an older rollout. A publish of the content
-//! that is being rolled out completes the rollout.
+//! If the config is removed, or a different content is published, that change takes effect for all clients at once and ends
+//! the rollout. So an urgent correction never waits, and an older rollout never overwrites an acknowledged publish.
+//! Publishing the content that is being rolled out completes the rollout.
 
 mod apply;
 mod driver;
@@ -54,7 +55,7 @@ pub const ROLLOUTS_MAX: usize = 100;
 const ROLLOUTS_PER_NAMESPACE_MAX: usize = 20;
 /// Maximum number of ended rollouts whose result is kept.
 const ENDED_MAX: usize = 100;
-/// Maximum number of instances that a guard compares.
+/// Maximum number of instances in the baseline of a guard, which is the list with which later instance lists are compared.
 pub const GUARDED_INSTANCES_MAX: usize = 10_000;
 pub(crate) const STEPS_MAX: usize = 20;
 pub(crate) const INTERVAL_MIN: Duration = Duration::from_secs(1);
@@ -63,9 +64,10 @@ pub(crate) const INTERVAL_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
 /// Steps and guard of a rollout, as requested.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RolloutPlan {
-    /// Share of the clients that have the content during each step, in percent. Must grow, and end with 100.
+    /// Share of the clients that have the new content during each step, in percent. The values must increase, and the last
+    /// value must be 100.
     pub steps: Vec<u8>,
-    /// Duration of each step, also of the last one.
+    /// Duration of each step. The last step also lasts this long before the content becomes the formal version.
     pub interval_ms: u64,
     pub guard: Option<RolloutGuard>,
 }
@@ -88,7 +90,7 @@ pub struct GuardedService {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RolloutRequest {
-    /// Publish a content to more and more clients, and finally to all.
+    /// Start a rollout, which gives a content to a growing share of the clients, and finally to all.
     Start {
         key: ConfigKey,
         /// As in `Request::Publish`.
@@ -100,18 +102,18 @@ pub enum RolloutRequest {
     },
     /// Roll back the running rollout of a config.
     Stop { key: ConfigKey, author: Author },
-    /// Read the running rollout of a config, or the last one.
+    /// Read the running rollout of a config. If no rollout is running, read the result of the most recent rollout.
     Read { key: ConfigKey },
 }
 
-/// Running rollout of a config, or the result of the last one.
+/// A running rollout of a config, or the result of its most recent rollout.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rollout {
     pub key: ConfigKey,
     pub plan: RolloutPlan,
     /// md5 of the new content.
     pub md5: Arc<str>,
-    /// Log index of the start. Identifies the rollout among those of the same config.
+    /// Log index of the `Start` command. Distinguishes this rollout from other rollouts of the same config.
     pub started: Revision,
     /// Wall clock of the start, in milliseconds since 1970.
     pub started_ms: u64,
@@ -121,9 +123,10 @@ pub struct Rollout {
     pub changed: Revision,
     /// Wall clock of the last change of `state`, in milliseconds since 1970.
     pub changed_ms: u64,
-    /// Author of the command that changed `state`. For steps, the author of the rollout.
+    /// Author of the last change of `state`. If the leader made the change automatically, this is `started_by`.
     pub changed_by: Author,
-    /// Guarded instances before the first step: address, and whether the instance was healthy. Empty after the end.
+    /// Instances of the guarded service before the first step. Maps each address to whether the instance was healthy.
+    /// Cleared when the rollout ends.
     pub baseline: BTreeMap<Arc<str>, bool>,
     /// Addresses of the instances that have become unhealthy or disappeared since the first step.
     pub unhealthy: BTreeSet<Arc<str>>,
@@ -131,11 +134,12 @@ pub struct Rollout {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RolloutState {
-    /// The leader has not yet read the listeners and instances. No client has the content.
+    /// The first step has not begun, because the leader has not yet collected the listeners and the guarded instances. No
+    /// client has the new content.
     Pending,
     /// Number of the current step, starting at 0.
     Step(u32),
-    /// The content is the formal version.
+    /// The rollout is complete: its content has become the formal version.
     Published,
     /// The guard has rolled back the rollout.
     GuardFailed,
@@ -160,16 +164,17 @@ pub enum RolloutCommand {
         author: Author,
         at_ms: u64,
     },
-    /// Begins a step, or publishes the content after the last one. Proposed by the leader.
+    /// Begins the next step. After the last step, makes the content the formal version. Proposed by the leader.
     Continue {
         key: ConfigKey,
-        /// Start of the rollout. The command has no effect on other rollouts of the config.
+        /// `Rollout::started` of the intended rollout. The command has no effect on other rollouts of the config.
         started: Revision,
-        /// Step to begin. The command has no effect unless this is the next step.
+        /// Step to begin. The command takes effect only if this is the next step of the rollout.
         step: u32,
         /// The step reaches the clients with a bucket below this limit ([`GrayRule::Rollout`]).
         below: u64,
-        /// Guarded instances before the first step: address, and whether the instance is healthy. Empty in later steps.
+        /// Instances of the guarded service. Maps each address to whether the instance is healthy. Filled only in the
+        /// command that begins the first step.
         baseline: BTreeMap<Arc<str>, bool>,
         at_ms: u64,
     },
@@ -188,7 +193,7 @@ pub enum RolloutCommand {
 /// Reason why a rollout cannot start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RolloutRefusal {
-    /// The config does not exist, so there is no content to return to.
+    /// The config does not exist, so a rollback would have no content to return to.
     NoConfig,
     /// The config has a running rollout.
     AlreadyRuns,
@@ -202,7 +207,7 @@ pub enum RolloutRefusal {
 pub enum GuardedInstances {
     /// The node has not yet received the registry from its peers.
     Unknown,
-    /// The list still has the version from the `Observe`, or the rollout has no guard.
+    /// The instance list still has the version that was given in `Effect::Observe`, or the rollout has no guard.
     Unchanged,
     Listed {
         version: u64,
@@ -225,11 +230,12 @@ impl Rollout {
         }
     }
 
-    /// Instances that have become unhealthy or disappeared, and are not counted yet.
+    /// Instances that have become unhealthy or have disappeared, and that `self.unhealthy` does not contain yet.
     fn newly_unhealthy(&self, instances: &BTreeMap<Arc<str>, bool>) -> Vec<Arc<str>> {
         let was_healthy = self.baseline.iter().filter(|(_, healthy)| **healthy);
         let lost = was_healthy.filter(|(address, _)| instances.get(*address) != Some(&true));
-        // A baseline at its size limit may omit instances, so an instance that is missing from it need not be new.
+        // New instances are counted only if the baseline is below its size limit. A full baseline may have been truncated,
+        // so an instance that is missing from it may be old.
         let is_complete = self.baseline.len() < GUARDED_INSTANCES_MAX;
         let new = instances.iter().filter(|(address, healthy)| {
             is_complete && !**healthy && !self.baseline.contains_key(*address)
@@ -241,7 +247,8 @@ impl Rollout {
 }
 
 impl Config {
-    /// Buckets of the clients on this node that listen to a config and have no other gray version.
+    /// Buckets of the clients on this node that listen to the config. Omits clients that see another gray version (beta,
+    /// tag or labels), because the rollout does not affect them.
     #[must_use]
     pub fn listener_buckets(&self, key: &ConfigKey) -> Vec<u64> {
         let grays = self.published_grays.get(key);
@@ -285,16 +292,16 @@ impl Config {
     }
 }
 
-/// Bucket of a client address in the rollouts of a config, below 2^63. It must never change, because nodes of different
-/// versions share a log.
+/// Bucket of a client address in the rollouts of a config; a number below 2^63. The formula must never change, because
+/// nodes with different program versions must compute the same bucket.
 pub(crate) fn bucket_of(key: &ConfigKey, address: &str) -> u64 {
     let digest = Md5::digest(format!("{key} {address}").as_bytes());
     let (first, _) = digest.split_first_chunk().expect("an md5 has 16 bytes");
     u64::from_be_bytes(*first) >> 1
 }
 
-/// Bucket limit of a step that reaches `percent` of the listeners, rounded up. Without listeners, `percent` of all
-/// possible buckets are below the limit.
+/// Returns the bucket limit below which `percent` of the `listeners` lie; their number is rounded up. If there are no
+/// listeners, returns the limit below which `percent` of all possible buckets lie.
 pub(crate) fn limit_of(percent: u8, mut listeners: Vec<u64>) -> u64 {
     listeners.sort_unstable();
     let count = (listeners.len() * usize::from(percent)).div_ceil(100);

@@ -5,15 +5,15 @@ use base::{Revision, Row, push_part};
 use serde::{Serialize, de::DeserializeOwned};
 
 pub(crate) const ENTRIES: u8 = 0;
-/// Number of the table of past versions.
+/// Id of the state table that holds the history.
 pub const HISTORY: u8 = 1;
-/// Number of the table of gray versions.
+/// Id of the state table that holds the gray versions.
 pub const GRAYS: u8 = 2;
 pub(crate) const ROLLOUTS: u8 = 3;
 
 /// Format version, the first byte of every value.
 const VERSION: u8 = 2;
-/// Format version of history rows with a message, which follows the other fields.
+/// Format version of history rows that have a message. The message is encoded after the other fields.
 const VERSION_WITH_MESSAGE: u8 = 3;
 
 pub(crate) fn entry_key(key: &ConfigKey) -> Vec<u8> {

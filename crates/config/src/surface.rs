@@ -13,7 +13,7 @@ pub type LoadedRows = Result<Vec<(Vec<u8>, Vec<u8>)>, String>;
 pub enum Input {
     /// A connection closed. Its listeners and watches end.
     Closed(ConnectionId),
-    /// A client request. The plane answers it with one `Reply`, or emits one `Propose`. Then the node sends the outcome
+    /// A client request. The plane emits either one `Reply` or one `Propose`. After a `Propose`, the node sends the outcome
     /// of the proposal to the client.
     Request {
         from: ConnectionId,
@@ -21,12 +21,13 @@ pub enum Input {
         id: RequestId,
         request: Request,
     },
-    /// Part of the state tables, in any order. Used at start and while a snapshot is installed.
+    /// Some rows of the state tables. The rows may arrive in any order. Used when the node starts, and while a snapshot is
+    /// installed.
     Restore(Vec<Row>),
     /// Clear the state. The rows of a snapshot follow as `Restore`. Readers keep the old views until `Restored`.
     Reset,
-    /// The restore is complete. Old entries that are missing in the new state are retired and their listeners notified.
-    /// The first `apply` after a restore implies this input.
+    /// The restore is complete. The plane removes the views of old entries that the new state lacks, and notifies their
+    /// listeners. The first `apply` after a restore implies this input.
     Restored,
     /// Answer to an `Effect::Load`.
     Loaded {
@@ -34,15 +35,15 @@ pub enum Input {
         id: u64,
         rows: LoadedRows,
     },
-    /// Whether this node is the leader. Must be sent after every change.
+    /// Whether this node is the Raft leader. Must be sent whenever the node gains or loses the leadership.
     Leads(bool),
     /// A command was applied. If the command began a rollout step, the timer of that step starts now.
     Applied,
     /// Answer to an `Effect::Observe`.
     Observed {
-        /// Config from the `Observe`.
+        /// Key of the config that is rolled out, copied from the `Observe`.
         rollout: ConfigKey,
-        /// Start of the rollout, from the `Observe`.
+        /// Log index at which the rollout started, copied from the `Observe`.
         started: Revision,
         instances: GuardedInstances,
         /// Buckets of the listeners of all nodes ([`Config::listener_buckets`]), if requested.
@@ -99,12 +100,13 @@ pub enum Effect {
     Observe {
         /// Config that is rolled out.
         rollout: ConfigKey,
-        /// Start of the rollout. The answer must repeat it, because another rollout of the config may have begun.
+        /// Log index at which the rollout started. The answer must repeat this index, because another rollout of the config
+        /// may begin in the meantime.
         started: Revision,
-        /// Service of the guard, and the version of its last list that was checked completely. If the list still has
-        /// this version, the answer is `GuardedInstances::Unchanged`.
+        /// The guarded service, and the version of the last instance list in which the guard found no newly unhealthy
+        /// instance. If the list still has this version, the answer is `GuardedInstances::Unchanged`.
         guard: Option<(GuardedService, Option<u64>)>,
-        /// Whether the answer must contain the listeners.
+        /// Whether the answer must contain the buckets of the listeners of all nodes.
         needs_listeners: bool,
     },
 }

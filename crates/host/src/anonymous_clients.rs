@@ -1,4 +1,5 @@
-//! Clients that a required login would refuse, so that operators can correct them before they require it.
+//! List of the clients that would be refused if login were required. Operators use it to fix these clients before they turn
+//! on authentication.
 
 use base::Now;
 use edge::AnonymousClient;
@@ -13,7 +14,7 @@ const CLIENTS_MAX: usize = 1_000;
 
 #[derive(Default)]
 pub(crate) struct AnonymousClients {
-    /// Clients by address and agent.
+    /// Clients by address and agent (name and version of the SDK).
     clients: BTreeMap<(Arc<str>, Arc<str>), AnonymousClient>,
 }
 

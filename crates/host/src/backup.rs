@@ -1,8 +1,8 @@
 //! Backups that clients read from this node.
 //!
-//! The disk thread opens a view of the state tables, after it has written the rows of all applied entries. Then a worker
-//! thread reads one part whenever the client has accepted the previous one. So a backup needs memory for a few parts, and
-//! delays no write to the log.
+//! The disk thread first writes the rows of all applied entries, and then opens a read view of the state tables. A worker
+//! thread reads the next part of the backup whenever the client has accepted the previous part. So a backup needs memory
+//! for only a few parts, and delays no write to the Raft log.
 
 use crate::{DiskJob, Host, mutex::lock, session::Ready};
 use base::{ConnectionId, HybridTime, Limit, Now, RequestId};
@@ -11,21 +11,22 @@ use edge::{Backup, BackupParts, BackupRefusal, HostReply, SessionEvent};
 use std::sync::{Arc, Mutex};
 use storage::{BackupHeader, BackupWriter, Error, SnapshotReader};
 
-/// Maximum number of backups that a node writes at once. While a backup runs, the disk must keep the old versions of
-/// changed rows.
+/// Maximum number of backups that run on a node at once. The number is limited because the disk must keep the old versions
+/// of changed rows while a backup runs.
 pub const BACKUPS_MAX: usize = 2;
 
-/// A backup that waits for its view of the state tables.
+/// A backup that waits for the disk thread to open a read view of the state tables.
 #[derive(Debug)]
 pub struct BackupJob {
     to: ConnectionId,
     id: RequestId,
     header: BackupHeader,
-    /// Reference that counts this job among the running backups until the job is dropped.
+    /// Clone of `Host::backups`. While it exists, this job counts as a running backup.
     running: Arc<()>,
 }
 
-/// A backup with its view of the state tables, or the reason why there is none.
+/// Result of a `BackupJob`: the backup with its read view of the state tables, or the reason why the view could not be
+/// opened.
 #[derive(Debug)]
 pub struct OpenedBackup {
     to: ConnectionId,
@@ -68,7 +69,7 @@ impl Host {
         ready: &mut Ready,
     ) {
         let running = Arc::clone(&self.backups);
-        // Two references do not belong to a running backup: that of the host, and `running`.
+        // Subtracts the two references that belong to no running backup: `self.backups` and `running`.
         if Arc::strong_count(&running) - 2 >= BACKUPS_MAX {
             self.counters.reject(Limit::Backups);
             let refusal = Err(BackupRefusal::TooMany(BACKUPS_MAX));

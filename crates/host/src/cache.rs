@@ -11,7 +11,7 @@ use std::{
     task::Waker,
 };
 
-/// Requests that wait for the stores.
+/// Requests that wait for the stores, which are the threads of the Redis-compatible cache.
 #[derive(Default)]
 pub struct CacheRequests {
     waiting: Mutex<Vec<CacheCall>>,
@@ -19,7 +19,7 @@ pub struct CacheRequests {
     signal: Signal,
     /// Whether the node has stores.
     is_served: AtomicBool,
-    /// Raised when another node runs the cache, see `cluster::View::cache`.
+    /// Raised when the node that runs the cache has changed, see `cluster::View::cache`.
     pub moved: Signal,
 }
 
@@ -49,7 +49,7 @@ impl Host {
         self.cache_requests.signal.raise();
     }
 
-    /// Takes the waiting requests. Each one needs an answer.
+    /// Takes the waiting requests. The caller must answer each of them with `answer_cache_call`.
     pub fn take_cache_calls(&self) -> Vec<CacheCall> {
         std::mem::take(&mut *lock(&self.cache_requests.waiting))
     }

@@ -1,4 +1,5 @@
-//! Health checks of persistent instances, queued for the caller, which opens the connections.
+//! Queue of health checks of persistent instances. The host opens no sockets, so its caller connects to the instances and
+//! reports the results.
 
 use crate::{Host, mutex::lock};
 use base::Now;

@@ -1,4 +1,4 @@
-//! Counters of a host. Successful requests are not counted here, to keep them fast.
+//! Counters of a host. Successful requests are not counted here, because counting would slow them down.
 
 use crate::mutex::lock;
 use access::Denial;
@@ -12,8 +12,8 @@ use std::{
     },
 };
 
-/// Maximum number of SDKs and versions with their own metrics. Clients choose these names, so further ones are counted
-/// as `other`.
+/// Maximum number of pairs of SDK name and version that get their own metrics. Further pairs are counted as `other`. The
+/// limit is needed because clients can send any name.
 pub const AGENTS_MAX: usize = 64;
 /// Maximum length of the SDK name and of its version.
 const AGENT_CHARS_MAX: usize = 32;
@@ -22,7 +22,7 @@ const AGENT_CHARS_MAX: usize = 32;
 pub struct HostCounters {
     rejected: [AtomicU64; Limit::ALL.len()],
     denied: [AtomicU64; Denial::ALL.len()],
-    /// Number of accepted requests that a required login would refuse.
+    /// Number of accepted requests that would have been refused if login were required.
     pub admitted: AtomicU64,
     registry: Pushes,
     config: Pushes,
@@ -42,7 +42,8 @@ struct Pushes {
     lost: AtomicU64,
 }
 
-/// SDK of a client, as stated by the client, in characters that are safe in a metric label.
+/// Name and version of a client's SDK, as the client reports them. Characters that are unsafe in a metric label are
+/// removed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Agent {
     /// Name, such as `Nacos-Java-Client`.
@@ -118,7 +119,7 @@ impl HostCounters {
         PushCounts { acknowledged: pushes.acknowledged.counts(), lost }
     }
 
-    /// Numbers of clients with a stream, by SDK.
+    /// Numbers of clients with a gRPC stream, by SDK.
     #[must_use]
     pub fn agents(&self) -> BTreeMap<Agent, usize> {
         lock(&self.agents).clone()
@@ -166,7 +167,8 @@ impl HostCounters {
     }
 }
 
-/// Upper bounds of the buckets, in microseconds. They cover local disks as well as distant clients.
+/// Upper bounds of the histogram buckets, in microseconds. The range covers both the fsync of a local disk and the round
+/// trip to a distant client.
 pub const BUCKETS_US: [u64; 14] = [
     100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000,
     1_000_000, 5_000_000,

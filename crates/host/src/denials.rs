@@ -1,5 +1,5 @@
-//! Counters of denied requests, until they are logged. Equal requests share one line with a count, so that an attacker
-//! cannot fill the log.
+//! Collects denied requests until the server writes them to its log. Identical requests share one log line with a count, so
+//! that an attacker cannot fill the log.
 
 use crate::{Host, mutex::lock};
 use access::{Denial, DeniedRequest};
@@ -20,12 +20,12 @@ const REGISTRATIONS_LEN_MAX: usize = 64;
 /// Denied requests since the last call of `Host::take_denials`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Denials {
-    /// First denied request of each existing user for each reason, with its count. Requests with invented user names
-    /// never displace these.
+    /// For each reason and each existing user, the first denied request and how often it occurred. This map is separate
+    /// from `requests`, so that a flood of invented user names cannot hide the denials of real users.
     pub of_users: BTreeMap<(Denial, Arc<str>), (DeniedRequest, u64)>,
     /// Counts of the other denied requests.
     pub requests: BTreeMap<DeniedRequest, u64>,
-    /// Number of denied requests above the limit, without details.
+    /// Number of denied requests whose details were dropped because `requests` was full.
     pub others_count: u64,
     /// Denied registrations that have an event in the journal.
     registrations: BTreeSet<(Denial, DeniedInstance)>,
@@ -48,7 +48,8 @@ impl Denials {
         }
     }
 
-    /// Adds a registration. Returns whether it needs an event.
+    /// Records a denied registration. Returns `true` if it needs a journal event: it is new, and `REGISTRATIONS_LEN_MAX` is
+    /// not reached yet.
     fn add_registration(&mut self, why: Denial, instance: DeniedInstance) -> bool {
         self.registrations.len() < REGISTRATIONS_LEN_MAX
             && self.registrations.insert((why, instance))
@@ -70,8 +71,8 @@ impl Host {
         self.denial_signal.raise();
     }
 
-    /// Adds events about denied registrations to the journal. Repetitions add no event until the denials are logged, so
-    /// that an attacker cannot displace other events.
+    /// Adds events about denied registrations to the journal. A repeated denial adds no event until the next
+    /// `take_denials`, so that an attacker cannot push other events out of the journal.
     pub(crate) fn deny_registrations(
         &self,
         client: ConnectionId,

@@ -15,12 +15,14 @@ use storage::{Disk, Error, Location};
 
 /// Maximum number of rows per piece while the state tables are restored.
 const RESTORE_ROWS_MAX: usize = 512;
-/// Maximum size of applied rows that are not durable. Above it, a checkpoint is made.
+/// Maximum size of the rows that were applied since the last checkpoint and are not durable yet. Above it, a checkpoint is
+/// made.
 const UNSETTLED_BYTES_MAX: usize = 8 * 1024 * 1024;
-/// Maximum number of rows that are collected before they are written to the tables. Their size is limited as well.
+/// Maximum number of rows that are buffered before they are written to the tables. `WAITING_BYTES_MAX` limits their size.
 const WAITING_ROWS_MAX: usize = 256;
 const WAITING_BYTES_MAX: usize = 512 * 1024;
-/// Maximum size of the warm-start pieces that wait while the disk is full. Above it, the oldest ones are dropped.
+/// Maximum size of the pieces of the warm-start snapshot that wait while the disk is full. Above it, the oldest pieces are
+/// dropped.
 const WARM_START_PIECES_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Name under which the disk stores the upper bound of the issued hybrid times.
 const CLOCK_VALUE: &str = "clock";
@@ -43,7 +45,7 @@ pub enum DiskJob {
     Snapshot(SnapshotJob),
     /// Open the state tables for a backup.
     Backup(BackupJob),
-    /// Persist an upper bound of the hybrid times that this generation issues; has no completion.
+    /// Persist an upper bound of the hybrid times that this run of the node issues. No `DiskDone` confirms this job.
     Clock(HybridTime),
     /// Retry the jobs that failed because the disk was full, and check the free space.
     Probe,
@@ -108,7 +110,7 @@ pub struct OpenedDisk {
     pub clock_high_water: HybridTime,
 }
 
-/// Size of the rows that are not in the tables yet.
+/// Amount of buffered rows, which have not been written to the state tables yet.
 #[derive(Clone, Copy, Default)]
 struct Waiting {
     jobs: usize,
@@ -122,12 +124,12 @@ pub struct DiskWorker {
     /// Jobs that failed because the disk was full, oldest first. Later jobs wait behind them.
     stalled: VecDeque<DiskJob>,
     full: bool,
-    /// Rows written since the last checkpoint. A database that ran out of space is reopened at that checkpoint. Then
-    /// these rows are written again, because the node assumes that they exist.
+    /// Rows applied since the last checkpoint. If the disk runs out of space, the database is reopened at that checkpoint
+    /// and loses these rows. The worker then writes them again, because the node assumes that they exist.
     unsettled: Vec<(LogIndex, Vec<Row>)>,
     unsettled_bytes: usize,
-    /// Size of the newest rows in `unsettled`, which are not in the tables yet. They are written before the tables are
-    /// read. After a crash they are restored from the log.
+    /// Amount of rows at the end of `unsettled` that have not been written to the tables yet. The worker writes them before
+    /// any read of the tables. After a crash, they are restored from the Raft log.
     waiting: Waiting,
     /// Pieces of the warm-start snapshot that wait to be written, oldest first.
     warm_start_pieces: VecDeque<WarmStartPiece>,
@@ -175,7 +177,8 @@ impl DiskWorker {
         self.disk.set_identity(identity)
     }
 
-    /// Persists an upper bound of the hybrid times of this generation, so that the next one starts later.
+    /// Persists an upper bound of the hybrid times of this run of the node, so that the clock starts above this bound after
+    /// a restart.
     ///
     /// # Errors
     /// If the disk cannot store it.
@@ -266,13 +269,14 @@ impl DiskWorker {
         failed.map_or(Ok(()), Err)
     }
 
-    /// Puts a failed job back, before all others.
+    /// Puts a failed job back at the front of the queue, so that it is retried first.
     fn repeat(&mut self, job: node::DiskJob) {
         self.stalled.push_front(job.into());
     }
 
-    /// Appends this write together with the log writes that follow it. Table rows between them are written afterwards.
-    /// This is safe because these rows come from log entries that are already durable.
+    /// Appends this write to the Raft log in one batch with the log writes that follow it in the queue. `Tables` jobs
+    /// between these writes are postponed until after the batch. This is safe because their rows come from log entries that
+    /// are already durable.
     fn persist(
         &mut self,
         id: WriteId,
@@ -322,7 +326,8 @@ impl DiskWorker {
         }
         let mut rows: Vec<Row> = Vec::new();
         let mut next = Some((table, after));
-        // Most tables are small, so one piece can contain several. This saves round trips to the disk at the start.
+        // One piece can contain rows of several tables, because most tables are small. This saves round trips to the disk
+        // thread when the node starts.
         while let Some((table, after)) = next.take() {
             let mut range = storage::Range::all(table, RESTORE_ROWS_MAX - rows.len());
             if let Some(key) = after {
@@ -344,7 +349,8 @@ impl DiskWorker {
         Ok(())
     }
 
-    /// Collects rows, to write many of them together. The fixed cost of a write equals that of about ten rows.
+    /// Buffers rows, so that many of them are written together. This pays off because the fixed overhead of a write equals
+    /// the cost of about ten rows.
     fn tables(
         &mut self,
         applied: LogIndex,
@@ -366,7 +372,7 @@ impl DiskWorker {
         Ok(())
     }
 
-    /// Writes the collected rows to the tables. Of several rows with the same key, only the last is written.
+    /// Writes the buffered rows to the tables. If several rows have the same key, only the last row is written.
     fn put_waiting(&mut self) -> Result<(), Error> {
         let waiting = &self.unsettled[self.unsettled.len() - self.waiting.jobs..];
         let Some((applied, _)) = waiting.last() else { return Ok(()) };
@@ -424,8 +430,8 @@ impl DiskWorker {
         self.bring_back(done);
     }
 
-    /// Reopens the databases and restores the tables to their last state. Returns `false` if there is not enough space
-    /// for this.
+    /// Reopens the databases after the disk was full, and writes the rows again that were lost by the reopening. Returns
+    /// `false` if this fails, for example because there is still not enough space.
     fn bring_back(&mut self, done: &mut Vec<DiskDone>) -> bool {
         self.give_up_snapshots(done);
         let brought = self.disk.reopen().and_then(|recovered| {
@@ -450,7 +456,7 @@ impl DiskWorker {
     }
 }
 
-/// Accounted size of a row that waits for a checkpoint.
+/// Number of bytes that a row counts against `UNSETTLED_BYTES_MAX` and `WAITING_BYTES_MAX`.
 fn row_bytes(row: &Row) -> usize {
     size_of::<Row>() + row.key.len() + row.value.as_ref().map_or(0, Vec::len)
 }

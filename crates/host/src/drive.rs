@@ -112,14 +112,16 @@ impl Host {
         }
     }
 
-    /// Runs the loop of a worker thread. A panic halts the node, because no other thread takes over this work.
+    /// Calls `run`, which is the loop of a worker thread. If `run` panics, the node halts, because no other thread takes
+    /// over this work.
     pub fn halt_on_panic(&self, run: impl FnOnce()) {
         if let Err(panic) = catch_unwind(AssertUnwindSafe(run)) {
             self.halt(Halt { reason: panic_text(panic.as_ref()), restart_helps: true });
         }
     }
 
-    /// Steps these sessions, then the node and the sessions that receive its outputs, until no work is left.
+    /// Processes the queued inputs of the sessions in `slots`. Then steps the node, and the sessions that receive its
+    /// outputs, until no work is left.
     pub(crate) fn run(&self, now: Now, slots: &[Arc<dyn AnySlot>]) {
         for slot in slots {
             slot.step(self, now);
@@ -140,7 +142,8 @@ impl Host {
             }
             let mut cell = match self.node.try_lock() {
                 Ok(cell) => cell,
-                // The thread that holds the lock checks the lanes again after releasing it.
+                // Another thread holds the node's lock. That thread processes the queued inputs, because it checks the
+                // lanes again after releasing the lock.
                 Err(TryLockError::WouldBlock) => break,
                 Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
             };
@@ -225,7 +228,8 @@ impl Host {
         }
     }
 
-    /// Passes a reply to the session that sent the request. Ids without a session belong to UDP subscribers.
+    /// Passes a reply to the session that sent the request. If `to` has no slot, it may be the id of a UDP subscriber, so
+    /// the reply goes to the UDP session.
     pub(crate) fn reply_to(
         &self,
         to: ConnectionId,
@@ -241,7 +245,8 @@ impl Host {
         }
     }
 
-    /// Passes a notification to a session. Ids without a session belong to UDP subscribers.
+    /// Passes a notification to a session. If `to` has no slot, it may be the id of a UDP subscriber, so a changed service
+    /// list goes to the UDP session.
     fn notify(&self, to: ConnectionId, notification: Notification, ready: &mut Ready) {
         if let Some(slot) = self.slot(to) {
             slot.post(SessionEvent::Notification(notification));
@@ -275,19 +280,20 @@ impl Host {
         }
         if let Some(view) = of_cluster {
             self.review_inbounds(&view);
-            // The view may contain the cluster secret for the first time. The server accepts peer connections only once
-            // this node knows it.
+            // Wakes the server, because this may be the first view that contains the cluster secret. The server accepts
+            // peer connections only once this node knows the secret.
             self.link_signal.raise();
         }
     }
 
-    /// Raises the persisted ceiling of the hybrid clock before it is reached. The next generation starts above it,
-    /// even if the wall clock was set back, because subscribers ignore lists with an older version than theirs.
+    /// Raises the ceiling, which is the persisted upper bound of the hybrid clock, before the clock reaches it. After a
+    /// restart, the clock starts above the ceiling, even if the wall clock was set back. This is necessary because
+    /// subscribers ignore a service list whose version is older than that of their current list.
     fn raise_ceiling(&self, now: Now, cell: &mut NodeCell) {
         let near = HybridTime::from_unix_ms(cell.node.clock_high_water().unix_ms() + 500);
         if near > cell.ceiling {
-            // If the ceiling is reached again this soon, the hybrid clock is following a peer whose clock is ahead. The
-            // ceiling is then raised by a larger step.
+            // If the ceiling is reached again within `CLOCK_RUNS`, the hybrid clock is following a peer whose clock is
+            // ahead. The ceiling is then raised by a larger step.
             let runs = now.instant.since(cell.ceiling_raised) < CLOCK_RUNS;
             let reached = if runs { near.unix_ms() + CLOCK_AHEAD_MS } else { near.unix_ms() };
             cell.ceiling = clock_ceiling(HybridTime::from_unix_ms(reached), now);
@@ -305,8 +311,8 @@ impl Host {
         }
     }
 
-    /// Creates the secrets of a first start: a token key, and the configured or a generated password of the first
-    /// administrator.
+    /// Creates the secrets for the first start of a cluster: the key that signs login tokens, and the password of the first
+    /// administrator. The password is generated unless it is configured.
     fn make_secrets(&self, rng: &mut Rng) {
         let (mut token_key, mut salt) = (vec![0; 32], [0; 16]);
         rng.fill(&mut token_key);
@@ -370,8 +376,8 @@ impl Host {
         registered: &mut Option<Instant>,
         deadline: Option<Instant>,
     ) {
-        // The registered deadline may be too early, but never too late. Each received message postpones the real
-        // deadline, which is read again when the registered one is reached.
+        // An earlier deadline stays in the timers, because waking too early is harmless: the session then registers its
+        // real deadline again. This avoids a timer update for each received message that postpones the deadline.
         if let (Some(registered), Some(at)) = (*registered, deadline)
             && registered <= at
         {

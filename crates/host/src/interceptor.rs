@@ -1,4 +1,4 @@
-//! Access to everything that passes between a host and its node, for simulators that inject faults.
+//! Hook for all inputs and outputs between a host and its node. Simulators use it to inject faults.
 
 use base::Now;
 use node::{Input, Node, Output};

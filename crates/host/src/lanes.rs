@@ -1,10 +1,12 @@
-//! Queues of inputs for the node, by priority, so that load on one kind of input never delays a more urgent one.
+//! Lanes: the queues in which inputs wait for the node, one per priority. A flood of inputs in one lane never delays the
+//! inputs of a more urgent lane.
 
 use edge::Request;
 use node::Input;
 use std::collections::VecDeque;
 
-/// Default maximum length of a lane. Above it, requests are rejected as overloaded, without the node's lock.
+/// Default maximum length of a lane. If a lane is full, further requests are rejected as overloaded. The rejection does not
+/// need the node's lock.
 pub const LANE_LEN_MAX: usize = 65_536;
 /// Maximum number of peer messages that wait for the node. At this limit, connections from peers are not read.
 pub const PEERS_LEN_MAX: usize = 4_096;
@@ -16,7 +18,7 @@ const BATCH_LEN: usize = 64;
 /// The lanes, most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Lane {
-    /// Completions, beats and timers. They must not be late because of load.
+    /// Completions of jobs, keep-alives of clients, and timers. These inputs must be processed on time even under load.
     Vital,
     /// Messages from peers, and changes of the links to them, in order of arrival.
     Peers,
@@ -24,7 +26,7 @@ enum Lane {
     Write,
     /// Reads that wait for fresh data.
     Read,
-    /// Journal, list of clients, and status.
+    /// Diagnostic requests, for example for the journal, the client counts or the status.
     Inspect,
 }
 
@@ -47,8 +49,8 @@ impl Lanes {
     /// Appends an input to its lane.
     ///
     /// # Errors
-    /// Returns a request if its lane is full. Other inputs are always accepted, because the number of connections and
-    /// pending jobs limits them.
+    /// If the input is a client request and its lane is full, the input is returned. Other inputs are always accepted,
+    /// because their number is already limited by the number of connections and pending jobs.
     pub(crate) fn push(&mut self, input: Input) -> Result<(), Box<Input>> {
         let lane = lane(&input);
         let queue = &mut self.queues[lane as usize];
@@ -121,11 +123,12 @@ fn lane(input: &Input) -> Lane {
         | Input::Invited { .. }
         | Input::SnapshotOpened { .. }
         | Input::SnapshotSent { .. } => Lane::Peers,
-        // The end of a connection must not overtake earlier requests on it.
+        // These inputs share the lane of the writes, so that the closing of a connection cannot overtake its earlier
+        // writes.
         Input::Opened(_) | Input::Moving(_) | Input::Closed { .. } | Input::Leave => Lane::Write,
         Input::ClientsReply { .. } | Input::RegistrationDenied { .. } => Lane::Inspect,
         Input::Request { request, .. } => match request {
-            // Under load, clients must not lose their instances and locks.
+            // Keep-alives get the highest priority, so that clients do not lose their instances and locks under load.
             Request::Naming(naming::Request::Beat { .. })
             | Request::Lock(lock::Request::Renew { .. } | lock::Request::KeepAlive { .. }) => {
                 Lane::Vital

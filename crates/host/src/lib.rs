@@ -1,9 +1,9 @@
 //! The runtime of one node, independent of sockets, clocks and threads.
 //!
-//! A `Host` contains the node (behind a lock), the views that are read without this lock, the sessions of all
-//! connections, and the queues of jobs for the disk and the workers. `server` connects it to sockets, the clock and
-//! files. `sim` connects it to virtual ones, so the simulator tests the code that is shipped. This crate opens no
-//! sockets, reads no clock, and starts no tasks or threads.
+//! A `Host` contains the node (behind a lock), the views that are read without this lock, the sessions of all connections,
+//! and the job queues for the disk and the worker threads. The `server` crate connects a host to real sockets, clocks and
+//! files. The `sim` crate connects it to simulated ones, so the simulator tests the code that is shipped. This crate opens
+//! no sockets, reads no clock, and starts no tasks or threads.
 //!
 //! # Path of a request
 //!
@@ -16,8 +16,9 @@
 //!                                                                    ─► inboxes ─► session ─► outbox
 //! ```
 //!
-//! The thread that delivers an input also processes it. If another thread holds the node's lock, that thread processes
-//! the input: after releasing the lock, it checks the lanes again. So no input waits for the next one to arrive.
+//! Inputs for the node wait in lanes, which are queues of different priority. Normally, the thread that delivers an input
+//! also processes it. If another thread holds the node's lock, that thread processes the input, because it checks the lanes
+//! again after it has released the lock. So an input never stays queued until a later input arrives.
 //!
 //! # Lock order
 //!
@@ -29,20 +30,21 @@
 //! UDP session         ─► lanes, its inbox and outbox
 //! ```
 //!
-//! A thread holds at most one of these locks at a time: the node, the state of one session, the UDP session. So there
-//! is no cycle. Timers, sets and queues are locked last and briefly. Wakers are called under some of these locks, so
-//! they must not call back into `run`.
+//! A thread that holds a lock on the left may take the locks on its right. A thread holds at most one of these three locks
+//! at a time: the node, the state of one session, and the UDP session. So the lock order has no cycle. The locks of timers,
+//! sets and queues are taken last and held briefly. Wakers must not call back into `run`, because they are called while
+//! some of these locks are held.
 //!
 //! # Other nodes
 //!
-//! `links` dials other nodes, limits the bytes queued for them, and transfers snapshots between disks and links. Its
-//! documentation lists the duties of the caller.
+//! The module `links` dials other nodes, limits the bytes queued for them, and sends and receives snapshots. Its
+//! documentation lists the duties of the code that owns the sockets.
 //!
 //! # Failures
 //!
-//! `Output::Halt` or a panic in the node ends only this node: `halted` returns the reason, all sessions and links are
-//! closed, and later calls do nothing. Other hosts in the process continue. A panic in a session closes only its
-//! connection and is counted, because a session shares no state.
+//! An `Output::Halt` or a panic in the node stops only this node. After that, `halted` returns the reason, all sessions and
+//! links are closed, and later calls do nothing. Other hosts in the process continue. A panic in a session is counted and
+//! closes only the connection of that session, because sessions share no state.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
@@ -161,7 +163,7 @@ pub struct Host {
     pub reloads: ReloadRequests,
     /// Requests of clients to the cache.
     pub cache_requests: CacheRequests,
-    /// Each running backup holds a clone, so the reference count gives the number of backups.
+    /// Counts the running backups through its reference count: each running backup holds a clone of this `Arc`.
     backups: Arc<()>,
     /// Whether the preparations of [`Self::leave`] are complete.
     left: AtomicBool,
@@ -181,9 +183,9 @@ pub struct Host {
     pub link_signal: Signal,
     /// Raised when there is an event for the server log, see `take_notices`.
     pub notice_signal: Signal,
-    /// Raised when there is a denial to fetch.
+    /// Raised when a request was denied, see `take_denials`.
     pub denial_signal: Signal,
-    /// Raised when the node becomes ready or stops being ready, has left, or halts.
+    /// Raised when the readiness of the node changes, when `has_left` becomes `true`, and when the node halts.
     pub state_signal: Signal,
 }
 
@@ -198,17 +200,18 @@ struct GeneratedPassword {
 struct NodeCell {
     node: Node,
     rng: Rng,
-    /// Time of the newest step. Threads can get the lock out of the order of their timestamps; this value keeps the
-    /// time of the node from going back.
+    /// Time of the newest step of the node. A thread with an earlier timestamp can get the lock later. Its step then uses
+    /// this value, so that the node's time never goes back.
     latest: Now,
-    /// Upper bound for issued hybrid times. A higher bound is sent to the disk before this one is reached.
+    /// Upper bound for the hybrid times that the node issues. Before the clock reaches this bound, a higher bound is queued
+    /// for the disk.
     ceiling: HybridTime,
     /// Time at which the ceiling was last raised.
     ceiling_raised: Instant,
-    /// Data to load after the state tables.
+    /// Data that is passed to the node once the state tables are loaded. `None` afterwards.
     restoring: Option<start::Restoring>,
     interceptor: Box<dyn Interceptor>,
-    /// Whether the Raft engine has received a staged snapshot and has not yet installed or rejected it.
+    /// Whether the Raft engine has been offered a snapshot from a peer, and has not yet installed or rejected it.
     offered: bool,
 }
 
@@ -217,7 +220,7 @@ struct NodeCell {
 struct Timers {
     node: Option<Instant>,
     sessions: BTreeSet<(Instant, ConnectionId)>,
-    /// Next check of a full disk.
+    /// Time of the next check for free space. Set only while the disk is full.
     probe: Option<Instant>,
     udp: Option<Instant>,
     links: Option<Instant>,
@@ -266,8 +269,8 @@ impl Host {
         lock(&self.halted).clone()
     }
 
-    /// Prepares the node to stop: it transfers its leadership and announces its departure to the peers. `has_left`
-    /// returns `true` when this is done. The duration depends on the peers.
+    /// Prepares the node to stop. The node transfers its leadership and announces its departure to the peers. `has_left`
+    /// returns `true` when this is done; how long that takes depends on the peers.
     pub fn leave(&self, now: Now) {
         self.push_input(node::Input::Leave);
         self.run(now, &[]);
@@ -279,11 +282,12 @@ impl Host {
         self.left.load(std::sync::atomic::Ordering::Relaxed)
     }
 
-    /// Returns the generated password of the first administrator, once. Call this method when the node is ready.
+    /// Returns the generated password of the first administrator. Only the first call can return it, so call this method
+    /// when the node is ready.
     ///
-    /// The password exists only after the first start of a cluster without a configured password, and only on one
-    /// node. If the leader changes during this start, several nodes generate a password, and the first one in the log
-    /// is valid.
+    /// A password is generated only at the first start of a cluster, and only if no password is configured. If the leader
+    /// changes during this start, several nodes generate a password. The password that reaches the Raft log first is valid,
+    /// and only its node returns it.
     #[must_use]
     pub fn take_generated_password(&self) -> Option<String> {
         let GeneratedPassword { text, hash } = lock(&self.generated_password).take()?;

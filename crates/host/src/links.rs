@@ -1,28 +1,29 @@
 //! Links to other nodes.
 //!
-//! A node *dials* every address that its cluster plane wants a link to. It sends its messages on the links that it
-//! dialed, and receives those of a peer on the links that the peer dialed. So two nodes never have to agree on a common
-//! link, and a failure in one direction needs no special handling.
+//! The cluster plane lists the addresses that this node needs links to, and the node *dials* (connects to) each of them. A
+//! node sends its messages on the links that it dialed, and receives the messages of a peer on the link that the peer
+//! dialed. So two nodes never have to agree on a common link, and a failure in one direction needs no special handling.
 //!
 //! ```text
 //!  take_dials ─► connect, prove, introduce ─► link_opened ─► take_frame … ─► link_closed      (dialed by this node)
 //!      accept a connection, prove, introduce ─► accept ─► peer_frame … ─► inbound_closed      (dialed by peers)
 //! ```
 //!
-//! A link has two lanes and is up when both are connected. Frames of a lane arrive in order and without gaps. If a peer
-//! reads a lane too slowly, the whole link is closed.
+//! A link consists of two connections, called lanes: one for urgent messages and one for bulk data. The link is up when
+//! both lanes are connected. The frames of a lane arrive in order and without gaps. If a peer reads a lane too slowly, the
+//! whole link is closed.
 //!
 //! # Duties of the caller
 //!
-//! * Dial the addresses that [`Host::take_dials`] returns: connect both lanes, prove the key that [`Host::peer_key`]
-//!   returns for the given name, then exchange introductions. Complete each dial with `link_opened`, `link_refused` or
-//!   `link_closed`. Close the links that [`Host::take_hangups`] returns. `link_signal` is raised when these calls have
-//!   results.
-//! * Write the frames that [`Host::take_frame`] returns, in order, on each lane. `listen_link` registers a waker for
-//!   them.
-//! * Pass every frame of an accepted connection to [`Host::peer_frame`], in order. After `Flow::Pause`, stop reading
-//!   until [`Host::reading`] allows it. `listen_inbound` registers a waker for this, which is also called when the
-//!   connection must be closed.
+//! * Dial the addresses that [`Host::take_dials`] returns. Connect both lanes, authenticate with the key that
+//!   [`Host::peer_key`] returns for `Dial::key`, and then exchange an `Introduction` with the peer. Complete each dial with
+//!   `link_opened`, `link_refused` or `link_closed`. Close the links that [`Host::take_hangups`] returns. `link_signal` is
+//!   raised when `take_dials` or `take_hangups` has new items.
+//! * Write the frames that [`Host::take_frame`] returns, in order, on each lane. `listen_link` registers a waker that is
+//!   called when there is a new frame.
+//! * Pass every frame of an accepted connection to [`Host::peer_frame`], in order. After `Flow::Pause`, stop reading until
+//!   [`Host::reading`] returns `Reading::Go`. `listen_inbound` registers a waker that is called when reading may continue,
+//!   or when the connection must be closed.
 
 mod counters;
 mod dialer;
@@ -106,9 +107,11 @@ pub(crate) struct Links {
     incoming: Option<IncomingSnapshot>,
     last_incoming: u64,
     counters: Arc<LinkCounters>,
-    /// Cluster secret until the cluster view contains it: from the settings, from the disk, or received for a token.
+    /// Cluster secret to use until the cluster view contains one. It comes from the settings, from the disk, or from a peer
+    /// that accepted this node's join token.
     secret: Option<Secret>,
-    /// Key for dialing; `None` if no secret and no token is known.
+    /// Key with which this node authenticates when it dials. `None` if the node has neither the cluster secret nor a join
+    /// token.
     key: Option<KeyName>,
     bulk_bytes_max: usize,
     dials: Vec<Dial>,
@@ -219,10 +222,11 @@ impl Links {
         Some((lanes.urgent.bytes(), lanes.bulk.bytes()))
     }
 
-    /// Queues a message for a node. Without a link, the message is dropped and counted, because messages may be lost.
+    /// Queues a message for a node. If there is no link to the node, the message is dropped and counted as unsent. This is
+    /// safe because the protocols tolerate lost messages.
     ///
     /// # Errors
-    /// Returns the link if its outbox is full.
+    /// If the outbox is full, returns the id of the link.
     fn queue_message(&mut self, to: NodeId, lane: Lane, queued: QueuedFrame) -> Result<(), LinkId> {
         let Some(link) = self.dialer.link_to(to) else {
             self.counters.unsent();
@@ -259,7 +263,7 @@ impl Links {
 
     fn accept(&mut self, peer: &Introduction, lane: Lane) -> Result<InboundId, AcceptError> {
         let (id, replaced) = self.inbounds.accept(peer, lane)?;
-        // The node is reachable again, so its address is dialed without further backoff.
+        // The peer has just connected, so it is reachable again. Its address is therefore dialed without further backoff.
         self.dialer.expect(&peer.address);
         for inbound in replaced {
             self.close_inbound(inbound);
@@ -272,8 +276,8 @@ impl Links {
         self.inbounds.close(inbound);
     }
 
-    /// Closes connections from nodes that the cluster no longer admits. Such a node dials again, and the refusal then
-    /// gives it the reason.
+    /// Closes connections from nodes that the cluster no longer admits. Such a node dials again, and learns the reason when
+    /// this node refuses the new connection.
     fn review_inbounds(&mut self, view: &cluster::View) {
         for inbound in self.inbounds.unwelcome(|peer| view.admits(peer).is_ok()) {
             self.close_inbound(inbound);
@@ -309,7 +313,8 @@ impl Host {
             is_compressible: frame::is_compressible(message),
         };
         let mut links = lock(&self.links);
-        // Queries may be lost. They must never fill the lane, because that would close the link.
+        // Drops a query if the bulk lane would become more than a quarter full. Losing a query is acceptable, but a full
+        // lane would close the link.
         if matches!(message.payload, PeerPayload::Query(_)) {
             let queued_bytes = links.waiting(to).map_or(0, |(_, bulk)| bulk);
             if queued_bytes + queued.frame.len() > links.bulk_bytes_max / 4 {
@@ -329,7 +334,8 @@ impl Host {
         self.with_links(|links| links.open_snapshot(to));
     }
 
-    /// Sends the content of the read view to a peer, followed by this message of the Raft engine.
+    /// Sends the rows of the read view that `open_snapshot` has opened to a peer. `message`, the Raft message that installs
+    /// the snapshot, follows the rows.
     pub(crate) fn send_snapshot(&self, to: NodeId, through: LogIndex, message: PeerMessage) {
         self.with_links(|links| links.send_snapshot(to, through, message));
     }
@@ -365,7 +371,7 @@ impl Host {
         let bytes = frame.len();
         match frame::decode(&frame)? {
             Frame::Message(message) => {
-                // A message has no other effects, so `with_links` is not needed.
+                // Receiving a message adds nothing to `links.effects`, so `with_links` is not needed.
                 let links = lock(&self.links);
                 let from = links.sender(inbound)?;
                 lock(&self.lanes).push_peer(Input::Peer { from, message }, bytes);
@@ -382,7 +388,7 @@ impl Host {
         }
     }
 
-    /// Resumes reading from peers if the peers' lane has enough room again.
+    /// Resumes reading from peers if the node's queue of peer messages has enough room again.
     pub(crate) fn resume_inbounds(&self) {
         if self.inbounds_paused.load(Ordering::Relaxed) && !lock(&self.lanes).peers_crowded() {
             self.inbounds_paused.store(false, Ordering::Relaxed);
@@ -390,7 +396,7 @@ impl Host {
         }
     }
 
-    /// Changes the links, then processes the effects in order.
+    /// Calls `work` with the locked links, and then carries out the effects that it has queued, in order.
     fn with_links<T>(&self, work: impl FnOnce(&mut Links) -> T) -> T {
         let mut links = lock(&self.links);
         links.key = self.dial_key(&links);

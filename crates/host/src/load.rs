@@ -1,7 +1,7 @@
 //! Load of the node by minute, for `/v1/load`.
 //!
-//! The counters of a node only grow. `server` regularly calls `record_load`, which adds their growth to the current
-//! minute.
+//! The counters of a node are totals since its start. `server` regularly calls `record_load`, which adds their increase
+//! since the previous call to the current minute.
 
 use crate::{Host, mutex::lock};
 use base::Now;
@@ -25,7 +25,8 @@ impl LoadHistory {
         self.totals = totals;
         let minute = unix_ms / 60_000;
         match self.minutes.back_mut() {
-            // The wall clock may have been set back.
+            // The last minute is later than the current one if the wall clock was set back. The growth is then added to the
+            // last minute, too.
             Some(last) if last.minute >= minute => {
                 last.load = last.load.with(growth, u64::saturating_add);
             }
@@ -50,7 +51,8 @@ impl Host {
     /// Adds the load since the last call. `requests` is the number of all requests since the start.
     pub fn record_load(&self, now: Now, requests: u64) {
         let counters = lock(&self.node).node.counters();
-        // Another thread may have queued an input and relied on the holder of the lock to process it.
+        // Processes the queued inputs. Another thread may have queued one while this thread held the node's lock, and
+        // relies on the lock holder to process it.
         self.run(now, &[]);
         let totals = Load {
             registrations: counters.registered,

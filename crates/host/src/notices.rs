@@ -1,4 +1,5 @@
-//! Notices for the server log: those of the node, and changes of other members.
+//! Queue of notices for the server log. A notice is either emitted by the node, or reports a change of another cluster
+//! member.
 
 use crate::{Host, mutex::lock};
 use base::NodeId;
@@ -34,8 +35,8 @@ impl Host {
     }
 }
 
-/// Changes of other members between two views. The first members that a starting node learns of are not reported as
-/// joined.
+/// Changes of other members between two cluster views. If `before` has no voters yet, the node is still starting, and the
+/// new members are not reported as joined.
 fn changes(before: &View, now: &View) -> Vec<(NodeId, MemberNotice)> {
     let knew_voters = before.members.iter().any(|member| member.role == Role::Voter);
     let mut changes = Vec::new();

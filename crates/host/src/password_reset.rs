@@ -1,8 +1,8 @@
 //! Reset of a lost administrator password by anyone who can write the data directory.
 //!
-//! `trine user reset` must not change the log of the node, because the log belongs to the whole cluster. So it leaves a
-//! file in the data directory. The running node proposes the change as if a client had requested it, retries until the
-//! change is applied, and then removes the file.
+//! `trine user reset` must not change the node's Raft log directly, because the log belongs to the whole cluster. So the
+//! command writes a file into the data directory. The running node proposes the change as if a client had requested it,
+//! retries until the change is applied, and then removes the file.
 
 use crate::{BCRYPT_COST, Host, hash_password, mutex::lock};
 use access::{ADMINISTRATOR_ROLE, Change};
@@ -73,7 +73,7 @@ impl Host {
         };
         let request = Request::Access(access::Request::Change(change));
         let input = Input::Request { from: NO_CLIENT, id: RequestId(0), request };
-        // If too many requests wait, the next call tries again.
+        // If the lane is full, the request is dropped, and the next call tries again.
         if lock(&self.lanes).push(input).is_ok() {
             self.run(now, &[]);
         }

@@ -21,9 +21,9 @@ pub struct Probe {
     pub applied: LogIndex,
     /// Voters known to the node.
     pub voters: Vec<NodeId>,
-    /// Nodes with a link.
+    /// Peers to which the node has a link.
     pub peers: Vec<NodeId>,
-    /// Whether the state tables are loaded completely. Otherwise the views are older than `applied`.
+    /// Whether the node has completely loaded its state tables. If `false`, the views are older than `applied`.
     pub whole: bool,
     /// The node's view of the cluster.
     pub cluster: Option<Arc<cluster::View>>,

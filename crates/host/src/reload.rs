@@ -14,7 +14,7 @@ pub struct ReloadRequests {
 }
 
 impl Host {
-    /// Changes whether the status says that clients need a login.
+    /// Sets the flag in the server status that shows whether clients must log in.
     pub fn set_auth(&self, is_required: bool) {
         self.views.set_auth(is_required);
     }

@@ -20,7 +20,7 @@ pub struct Gauges {
     pub applied: LogIndex,
     /// Whether writes are rejected because the disk is full.
     pub disk_full: bool,
-    /// Number of writes without an outcome.
+    /// Number of proposed writes that still wait for their outcome.
     pub proposals_pending: usize,
     /// Numbers of services, instances, clients and subscriptions in the registry.
     pub counts: naming::Counts,
@@ -35,7 +35,8 @@ pub struct Gauges {
     pub uptime: Duration,
     pub node: base::NodeId,
     pub counters: edge::Counters,
-    /// Counts by namespace. Namespaces above the limit are combined in `other`.
+    /// Counts by namespace. If there are more than `NAMESPACES_SHOWN_MAX` namespaces, the rest are combined under the name
+    /// `other`.
     pub namespaces: BTreeMap<Arc<str>, NamespaceCounts>,
     /// Number of pushes and notifications that clients have not acknowledged yet.
     pub pushes_in_flight: usize,
@@ -43,7 +44,7 @@ pub struct Gauges {
     pub streams_bytes: usize,
     pub links: Vec<LinkGauge>,
     pub link_counts: LinkCounts,
-    /// Number of UDP subscriptions that were rejected at a limit.
+    /// Number of UDP subscriptions that were rejected because a limit was reached.
     pub udp_refused: u64,
 }
 
@@ -55,7 +56,7 @@ pub struct LinkGauge {
     pub urgent_bytes: usize,
     /// Bytes that wait on the bulk lane.
     pub bulk_bytes: usize,
-    /// Time since the registries of both nodes were last equal; `None` if they have not been yet.
+    /// Time since the registries of this node and the peer were last equal. `None` if they have never been equal.
     pub registry_agreed_ago: Option<Duration>,
     /// Number of registry records that still have to be sent to the peer.
     pub registry_unsent: usize,
@@ -75,7 +76,7 @@ pub struct NamespaceCounts {
 }
 
 impl Host {
-    /// Whether this access token allows reading the metrics. This needs read permission for the server.
+    /// Whether this access token allows reading the metrics. The token needs read permission on `Resource::Server`.
     #[must_use]
     pub fn may_scrape(&self, now: Now, token: &str) -> bool {
         let access = self.views.access();
@@ -105,7 +106,8 @@ impl Host {
             let links = links.collect();
             (status, links)
         };
-        // Another thread may have queued an input and relied on the holder of the lock to process it.
+        // Processes the queued inputs. Another thread may have queued one while this thread held the node's lock, and
+        // relies on the lock holder to process it.
         self.run(now, &[]);
         Gauges {
             ready: self.is_ready(),

@@ -1,11 +1,11 @@
 //! Client connections and their sessions.
 //!
-//! A [`Connection`] is the transport side of a client. It contains the data that waits to be sent. Each edge that the
-//! client uses has a session on the connection, which begins with the first request for this edge. So a browser or a
-//! proxy can use several edges over one connection. The node knows each session under an id of its own, and sends
+//! A [`Connection`] is the transport side of a client. It contains the data that waits to be sent. The connection has one
+//! session for each edge (client protocol) that the client uses, created at the first request for that edge. So a browser
+//! or a proxy can use several edges over one connection. Each session has its own `ConnectionId`, and the node sends
 //! replies and notifications only to the session that requested them.
 //!
-//! A new edge needs an implementation of [`slot::HostedSession`], and a place in [`slot::Sessions`].
+//! A new edge needs an implementation of [`slot::HostedSession`], and a field in [`slot::Sessions`].
 
 mod clients;
 mod connection;

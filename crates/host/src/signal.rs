@@ -1,4 +1,5 @@
-//! Notifies the owner of the host about new items, through a waker that the owner has registered.
+//! Signals, by which the host wakes its caller (`server` or `sim`) when a queue has new items. The caller registers a waker
+//! for each signal.
 
 use std::{
     sync::{Mutex, PoisonError},

@@ -47,9 +47,9 @@ pub struct ClusterSettings {
     pub expect: Option<u32>,
     /// Cluster secret; `None` to use the one on disk.
     pub secret: Option<Secret>,
-    /// Token to prove while the secret is not known yet.
+    /// Join token with which this node authenticates until it has received the cluster secret.
     pub token: Option<JoinToken>,
-    /// Whether this node runs the cache, unless another one does.
+    /// Whether this node may run the Redis-compatible cache. It does so only if no other node already runs the cache.
     pub cache: bool,
 }
 
@@ -91,7 +91,7 @@ pub enum StartError {
     Cluster(#[from] cluster::Error),
 }
 
-/// Data to load after the state tables.
+/// Data that is passed to the node once the state tables are loaded.
 pub(crate) struct Restoring {
     warm_start: Vec<Vec<u8>>,
 }
@@ -112,8 +112,9 @@ impl NodeCell {
 }
 
 impl Host {
-    /// Opens the disk and creates the node. The caller then runs the disk jobs. The node is ready, as `is_ready` shows,
-    /// when it has loaded its tables, replayed its log and, at the first start, written its secrets to the log.
+    /// Opens the disk and creates the node. The caller must then run the disk jobs. The node becomes ready (`is_ready`)
+    /// when it has loaded its state tables and replayed its Raft log. At the first start, it must also write its secrets to
+    /// the log.
     ///
     /// # Errors
     /// If the disk cannot be used or the settings are invalid.
@@ -259,8 +260,9 @@ fn make_views(
     ViewStore::new(id, boot, Credentials::new(key), rendered_bytes_max, server)
 }
 
-/// Returns the start time of this generation, which is later than all times of earlier ones, and the ceiling of its
-/// times. Persists the ceiling before any time is used, so that no later generation issues the same times.
+/// Returns two hybrid times: the start time of this run of the node, and the ceiling, which is an upper bound for the times
+/// that this run issues. The start time is later than all times of earlier runs. The ceiling is persisted before any time
+/// is issued, so that no later run issues the same times.
 fn start_clock(
     worker: &mut DiskWorker,
     now: Now,
@@ -274,22 +276,24 @@ fn start_clock(
     Ok((boot, ceiling))
 }
 
-/// Distance between wall time and the persisted ceiling of the clock. After a restart, new versions of service lists may
-/// be in the future by this much.
+/// Number of milliseconds by which the persisted ceiling of the hybrid clock is ahead of the wall clock. The versions of
+/// service lists are hybrid times, so after a restart they may be this far in the future.
 pub(crate) const CLOCK_AHEAD_MS: u64 = 10_000;
 
 /// If the hybrid clock reaches its ceiling again within this time, it is following a peer whose clock is ahead.
 pub(crate) const CLOCK_RUNS: Duration = Duration::from_secs(5);
 
-/// Ceiling to persist for a hybrid clock that has reached `reached`. The ceiling is some seconds after wall time, so
-/// that it is rarely written. If the clock is further ahead than that, the ceiling is only one second after `reached`:
-/// such a clock hardly advances, and restarts must not push it further ahead.
+/// Returns the ceiling to persist when the hybrid clock is at `reached`. Normally, the ceiling is `CLOCK_AHEAD_MS` after
+/// the wall clock, so that it rarely has to be written. If the hybrid clock is already further ahead, the ceiling is only
+/// one second after `reached`. A small margin suffices then, because such a clock hardly advances; a larger margin would
+/// push the clock further ahead at each restart.
 pub(crate) fn clock_ceiling(reached: HybridTime, now: Now) -> HybridTime {
     let ahead = now.unix_ms.saturating_add(CLOCK_AHEAD_MS);
     HybridTime::from_unix_ms(ahead.max(reached.unix_ms() + 1_000))
 }
 
-/// Generates a password with 100 bits of entropy: 20 characters from an alphabet without characters that look alike.
+/// Generates a password of 20 random characters, which gives 100 bits of entropy. The alphabet omits characters that look
+/// alike.
 #[must_use]
 pub fn password(rng: &mut Rng) -> String {
     const ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";

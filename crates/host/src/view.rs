@@ -1,5 +1,5 @@
-//! Store of the views that sessions read without the node's lock. Each view is immutable and replaced as a whole. Locks
-//! are held only while a pointer is copied, or for short pieces of a search.
+//! Store of the views that sessions read without the node's lock. Each view is immutable and replaced as a whole. The
+//! store's own locks are held only briefly: to copy a pointer, or to read one batch of entries during a search.
 
 mod credentials;
 mod dns_registry;
@@ -38,8 +38,8 @@ type ServiceNames = BTreeMap<(Arc<str>, Arc<str>), BTreeSet<Arc<str>>>;
 pub(crate) struct ViewStore {
     node: NodeId,
     services: RwLock<BTreeMap<ServiceKey, Arc<ServiceView>>>,
-    /// Past changes of `services`. Locked before `services`, so that a reader sees the changes that belong to the
-    /// current lists.
+    /// Past changes of `services`. This lock is taken before that of `services`, so that a reader sees changes and current
+    /// lists that are consistent with each other.
     past_lists: Mutex<PastLists>,
     names: RwLock<ServiceNames>,
     configs: RwLock<BTreeMap<ConfigKey, Arc<Entry>>>,
@@ -68,7 +68,8 @@ pub(crate) struct ServerFacts {
 }
 
 impl ServerFacts {
-    /// `clock_high_water` is the greatest time of earlier runs with the same disk.
+    /// Creates the facts. `clock_high_water` is the upper bound of the hybrid times of earlier runs with this disk, and is
+    /// zero at the first start.
     pub(crate) fn new(
         settings: &Settings,
         connections: Arc<AtomicUsize>,
@@ -120,8 +121,8 @@ impl ViewStore {
             switches: RwLock::default(),
             cluster: RwLock::default(),
             draining: AtomicBool::new(false),
-            // This must exceed every version of earlier generations, because SDKs ignore lists that look older than
-            // theirs.
+            // Starts at the boot time, which exceeds all list versions of earlier runs. This is necessary because an SDK
+            // ignores a service list whose version is older than that of its current list.
             last_version: AtomicU64::new(boot.unix_ms()),
             rendered: RenderedBytes::new(rendered_bytes_max),
             credentials,
@@ -233,8 +234,9 @@ impl ViewStore {
         *read(&self.read_status)
     }
 
-    /// Counts by namespace. The first `len_max` namespaces by name are separate, the others are combined in `other`.
-    /// The lock is released between pieces, so that views can be replaced.
+    /// Numbers of services, instances and configs by namespace. The first `len_max` namespaces in alphabetical order are
+    /// listed separately, and the rest are combined under the name `other`. The services are read in batches, and the lock
+    /// is released in between, so that views can be replaced.
     pub(crate) fn namespaces(&self, len_max: usize) -> BTreeMap<Arc<str>, NamespaceCounts> {
         let mut all: BTreeMap<Arc<str>, NamespaceCounts> = BTreeMap::new();
         for (namespace, configs) in read(&self.config_counts).iter().filter(|(_, n)| **n > 0) {

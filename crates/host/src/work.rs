@@ -1,5 +1,5 @@
-//! Jobs for worker threads: bcrypt, config archives, comparisons of configs, parts of backups and reads for other nodes,
-//! which take up to tens of milliseconds each.
+//! Jobs for worker threads: bcrypt, config archives, comparisons of configs, parts of backups, and reads that other nodes
+//! have forwarded. Each job can take tens of milliseconds.
 
 use base::{ConnectionId, Instant, NodeId, RequestId};
 use bytes::Bytes;
@@ -11,15 +11,15 @@ use std::{
     sync::Arc,
 };
 
-/// Default maximum number of jobs per client address that wait for a worker. Further ones are rejected as overloaded.
-/// At 60 ms per job, the last one waits four seconds for a single worker.
+/// Default maximum number of jobs per client address that wait for a worker. Further jobs are rejected as overloaded. With
+/// one worker and 60 ms per job, the last job of a full queue waits about four seconds.
 pub const WORK_LEN_MAX: usize = 64;
 
 /// Default cost of new bcrypt hashes, about 60 ms each.
 pub const BCRYPT_COST: u32 = 10;
 
-/// A hash with the cost [`BCRYPT_COST`]. It is checked for unknown users, so that their logins take as long as those of
-/// known users. The result is ignored.
+/// Dummy hash with the cost [`BCRYPT_COST`]. If a user does not exist, the password is checked against this hash and the
+/// result is ignored. So a login takes equally long for known and unknown users.
 const NO_PASSWORD: &str = "$2b$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy";
 
 /// A job for a worker thread. `server` has one worker for every two cores.
@@ -56,7 +56,8 @@ pub(crate) struct RequestedRead {
     pub(crate) received: Instant,
 }
 
-/// Queued jobs. Client addresses take turns, so a flood from one address only delays itself.
+/// Queued jobs, with one queue per client address. The queues are served round-robin, so a flood of jobs from one address
+/// delays only that address.
 #[derive(Debug)]
 pub(crate) struct WorkQueue {
     len_max: usize,

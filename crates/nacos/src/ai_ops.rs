@@ -1,7 +1,7 @@
 //! Operations on the AI registry of Nacos 3: MCP servers and skills.
 //!
-//! The AI registry has no plane of its own. Its data are ordinary configs and services, so replication, history,
-//! backups and permissions apply to them as to any others.
+//! The AI registry has no plane of its own. Its data are ordinary configs and services, so replication, history, backups and
+//! permissions work as for any other config or service.
 
 mod capabilities;
 mod commit;

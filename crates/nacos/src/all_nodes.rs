@@ -12,7 +12,8 @@ use edge::{NodeRead, NodeResponse};
 use form_urlencoded::{Serializer, byte_serialize};
 use serde::{Deserialize, de::DeserializeOwned};
 
-/// Header with the nodes whose clients are missing in a list. The formats of Nacos have no field for them.
+/// Response header that lists the nodes that sent no list, so their clients are missing. Nacos's response formats have no
+/// field for this information.
 const SILENT_HEADER: &str = "x-trine-silent";
 
 /// Part of one node: the envelope of Nacos, or a list of Trine's own API.
@@ -59,13 +60,13 @@ pub(crate) fn data<T: DeserializeOwned>(response: &NodeResponse) -> Option<T> {
     (response.status == 200).then_some(part.data)
 }
 
-/// Creates the response from the items of all nodes, and names the nodes that have sent no list.
+/// Merges the items of all nodes into one response. Nodes that sent no valid list are reported in `SILENT_HEADER`.
 pub(crate) fn respond<List: DeserializeOwned + IntoIterator>(
     mut responses: Vec<(NodeId, NodeResponse)>,
     mut silent: Vec<NodeId>,
     encode: impl FnOnce(Vec<List::Item>) -> Response,
 ) -> Step {
-    // The result must not depend on the node that merges the lists.
+    // Sorts by node, so that every node merges the lists into the same result.
     responses.sort_by_key(|(node, _)| *node);
     let mut all = Vec::new();
     for (node, response) in responses {

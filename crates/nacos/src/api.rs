@@ -22,7 +22,7 @@ impl Api {
         self != Self::BeforeV3
     }
 
-    /// Selects one of two spellings of a name.
+    /// Returns the argument `v3` for the APIs of v3, and `before_v3` for the older APIs.
     pub(crate) fn name(self, before_v3: &'static str, v3: &'static str) -> &'static str {
         if self.is_v3() { v3 } else { before_v3 }
     }

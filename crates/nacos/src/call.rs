@@ -18,7 +18,8 @@ use edge::{
 use http::StatusCode;
 use std::{net::IpAddr, sync::Arc};
 
-/// Number of instances of a denied batch that are reported. Clients repeat denied batches.
+/// Maximum number of instances that are reported for a denied batch registration. There is a limit because clients retry
+/// denied batches.
 const DENIED_PER_BATCH: usize = 10;
 
 /// Request that is not answered yet.
@@ -34,16 +35,16 @@ pub(crate) struct Call {
     /// Check of the password that came with this request.
     check: Option<PasswordCheck>,
     principal: Principal,
-    /// SDK or program of an HTTP client. Only known while clients are warned.
+    /// User agent of an HTTP client. It is only recorded under `Login::Warn`; otherwise it is empty.
     pub(crate) agent: Arc<str>,
-    /// Set if a required login would refuse the call. The session takes it.
+    /// Set if the call was admitted only because the login mode is `Login::Warn`. The session reports it as a `Metric`.
     pub(crate) admitted: Option<AdmittedRequest>,
     /// Tag of the client, for gray versions of configs.
     tag: Option<Arc<str>>,
     read_options: ReadOptions,
     /// Freshness of the views that a read used; part of the response.
     pub(crate) freshness: Option<Freshness>,
-    /// Latest time for the response, if the operation holds it, as a long poll does.
+    /// Deadline for the response. Only set while the operation holds back its response, as a long poll does.
     pub(crate) due: Option<Instant>,
 }
 
@@ -52,7 +53,7 @@ pub(crate) struct Call {
 pub(crate) struct ReadOptions {
     /// Requested consistency level; `None` means the default of the operation.
     pub(crate) consistency: Option<Consistency>,
-    /// Last log index that the client has seen, on this connection or according to its own header.
+    /// Highest log index that the client has seen, either in responses on this connection or as sent in `x-trine-index`.
     pub(crate) seen: LogIndex,
 }
 
@@ -105,13 +106,13 @@ impl Call {
         }
     }
 
-    /// Whether the operation holds its response until a change.
+    /// Whether the operation holds back its response while it waits for a config change.
     pub(crate) fn is_held(&self) -> bool {
         self.due.is_some()
     }
 
-    /// Whether the operation accepts config changes. It does so as soon as it has requested to listen, because a change
-    /// can arrive before the plane's confirmation.
+    /// Whether this call is a running long poll, which must be notified of config changes. This is true as soon as the listen
+    /// request is sent, because a change can arrive before the config plane confirms that request.
     pub(crate) fn accepts_config_changes(&self) -> bool {
         self.state == CallState::Running && matches!(self.operation, Operation::LongPoll(_))
     }
@@ -150,7 +151,7 @@ impl Call {
         self.admit(session, step)
     }
 
-    /// Continues a denied call if missing logins only cause warnings, and [`Principal::Guest`] may make the call.
+    /// Lets a denied call continue as [`Principal::Guest`] if the login mode is `Login::Warn` and guests may make the call.
     fn admit(&mut self, session: &mut SessionContext<'_>, step: Step) -> Step {
         let Step::Fail(error) = step else { return step };
         let (Some(why), Login::Warn) = (error.denial, session.facts.login) else {
@@ -164,7 +165,8 @@ impl Call {
         self.ensure_freshness(session)
     }
 
-    /// Purpose of a call that has not started and that [`Principal::Guest`] may make.
+    /// Describes the call for the warning about its missing login, such as `read configs`. Returns `None` if the operation
+    /// has already started, or if [`Principal::Guest`] may not make the call.
     fn purpose_of_guest(&self, session: &SessionContext<'_>) -> Option<&'static str> {
         let Requirement::Permission { action, resources, .. } = &self.requirement else {
             return None;
@@ -288,7 +290,7 @@ impl Call {
         DeniedRequest::new(why, user, &address, &self.transport.request_name())
     }
 
-    /// Instances that the call registers. Of a batch, only the first ones.
+    /// Instances that the call tries to register. For a batch, only the first `DENIED_PER_BATCH` are returned.
     pub(crate) fn registered_instances(&self) -> Vec<DeniedInstance> {
         let (service, instances) = match &self.operation {
             Operation::Register(Register { service, instance })
@@ -390,7 +392,7 @@ fn is_for_registry(resources: &[Resource]) -> bool {
     matches!(resources.first(), Some(Resource::Service { .. }))
 }
 
-/// Address of the client: as reported by a proxy, else the remote end of the connection.
+/// Address of the client: the address that a proxy reported, or else the remote end of the connection.
 pub(crate) fn client_ip(facts: &Facts, forwarded: Option<IpAddr>) -> IpAddr {
     forwarded.unwrap_or(facts.remote.ip()).to_canonical()
 }

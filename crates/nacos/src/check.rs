@@ -1,6 +1,6 @@
 //! The parameter filter: checks the length and characters of names, and answers with Nacos's texts.
 //!
-//! It runs before all other checks, on every parameter that is present. Absent parameters pass.
+//! The filter runs before all other checks, on every parameter that is present. Absent parameters pass.
 
 use crate::error::{ApiError, ErrorCode};
 use base::Limit;
@@ -71,10 +71,10 @@ pub(crate) fn metadata_too_long(chars_max: usize) -> ApiError {
     ApiError::filter(text).at_limit(Limit::InstanceMetadata)
 }
 
-/// Checks a weight. Valid ones are between 0 and 10 000, so they can be compared and summed.
+/// Checks that a weight is between 0 and 10 000. This excludes NaN and infinity, so weights can be compared and summed.
 pub(crate) fn weight(value: f64) -> Result<f64, ApiError> {
     if (0.0..=10_000.0).contains(&value) {
-        // Minus zero would be encoded as `-0.0`.
+        // `abs` turns minus zero into zero, because minus zero would be encoded as `-0.0`.
         Ok(value.abs())
     } else {
         Err(ApiError::plain("instance format invalid: The weights range from 0.0 to 10000.0")

@@ -10,12 +10,12 @@ use edge::Views;
 use naming::ServiceKey;
 use std::sync::Arc;
 
-/// Long-lived part of a session.
+/// Part of a session that outlives single requests.
 #[derive(Debug, Default)]
 pub(crate) struct Client {
     /// Whether the client completed its setup on the stream.
     pub(crate) registered: bool,
-    /// Number of open streams. Only the newest one is used, and SDKs open only one.
+    /// Number of open gRPC streams. SDKs open only one; if there are several, only the newest stream is used.
     pub(crate) streams: u32,
     /// Name and version of the SDK from the setup, e.g. `Nacos-Rust-Client:0.8.0`.
     pub(crate) agent: Arc<str>,
@@ -34,7 +34,7 @@ pub(crate) struct Client {
     pub(crate) lock_waits: LockWaits,
     /// Whether the client's locks are released when the connection closes.
     pub(crate) ends_locks: bool,
-    /// UDP subscription requested by the running operation, for the node's `UdpSession`.
+    /// UDP subscription that the running operation requested. The session passes it on to the node's `UdpSession`.
     pub(crate) udp: Option<UdpSubscription>,
     /// Id of the last request sent on the stream.
     last_request_id: u64,

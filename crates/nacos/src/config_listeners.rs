@@ -1,7 +1,8 @@
-//! Config change notifications over gRPC. There is one listener per key and spelling of its tenant.
+//! Config change notifications over gRPC. A client can spell the tenant (namespace) of a key in several ways, such as empty
+//! or `public`. Each spelling has its own listener.
 //!
-//! A notification has no content; the client queries the config when it receives one. So a lost notification is
-//! simply repeated, and several changes during an unconfirmed notification cause only one more.
+//! A notification has no content; the client queries the config when it receives one. So a lost notification is simply
+//! repeated, and several changes during an unconfirmed notification cause only one further notification.
 
 use crate::{Payload, response};
 use base::{Duration, Instant, Now};
@@ -14,16 +15,18 @@ use std::{
 
 /// Time after which an unconfirmed notification counts as lost.
 pub(crate) const NOTIFY_ACK_TIMEOUT: Duration = Duration::from_secs(3);
-/// Delay before the next attempt, multiplied by the number of attempts made.
+/// Base delay before the next attempt. The actual delay is this value times the number of attempts made.
 pub(crate) const NOTIFY_RETRY_DELAY: Duration = Duration::from_secs(2);
-/// Maximum number of attempts. Then the client finds the change in its own comparison, which SDKs repeat every few
-/// minutes. The Go SDK never confirms keys that it has forgotten.
+/// Maximum number of attempts per notification. After the last attempt, the client finds the change by its own md5
+/// comparison, which SDKs repeat every few minutes. The limit is needed because the Go SDK never confirms notifications for
+/// keys that it has forgotten.
 pub(crate) const NOTIFY_ATTEMPTS_MAX: u32 = 5;
 
-/// Config key, and its tenant as the client wrote it. Empty means absent.
+/// Config key, and its tenant as the client wrote it. The tenant is empty if the client sent none.
 type ClientKey = (ConfigKey, Arc<str>);
 
-/// All configs that a connection listens to. The cost of a step depends on the number of changes, not of keys:
+/// All configs that a connection listens to. Three indexes over the listeners `l` make the cost of a step depend on the
+/// number of changes, not on the number of keys:
 ///
 /// * `ready` = { l | l is pending ∧ nothing in flight ∧ no delay }
 /// * `in_flight` = { request → l | l.sent has this request id }
@@ -34,7 +37,7 @@ pub(crate) struct ConfigListeners {
     ready: BTreeSet<ClientKey>,
     in_flight: BTreeMap<u64, ClientKey>,
     timers: BTreeSet<(Instant, ClientKey)>,
-    /// Notifications that were not confirmed in time, since this count was last read.
+    /// Number of notifications that were not confirmed in time. The session resets the count when it reads it.
     pub(crate) lost_count: u32,
 }
 
@@ -69,7 +72,7 @@ impl ConfigListeners {
         self.keys.entry(key).or_default().entry(tenant).or_default();
     }
 
-    /// Removes one spelling of a key. Returns whether it was the last one of this key.
+    /// Removes the listener for `key` with this spelling of the tenant. Returns whether it was the last listener of `key`.
     pub(crate) fn remove(&mut self, key: &ConfigKey, tenant: &str) -> bool {
         let Some(listeners) = self.keys.get_mut(key) else { return false };
         if let Some((tenant, listener)) = listeners.remove_entry(tenant) {
@@ -94,7 +97,7 @@ impl ConfigListeners {
         }
     }
 
-    /// Processes a confirmation. Returns the time since the notification was sent, if it was in flight.
+    /// Processes a confirmation. Returns the time since the notification was sent, or `None` if `request` is not in flight.
     pub(crate) fn acknowledge(&mut self, now: Instant, request: u64) -> Option<Duration> {
         let key = self.in_flight.get(&request)?.clone();
         let mut due = now;

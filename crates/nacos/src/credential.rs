@@ -1,4 +1,4 @@
-//! Credential of a request: the token or password, in all places where Nacos clients put it.
+//! Reads the credential of a request, a token or a password, from any of the places where Nacos clients put it.
 
 use crate::{Payload, form::Form};
 use access::Principal;

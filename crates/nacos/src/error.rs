@@ -1,4 +1,5 @@
-//! Errors of requests, independent of the protocol. Nacos words the same error differently per protocol and layer.
+//! Errors of requests, independent of the protocol. In Nacos, the text of an error depends on the protocol and on the layer
+//! that reports it.
 
 use access::Denial;
 use base::Limit;
@@ -14,9 +15,9 @@ pub(crate) struct ApiError {
     pub(crate) status: StatusCode,
     /// `errorCode` over gRPC.
     pub(crate) grpc_code: u16,
-    /// Message for people.
+    /// Human-readable message.
     pub(crate) text: Cow<'static, str>,
-    /// Error code for responses with an envelope. If it is `None`, the status determines the code.
+    /// Error code for responses in the JSON envelope of v2 and v3. If it is `None`, `status` determines the code.
     pub(crate) code: Option<ErrorCode>,
     /// Name and Java type of a missing parameter.
     pub(crate) missing: Option<(String, String)>,
@@ -152,19 +153,19 @@ impl ApiError {
         Self::new(ErrorFormat::Plain, StatusCode::NOT_FOUND, 404, text)
     }
 
-    /// A parameter is missing or empty, in the HTTP format of the registry.
+    /// Error for a missing or empty parameter, with the text that Nacos's registry uses over HTTP.
     pub(crate) fn required(name: &str) -> Self {
         let missing = Some((name.to_owned(), "String".to_owned()));
         Self { missing, ..Self::plain(format!("Param '{name}' is required.")) }
     }
 
-    /// A parameter is missing, in the HTTP format of the config center. The status is 500 as in official 2.5.1,
-    /// because clients depend on it.
+    /// Error for a missing parameter, with the text that Nacos's config center uses over HTTP. The status is 500, as in
+    /// official Nacos 2.5.1, because clients depend on this status.
     pub(crate) fn missing(name: &str) -> Self {
         Self::missing_of(name, "String")
     }
 
-    /// As `missing`, for a parameter that is not a string.
+    /// Like `missing`, for a parameter whose Java type `kind` is not `String`.
     pub(crate) fn missing_of(name: &str, kind: &str) -> Self {
         let text = format!(
             "Required request parameter &#39;{name}&#39; for method parameter type {kind} is not present"
@@ -191,7 +192,7 @@ impl ApiError {
         Self::new(ErrorFormat::Framework, StatusCode::NOT_IMPLEMENTED, 501, text)
     }
 
-    /// The body is not the JSON that its type requires.
+    /// The body is not valid JSON, or does not fit the type of the request.
     pub(crate) fn deserialize() -> Self {
         let text = "errCode: 101, errMsg: Nacos deserialize failed.  ";
         Self::new(

@@ -1,4 +1,4 @@
-//! Text filter for searches. Nacos calls a search with `*` "blur", and one without "accurate".
+//! Text filter for searches. Nacos calls a search with the wildcard `*` "blur", and an exact search "accurate".
 
 /// Search pattern with the rules of Nacos. An empty pattern matches every text.
 #[derive(Clone, Debug, Default)]
@@ -10,7 +10,7 @@ pub(crate) struct Filter {
 
 impl Filter {
     pub(crate) fn blurred(pattern: &str) -> Self {
-        // Several stars in a row mean the same as one, but each would cost time for every text.
+        // Collapses consecutive `*` into one. The meaning stays the same, and each extra `*` would slow down every match.
         let (mut pattern, mut previous) = (pattern.to_owned(), ' ');
         pattern.retain(|next| std::mem::replace(&mut previous, next) != '*' || next != '*');
         Self { pattern, blurred: true }
@@ -35,7 +35,8 @@ impl Filter {
         if !blurred {
             return pattern == text;
         }
-        // At least every second character of the pattern must occur in the text. So the work depends only on the text.
+        // A pattern has no consecutive `*`, so one that is more than about twice as long as the text cannot match. Checking
+        // this first bounds the work by the length of the text.
         pattern.len() <= 2 * text.len() + 1 && base::matches_pattern(pattern, text)
     }
 }

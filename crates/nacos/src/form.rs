@@ -1,4 +1,4 @@
-//! Parameters of an HTTP request. The query and the form body are one list, whatever the verb.
+//! Parameters of an HTTP request. Parameters from the query and from the form body are merged, for every HTTP method.
 
 use crate::{
     api::Api,
@@ -17,15 +17,15 @@ use std::{collections::BTreeMap, sync::Arc};
 
 type Metadata = BTreeMap<Arc<str>, Arc<str>>;
 
-/// Group of requests that have none, as in Nacos.
+/// Group that applies if a request specifies no group, as in Nacos.
 pub(crate) const DEFAULT_GROUP: &str = "DEFAULT_GROUP";
-/// Cluster name of requests that have none, as in Nacos.
+/// Cluster name that applies if a request specifies no cluster name, as in Nacos.
 pub(crate) const DEFAULT_CLUSTER: &str = "DEFAULT";
 /// Maximum number of parameters in one request.
 pub(crate) const PARAMETERS_MAX: usize = 1_000;
 /// Default number of entries per page in all lists of v3.
 const V3_PAGE_SIZE_DEFAULT: usize = 100;
-/// Part of a multipart form that contains the archive of an import.
+/// Name of the multipart field that contains an uploaded archive.
 pub(crate) const ARCHIVE_PART: &str = "file";
 
 /// Parameters, headers and body of one request.
@@ -67,7 +67,7 @@ impl Form {
         self.get(name).map(str::trim).filter(|value| !value.is_empty())
     }
 
-    /// Like `non_blank`, for a parameter without which the request is refused.
+    /// Like `non_blank`, but returns an error if the parameter is absent or blank.
     pub(crate) fn required(&self, name: &str) -> Result<&str, ApiError> {
         self.non_blank(name).ok_or_else(|| ApiError::missing(name))
     }
@@ -105,8 +105,9 @@ impl Form {
         })
     }
 
-    /// Applies the parameter filter to all known parameters. A config search with `search=blur` has patterns instead
-    /// of names. They can contain any characters; those that no name contains simply match nothing.
+    /// Checks the length and characters of all known parameters (see `check`). In a config search with `search=blur`, the
+    /// namespace, data id and group are not checked, because they are patterns. A pattern with illegal characters simply
+    /// matches nothing.
     pub(crate) fn filter(&self, reads_configs: bool) -> Result<(), ApiError> {
         if !reads_configs || self.non_blank("search") != Some("blur") {
             for name in ["namespaceId", "tenant"] {
@@ -126,7 +127,8 @@ impl Form {
         if let Some(port) = self.non_blank("port") {
             check::port(port.parse().ok())?;
         }
-        // Operations on several clusters accept a list, even as `clusterName`. Operations on one use `cluster_name`.
+        // Each value is checked as a list, because some operations accept several clusters, even in `clusterName`. Operations
+        // on a single cluster check the whole value again in `cluster_name`.
         for name in ["clusterName", "cluster", "clusters"] {
             self.joined(name).split(',').map(str::trim).try_for_each(check::cluster)?;
         }
@@ -148,7 +150,8 @@ impl Form {
         })
     }
 
-    /// Group from the service name, else from `groupName`, else the default.
+    /// Returns `group_of_name` (the group part of a service name) if it is not empty, else the parameter `groupName`, else
+    /// the default group.
     pub(crate) fn group(&self, group_of_name: Option<&str>) -> Arc<str> {
         group_of_name
             .filter(|group| !group.is_empty())
@@ -172,7 +175,7 @@ impl Form {
         Ok(name.into())
     }
 
-    /// Page from `pageNo` and `pageSize`. `size_default` applies before v3.
+    /// Reads the page from `pageNo` and `pageSize`. `size_default` is the default page size of v1 and v2; v3 has its own.
     pub(crate) fn paging(&self, size_default: usize, size_max: usize) -> Result<Paging, ApiError> {
         let size_default = if self.api.is_v3() { V3_PAGE_SIZE_DEFAULT } else { size_default };
         let number = |name, default| match self.non_blank(name).map(str::parse::<i64>) {
@@ -229,7 +232,7 @@ fn read_pairs(parameters: &mut Vec<(String, String)>, bytes: &[u8]) -> Result<()
     for (name, value) in form_urlencoded::parse(bytes) {
         add(parameters, name.into_owned(), value.into_owned())?;
     }
-    // The decoder replaces invalid UTF-8 by U+FFFD. Reject it, because content must not change silently.
+    // Rejects invalid UTF-8, because the decoder has replaced it by U+FFFD and content must not change silently.
     let replaced = parameters.iter().any(|(n, v)| n.contains('\u{fffd}') || v.contains('\u{fffd}'));
     if replaced && !contains_replacement(bytes) {
         return Err(not_utf8());
@@ -237,8 +240,8 @@ fn read_pairs(parameters: &mut Vec<(String, String)>, bytes: &[u8]) -> Result<()
     Ok(())
 }
 
-/// Adds the parts of a multipart form. Files are parameters too, except the archive of an import: it need not be
-/// text, and the import reads it from the body.
+/// Adds the parts of a multipart form as parameters, including files. Skips `ARCHIVE_PART`, because an archive is binary; the
+/// operation reads the archive from the body.
 fn read_parts(
     parameters: &mut Vec<(String, String)>,
     content_type: &str,
@@ -253,7 +256,7 @@ fn read_parts(
     Ok(())
 }
 
-/// Whether the sender itself wrote U+FFFD.
+/// Whether the raw `bytes` contain U+FFFD, literally or percent-encoded, before they are decoded.
 fn contains_replacement(bytes: &[u8]) -> bool {
     bytes.windows(3).any(|w| w == "\u{fffd}".as_bytes())
         || bytes.windows(9).any(|w| w.eq_ignore_ascii_case(b"%ef%bf%bd"))
@@ -267,7 +270,7 @@ pub(crate) fn split_grouped(text: &str) -> (Option<&str>, &str) {
     }
 }
 
-/// Canonical id of a namespace: all names of the public namespace become one.
+/// Canonical id of a namespace. Every spelling of the public namespace becomes `PUBLIC_NAMESPACE`.
 pub(crate) fn canonical(namespace: Option<&str>) -> Arc<str> {
     let id = namespace.unwrap_or_default().trim();
     if means_public(id) { PUBLIC_NAMESPACE.into() } else { id.into() }
@@ -289,7 +292,7 @@ pub(crate) fn metadata(text: &str) -> Result<Metadata, ApiError> {
     #[serde(transparent)]
     struct Texts(#[serde(deserialize_with = "json::texts")] Metadata);
     if text.chars().count() > check::METADATA_CHARS_MAX * 8 {
-        // Too long even if every character is a JSON escape.
+        // Rejects the text before parsing: it exceeds the limit even if every character is written as a JSON escape.
         return Err(check::metadata_too_long(check::METADATA_CHARS_MAX));
     }
     let map = if text.trim_start().starts_with('{') {

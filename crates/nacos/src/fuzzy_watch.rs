@@ -1,8 +1,9 @@
 //! Fuzzy watches: keep a client informed of the configs or services whose names match a pattern.
 //!
-//! Each watch compares the existing names with those that the client holds, and sends the difference. The client holds
-//! the names that it confirmed or listed when the watch began. So a lost message is repeated, a name that exists only
-//! briefly may never be sent, and a returning client only receives the changes since its last connection.
+//! Each watch compares the existing names with the names that the client holds, and sends the difference. The client "holds"
+//! a name if it listed the name in its watch request or has confirmed a message that added it. So a lost message is repeated,
+//! a name that exists only briefly may never be sent, and a returning client only receives the changes since its last
+//! connection.
 //!
 //! New names are sent in batches, as in Nacos. Each removed name has its own message, because the official client
 //! only accepts additions in batches.
@@ -21,29 +22,29 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum number of names per pattern, as in Nacos. Further names are not sent, and the response to the watch says
-/// so.
+/// Maximum number of names per pattern, as in Nacos. Further names are not sent, and the response to the watch request
+/// reports that the limit was exceeded.
 pub(crate) const WATCHED_NAMES_MAX: usize = 500;
-/// Maximum number of names that a client can claim to hold: twice the number that it can have received.
+/// Maximum number of already known names that a client can list in a watch request. It is twice `WATCHED_NAMES_MAX`.
 pub(crate) const HELD_NAMES_MAX: usize = 2 * WATCHED_NAMES_MAX;
 /// Maximum number of unconfirmed messages per pattern.
 pub(crate) const MESSAGES_MAX: usize = 20;
-/// Time to confirm a message. It grows by this much with each lost attempt.
+/// Time that a client has to confirm a message. Each unconfirmed attempt extends the timeout by this duration.
 pub(crate) const WATCH_ACK_TIMEOUT: Duration = Duration::from_secs(3);
-/// Maximum number of lost attempts. Then the client gets the difference with its next watch request, which SDKs
-/// repeat every few minutes.
+/// Maximum number of unconfirmed attempts. After the last attempt, the client gets the missing changes with its next watch
+/// request, which SDKs repeat every few minutes.
 pub(crate) const WATCH_ATTEMPTS_MAX: u32 = 5;
 
-/// Name of something that can be watched.
+/// Key of a config or a service, which a fuzzy watch matches against its pattern.
 pub(crate) trait Watchable: Clone + Debug + Ord {
     /// Pattern that selects names.
     type Pattern: Debug + PartialEq;
     /// Maximum number of names in one message.
     const BATCH_NAMES: usize;
     fn matches(&self, pattern: &Self::Pattern) -> bool;
-    /// Creates the message that this name was added or removed.
+    /// Creates the message that reports this name as added (if `exists`) or removed.
     fn change(&self, exists: bool, request: u64) -> Payload;
-    /// Creates the message with a batch of names, or with the end of the initial names.
+    /// Creates a message that carries a batch of names, or that reports that all initial names were sent.
     fn sync(pattern: &str, batch: &Batch<'_, Self>, request: u64) -> Payload;
 }
 
@@ -56,7 +57,7 @@ pub(crate) struct Batch<'a, N> {
     number: usize,
 }
 
-/// All patterns of one kind that a connection watches, by the text that the client sent.
+/// All config watches, or all service watches, of a connection. The key is the pattern as the client wrote it.
 #[derive(Debug)]
 pub(crate) struct Watches<N: Watchable> {
     watches: BTreeMap<Arc<str>, Watch<N>>,
@@ -71,18 +72,19 @@ impl<N: Watchable> Default for Watches<N> {
 #[derive(Debug)]
 struct Watch<N: Watchable> {
     pattern: N::Pattern,
-    /// Existing names. Beyond `WATCHED_NAMES_MAX`, only names that the client holds are added.
+    /// Existing names that match the pattern. Once there are `WATCHED_NAMES_MAX`, a further name is only added if the client
+    /// already holds it.
     existing: BTreeSet<N>,
-    /// Names that the client holds.
+    /// Names that the client knows: it listed them in its watch request, or confirmed a message that added them.
     held: BTreeSet<N>,
     /// Names that are in only one of `existing` and `held`, and not in a message in flight.
     pending: BTreeSet<N>,
-    /// Whether the client has yet to confirm the end of the initial names.
+    /// Whether the initial sync is unfinished. It ends when the client confirms the message that all initial names were sent.
     is_initial: bool,
     sent: BTreeMap<u64, InFlightMessage<N>>,
-    /// Number of batches sent since the watch began, for the log of the client.
+    /// Number of batches sent since the watch began. Clients use the batch number only in their logs.
     batches: usize,
-    /// Number of lost attempts since the last change or confirmation.
+    /// Number of attempts that timed out since the last change or confirmation.
     attempts: u32,
 }
 
@@ -95,8 +97,8 @@ struct InFlightMessage<N> {
 }
 
 impl<N: Watchable> Watches<N> {
-    /// Starts or restarts a watch. `found` are the existing names, `held` those that the client claims to hold. Returns
-    /// whether more names exist than the limit allows.
+    /// Starts or restarts a watch. `found` contains the existing names, and `held` the names that the client listed in its
+    /// request. Returns whether more than `WATCHED_NAMES_MAX` names exist.
     pub(crate) fn watch(
         &mut self,
         text: Arc<str>,
@@ -107,7 +109,7 @@ impl<N: Watchable> Watches<N> {
     ) -> bool {
         let existing: BTreeSet<N> = found.iter().take(WATCHED_NAMES_MAX).cloned().collect();
         let too_many = found.len() > WATCHED_NAMES_MAX;
-        // Names beyond the limit may still exist, so the client must not be notified that they were removed.
+        // If `found` exceeds the limit, no removals are sent, because a name that is missing from `existing` may still exist.
         let removed = held.difference(&existing).filter(|_| !too_many);
         let pending = existing.difference(&held).chain(removed).cloned().collect();
         let (sent, batches, attempts) = (BTreeMap::new(), 0, 0);
@@ -182,7 +184,7 @@ impl<N: Watchable> Watches<N> {
     }
 }
 
-/// Names in a message, each with whether it exists, and the payload.
+/// A message to send: its names, each with a flag that is `true` if the name exists, and its encoded payload.
 type Message<N> = (Vec<(N, bool)>, Payload);
 
 impl<N: Watchable> Watch<N> {
@@ -206,7 +208,8 @@ impl<N: Watchable> Watch<N> {
         }
     }
 
-    /// Discards lost messages, so that their names are sent again. Returns whether there were any.
+    /// Discards the messages in flight for which `lost` is true, so that their names are sent again. Returns whether any
+    /// message was discarded.
     fn requeue_lost(&mut self, lost: impl Fn(&InFlightMessage<N>) -> bool) -> bool {
         let requests = self.sent.iter().filter(|(_, sent)| lost(sent)).map(|(request, _)| *request);
         let requests: Vec<u64> = requests.collect();

@@ -19,7 +19,7 @@ use serde::Deserialize;
 enum Handler {
     /// Supported: the response type, and the function that parses the request.
     Served(&'static str, fn(&[u8]) -> Result<Operation, ApiError>),
-    /// For a kind of the AI registry that Trine does not have. Refused in a response of this type, because SDKs
+    /// Request for an AI resource type that Trine does not support. The refusal uses the given response type, because SDKs
     /// treat an `ErrorResponse` as a connection error.
     UnsupportedAi(&'static str),
     /// Only sent between Nacos servers. SDKs must not use it.
@@ -73,7 +73,7 @@ pub fn grpc_api() -> impl Iterator<Item = &'static str> {
     served.map(|(name, _)| *name).chain(["ServerCheckRequest", "ConnectionSetupRequest"])
 }
 
-/// Fields of all requests.
+/// Fields that all requests have in common.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct RequestHead {
@@ -161,8 +161,8 @@ pub(crate) fn parse_error(error: &JsonError) -> ApiError {
     }
 }
 
-/// `errorCode` of a failed response, `resultCode` of a successful one, and 0 for any other payload. Both fields come
-/// first in the JSON.
+/// Returns `errorCode` for a failed response, `resultCode` for a successful response, and 0 for any other payload. Only the
+/// start of the JSON is read, because these two fields come first.
 #[must_use]
 pub fn result_code(payload: &Payload) -> u16 {
     let number = |text: &[u8]| {

@@ -1,4 +1,4 @@
-//! Parser for untrusted JSON. Limits the nesting depth, and accepts the same deviations as Jackson.
+//! Parser for untrusted JSON. Limits the nesting depth, and is as lenient about types as Jackson, the JSON library of Nacos.
 
 use serde::{Deserialize, Deserializer, de::DeserializeOwned, de::Error};
 use serde_json::value::RawValue;
@@ -33,8 +33,9 @@ pub(crate) fn read_polymorphic<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, J
     read(&serde_json::to_vec(&fields).expect("the keys are strings"))
 }
 
-/// Nesting depth of valid JSON. With at most `JSON_DEPTH_MAX` brackets, the result is only an upper bound: the number
-/// of brackets, which is faster to count. For invalid JSON the result has no meaning, but the parser rejects it.
+/// Nesting depth of valid JSON. If there are at most `JSON_DEPTH_MAX` opening brackets, returns their number instead, which
+/// is an upper bound and faster to compute. For invalid JSON the result has no meaning, but the parser rejects such input
+/// anyway.
 fn depth(bytes: &[u8]) -> usize {
     let opening = bytes.iter().filter(|byte| matches!(byte, b'{' | b'[')).count();
     if opening <= JSON_DEPTH_MAX {

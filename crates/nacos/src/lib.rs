@@ -6,7 +6,7 @@
 //! texts, fields that are absent instead of null, and the order of a handshake. So this crate answers like official
 //! Nacos 2.5.1 (3.0.3 for HTTP v3), byte for byte where a client can see it.
 //!
-//! It deviates where the official answer does harm:
+//! This crate deviates where the official answer does harm:
 //!
 //! * An error never contains a token or reveals which users exist.
 //! * A node that has not read its disk yet never answers "not found".
@@ -14,30 +14,30 @@
 //!
 //! # Roles
 //!
-//! A [`Session`] is one client connection, over HTTP or gRPC. It is a state machine with `step`, `poll` and
-//! `deadline`, without clock, socket or lock. Each step can read the node's [`edge::Views`]. If they do not suffice,
-//! the session sends a request ([`Output::Request`]) and continues when the reply arrives. So every client request is a
-//! record that can be resumed:
+//! A [`Session`] is one client connection, over HTTP or gRPC. It is a state machine with `step`, `poll` and `deadline`,
+//! without clock, socket or lock. Each step can read the node's [`edge::Views`]. If the views are not enough to answer the
+//! client, the session sends a request to the node ([`Output::Request`]) and continues when the reply arrives. So each client
+//! request is stored as a `Call`, which can pause and resume between these stages:
 //!
 //! ```text
 //! parse → authenticate → wait for fresh views → authorize → run → render
 //!           ⇅ Attempt, Verify, Attempted   ⇅ Fresh           ⇅ Naming, Config, Access, Lock, …
 //! ```
 //!
-//! Each operation has its own file, which parses, runs and answers it for both protocols. `routes` maps verbs and
-//! paths to operations, `grpc` maps message types. Access rights depend on the parsed operation, never on the path;
-//! a route can wrap its operation in one for writers or administrators only (`restricted`).
+//! Each operation has its own file, which parses, runs and answers it for both protocols. `routes` maps verbs and paths to
+//! operations, `grpc` maps message types. Access rights depend on the parsed operation, never on the path; a route can
+//! restrict its operation further, to writers or to administrators (`restricted`).
 //!
 //! # Lost messages
 //!
 //! * Every request to the node gets exactly one reply; the node guarantees this. If the call has ended, the reply is
 //!   dropped.
-//! * Push of a service list, or its confirmation: after 5 s without a confirmation and a delay of 1 s, the newest
-//!   view is sent again, as long as the connection exists.
+//! * Push of a service list: if the client does not confirm the push within 5 s, the newest view is sent 1 s later. This
+//!   repeats as long as the connection exists.
 //! * Notification of a config change: repeated after 3 s plus 2 s per attempt, at most five attempts. Then the client
 //!   finds the change in its own periodic comparison.
-//! * Message of a fuzzy watch: after 3 s times the number of the attempt, the remaining difference is sent again, at
-//!   most five attempts. Then the client finds it in its own periodic comparison.
+//! * Message of a fuzzy watch: after 3 s times the number of the attempt, the unconfirmed changes are sent again, in at most
+//!   five attempts. Then the client finds the changes in its own periodic comparison.
 //! * UDP push ([`UdpSession`]) or its confirmation: repeated once after 10 s. Then the client finds the change at its
 //!   next poll.
 //! * A client that lost power never closes its connection: after 20 s of silence it gets a detection request, and 5 s

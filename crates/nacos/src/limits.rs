@@ -16,7 +16,7 @@ pub struct Limits {
     pub calls_max: usize,
     /// Maximum number of keys that the connection or a long poll listens to. More are refused with 400.
     pub listened_keys_max: usize,
-    /// Maximum hold time of a long poll. Then the response says that nothing changed.
+    /// Maximum time for which a long poll is held. After this time, the response reports that nothing changed.
     pub poll_hold_max: Duration,
     /// Maximum size of a request body that contains configs. Larger ones are refused with 413.
     pub config_body_bytes_max: usize,

@@ -11,7 +11,7 @@ pub(crate) const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// Time within which a client must disconnect after it was asked to use another node.
 pub(crate) const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Last activity of a client, and the requests sent to a silent or leaving one.
+/// Tracks a client's last activity, and when it was sent a detection request or asked to move to another node.
 #[derive(Debug)]
 pub(crate) struct Liveness {
     last_seen: Instant,
@@ -35,7 +35,7 @@ impl Liveness {
         Self { last_seen: now, last_report: None, detection_sent: None, drain_started: None }
     }
 
-    /// Records activity. Returns whether the node should be informed.
+    /// Records activity. Returns `true` if the activity should be reported to the node, at most once per `REPORT_INTERVAL`.
     pub(crate) fn record_activity(&mut self, now: Instant) -> bool {
         self.last_seen = now;
         self.detection_sent = None;

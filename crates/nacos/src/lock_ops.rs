@@ -1,8 +1,8 @@
 //! Locks: gRPC `LockOperationRequest`. They are the same locks as in Trine's own API, with the same keys, leases and
 //! fencing tokens.
 //!
-//! Clients since Nacos 3.3 name an owner, which can enter a lock again, renew it and [wait](crate::lock_waits) for it.
-//! Without an owner, any client can release a lock that was acquired without one, and its holder cannot acquire it again.
+//! Since Nacos 3.3, clients send an owner name. An owner can reenter a lock, renew it and [wait](crate::lock_waits) for it.
+//! If a lock was acquired without an owner name, any client can release it, and its holder cannot reenter it.
 
 use crate::{
     error::ApiError,
@@ -18,15 +18,16 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 const NOT_HELD: &str = "the lock is not held by this owner";
-/// Lease if the request contains no time, or a negative one.
+/// Lease duration if the request has no `expiredTime` or a negative value.
 const TTL_DEFAULT: Duration = Duration::from_secs(30);
-/// Maximum lease. Requests for longer ones get this one.
+/// Maximum lease duration. Longer requested durations are reduced to this value.
 const TTL_MAX: Duration = Duration::from_secs(1_800);
 
 #[derive(Debug)]
 pub(crate) struct LockOperation {
     key: Arc<str>,
-    /// An invalid request is refused with this text of Nacos, after the permission for the lock was checked.
+    /// The parsed command, or the error text for an invalid request. The error is only returned after the permission for the
+    /// lock was checked.
     command: Result<Command, String>,
 }
 
@@ -36,7 +37,7 @@ struct Command {
     lock_type: LockType,
     owner: Option<Arc<str>>,
     ttl: Duration,
-    /// Zero if the client does not wait for a held lock.
+    /// Maximum time to wait if another owner holds the lock; zero means that the client does not wait.
     wait: Duration,
 }
 
@@ -77,7 +78,7 @@ struct LockInstance {
     lock_type: Option<String>,
     #[serde(deserialize_with = "json::text")]
     owner: Option<String>,
-    /// In milliseconds.
+    /// Maximum time to wait for the lock, in milliseconds.
     #[serde(deserialize_with = "json::number")]
     wait_time: Option<f64>,
 }
@@ -98,9 +99,9 @@ struct Fields<'a> {
 #[serde(rename_all = "camelCase")]
 struct LockResult<'a> {
     success: bool,
-    /// The Java SDK renews a lock only if its first `ACQUIRE` returns 1.
+    /// Number of times that the owner holds the lock. The Java SDK renews a lock only if this is 1 after its first `ACQUIRE`.
     reentrant_count: u32,
-    /// Position in the queue, or -1.
+    /// Position of the owner in the wait queue; -1 if the owner is not queued.
     wait_position: i64,
     #[serde(skip_serializing_if = "Option::is_none")]
     error_message: Option<&'a str>,
@@ -218,8 +219,8 @@ impl LockOperation {
         }
     }
 
-    /// Answers `ACQUIRE` of a held lock, and queues the owner if it wants to wait. Clients without an owner are not
-    /// queued, because a notification could not name them; they repeat their request every 2 s.
+    /// Answers `ACQUIRE` for a held lock, and queues the owner if it wants to wait. A client that sent no owner is not
+    /// queued, because a notification must contain the owner. Such clients repeat their request every 2 s.
     fn wait_for(&self, context: &mut Context<'_>, holder: &str) -> Step {
         const HELD: &str = "the lock is held by another owner";
         let (Ok(command), Some(wait_key)) = (&self.command, self.wait_key()) else {
@@ -265,7 +266,7 @@ fn deny(context: &Context<'_>, reason: &str, position: Option<usize>) -> Step {
     Step::Respond(context.transport.ok(Fields { result: false, lock_result, fencing_token: None }))
 }
 
-/// Response to an invalid request, or to one beyond a limit. SDKs throw an exception.
+/// Response to a request that is invalid or exceeds a limit. SDKs throw an exception when they receive it.
 fn refuse(context: &Context<'_>, reason: &str) -> Step {
     let fields = Fields { result: false, lock_result: None, fencing_token: None };
     Step::Respond(context.transport.grpc_response(500, 0, Some(reason), fields))

@@ -1,8 +1,9 @@
-//! Owners of one connection that wait for locks.
+//! Lock owners on one connection that wait for a lock.
 //!
-//! A client of Nacos 3.3 does not wait for the response to `ACQUIRE`. It receives a refusal at once, waits for a
-//! `LockNotificationRequest`, and then repeats `ACQUIRE`. Meanwhile, the session waits in the queue of the lock plane on
-//! its behalf. The plane grants the lock to the first waiter, so no other client can take it before the repetition.
+//! A client of Nacos 3.3 does not block in `ACQUIRE` if the lock is held. The client receives a refusal at once, waits for a
+//! `LockNotificationRequest`, and then repeats `ACQUIRE`. Meanwhile, the session waits in the queue of the lock plane on the
+//! client's behalf. The plane grants the lock to the first waiter, so no other client can take the lock before the waiter
+//! repeats `ACQUIRE`.
 
 use crate::{Payload, lock_ops::LockType, setup};
 use base::{Duration, Instant, RequestId};
@@ -10,10 +11,10 @@ use lock::{Outcome, Reply, Request};
 use serde::Serialize;
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Maximum number of waiting owners of a connection. Further ones are refused.
+/// Maximum number of lock owners that can wait on one connection. Further requests to wait are refused.
 pub const LOCK_WAITS_MAX: usize = 1_024;
-/// Interval at which a notification is repeated until the client reacts. The Java SDK confirms but ignores a notification
-/// that arrives before its thread waits, and would then wait for a minute.
+/// Interval at which a notification is repeated until the client reacts. Repeating is needed because the Java SDK confirms
+/// but ignores a notification that arrives before its thread waits. That thread would then wait for a minute.
 const REPEAT_INTERVAL: Duration = Duration::from_millis(500);
 /// Number of times that a notification is sent.
 const ATTEMPTS: u32 = 20;
@@ -39,9 +40,9 @@ struct Notification {
 #[derive(Debug)]
 struct Wait {
     lock_type: LockType,
-    /// Number of waiters that were ahead at the beginning.
+    /// Number of waiters that were ahead in the queue when this wait began.
     position: usize,
-    /// Id of the request in the plane's queue. `None` until it is sent.
+    /// Id of the `Acquire` request that waits in the lock plane's queue. `None` until the request is sent.
     id: Option<RequestId>,
     /// Set after the plane has replied.
     notification: Option<Notification>,
@@ -55,7 +56,8 @@ pub(crate) struct LockWaits {
 }
 
 impl LockWaits {
-    /// Queues an owner unless it is queued, and returns its position. `None` at [`LOCK_WAITS_MAX`].
+    /// Queues an owner unless it is already queued, and returns its position. Returns `None` if the connection already has
+    /// [`LOCK_WAITS_MAX`] waiters.
     pub(crate) fn queue(
         &mut self,
         wait_key: &WaitKey,
@@ -74,14 +76,15 @@ impl LockWaits {
         Some(position)
     }
 
-    /// Ends the wait of an owner. A grant that the owner has not entered is released.
+    /// Ends the wait of an owner. If the plane has granted the lock, but the owner has not repeated `ACQUIRE`, the lock is
+    /// released.
     pub(crate) fn cancel(&mut self, wait_key: &WaitKey) {
         if let Some(Wait { id: Some(id), .. }) = self.waits.remove(wait_key) {
             self.unsent.push(Request::Cancel { key: Arc::clone(&wait_key.0), id });
         }
     }
 
-    /// Returns the next request for the plane, which the caller sends with this id.
+    /// Returns the next request for the lock plane. The caller must send the request with `id`.
     pub(crate) fn next_request(&mut self, id: RequestId) -> Option<Request> {
         let request = (!self.unsent.is_empty()).then(|| self.unsent.remove(0))?;
         if let Request::Acquire { key, owner, .. } = &request
@@ -92,7 +95,7 @@ impl LockWaits {
         Some(request)
     }
 
-    /// Ignores replies to other requests.
+    /// Schedules the notification for the owner whose queued request has this `id`. Ignores replies to other requests.
     pub(crate) fn record_reply(&mut self, now: Instant, id: RequestId, reply: &edge::Reply) {
         let Some(wait) = self.waits.values_mut().find(|wait| wait.id == Some(id)) else { return };
         let (kind, due) = match reply {
@@ -102,7 +105,7 @@ impl LockWaits {
             edge::Reply::Lock(Reply::Outcome(Outcome::TimedOut)) => {
                 (NotificationType::Timeout, now)
             }
-            // The owner is not in the queue, for example because it is full. The client tries again after a pause.
+            // The owner was not queued, for example because the queue is full. A delayed notification makes the client retry.
             _ => (NotificationType::Available, now.after(REPEAT_INTERVAL)),
         };
         wait.notification = Some(Notification { kind, due, attempts_left: ATTEMPTS });
@@ -112,7 +115,8 @@ impl LockWaits {
         self.waits.values().filter_map(|wait| Some(wait.notification.as_ref()?.due)).min()
     }
 
-    /// Returns the notifications that are due. A client that ignores all attempts is forgotten, and its grant is released.
+    /// Returns the notifications that are due. After the last attempt the wait is cancelled, which releases the lock if it
+    /// was granted to the waiter.
     pub(crate) fn send(&mut self, now: Instant, next_id: &mut dyn FnMut() -> u64) -> Vec<Payload> {
         #[derive(Serialize)]
         #[serde(rename_all = "camelCase")]

@@ -14,10 +14,10 @@ pub struct DeniedInstance {
     pub address: Arc<str>,
 }
 
-/// Request that a required login would refuse.
+/// Request that was accepted under `Login::Warn`, but would be refused under `Login::Required`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AdmittedRequest {
-    /// The request as a required login would deny it.
+    /// The denial that would be reported under `Login::Required`.
     pub denied: DeniedRequest,
     /// SDK or program, as the client reports it; may be empty.
     pub agent: Arc<str>,
@@ -31,10 +31,10 @@ pub enum Metric {
     Rejected(Limit),
     Denied {
         request: DeniedRequest,
-        /// Instances that the request would have registered. Of a batch, only the first ones.
+        /// Instances that the request would have registered. For a batch, only the first few are listed.
         instances: Vec<DeniedInstance>,
     },
-    /// A request was accepted although a required login would refuse it.
+    /// A request was accepted under `Login::Warn`, but would be refused under `Login::Required`.
     Admitted(AdmittedRequest),
     /// A client confirmed a message on its stream.
     Acknowledged {

@@ -54,8 +54,8 @@ pub(crate) fn read(content_type: &str, body: &Bytes) -> Result<Vec<Part>, ApiErr
     }
 }
 
-/// Finds `pattern`, which starts with `\r`. Takes linear time, because `pattern` contains no other `\r` except near its
-/// end.
+/// Position of `pattern` in `text`. `pattern` must start with `\r`. The search takes linear time, because the patterns in use
+/// contain no further `\r`, except near their end.
 fn find(text: &[u8], pattern: &[u8]) -> Option<usize> {
     let mut from = 0;
     loop {

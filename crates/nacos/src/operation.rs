@@ -1,5 +1,5 @@
-//! Common interface of all operations: a parsed request with its requirements, which runs and can be resumed with
-//! replies.
+//! Common interface of all operations. An operation is a parsed request: it declares its requirements, runs, and is resumed
+//! when a reply arrives.
 
 use crate::{
     Facts,
@@ -79,8 +79,8 @@ impl Context<'_> {
         self.client_ip().to_string()
     }
 
-    /// Properties of the client. They select the version of a config that it receives. They include the address that
-    /// the client reports about itself, because behind a gateway only this address distinguishes clients.
+    /// Properties of the client that select which version of a config it receives. Besides the address seen by the server,
+    /// they include the address that the client reports, because all clients behind a gateway connect from the same address.
     pub(crate) fn audience(&self) -> Audience {
         let reported = Some(&self.client.address).filter(|address| !address.is_empty()).cloned();
         let addresses = [Arc::from(self.address())].into_iter().chain(reported).collect();
@@ -97,9 +97,9 @@ impl Context<'_> {
 #[derive(Debug)]
 pub(crate) enum Event {
     Reply(edge::Reply),
-    /// There is a change of a config that the operation waits for.
+    /// A config that the operation listens to has changed.
     ConfigChanged(ConfigKey),
-    /// The hold time of the response is over, or the node drains.
+    /// The time for holding back the response is over, or the node is shutting down.
     HoldEnded,
 }
 
@@ -123,14 +123,15 @@ pub(crate) trait Operate {
         let _ = context;
         fail(event)
     }
-    /// Request without a reply, for example to free resources in the planes. Sent when the call ends, answered or not.
+    /// Request that the session sends when the call ends, for example to free resources in a plane. It is sent even if the
+    /// call was not answered, and its reply is ignored.
     fn release(&self, call: CallId) -> Option<edge::Request> {
         let _ = call;
         None
     }
 }
 
-/// Ends an operation whose event is not the expected reply.
+/// Fails an operation that received an event other than the expected reply.
 pub(crate) fn fail(event: Event) -> Step {
     Step::Fail(failure(event))
 }

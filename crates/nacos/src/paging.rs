@@ -16,12 +16,12 @@ pub(crate) struct Page<T> {
 pub(crate) struct Paging {
     /// Page number, starting at 1.
     pub(crate) number: usize,
-    /// Entries per page. 0 requests only the total number of entries.
+    /// Entries per page. If the size is 0, the response contains only the total number of entries.
     pub(crate) size: usize,
 }
 
 impl Paging {
-    /// Creates a page. Number 0 also means the first page.
+    /// Creates the paging parameters. Page number 0 is treated as 1.
     pub(crate) fn new(number: usize, size: usize) -> Self {
         Self { number: number.max(1), size }
     }

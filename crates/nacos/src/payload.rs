@@ -19,13 +19,13 @@ pub struct Payload {
 
 #[derive(Clone, PartialEq, Message)]
 pub struct Metadata {
-    /// Simple class name of the message. Nothing else identifies its type.
+    /// Java class name of the message, without the package. No other field identifies the message type.
     #[prost(string, tag = "3")]
     pub r#type: String,
     /// Headers, such as access token, application name and tracing data.
     #[prost(btree_map = "string, string", tag = "7")]
     pub headers: BTreeMap<String, String>,
-    /// Address of the sender, as it sees itself.
+    /// Address that the sender reports for itself.
     #[prost(string, tag = "8")]
     pub client_ip: String,
 }

@@ -13,8 +13,8 @@ use serde::Serialize;
 
 pub(crate) const TEXT: &str = "text/plain;charset=UTF-8";
 pub(crate) const JSON: &str = "application/json";
-/// Header with a log index: in a response the last one applied on the node, in a request the last one the client has
-/// seen.
+/// Header with a log index. In a response, it is the last index that the node has applied. In a request, it is the last index
+/// that the client has seen.
 pub(crate) const INDEX_HEADER: &str = "x-trine-index";
 pub(crate) const JSON_UTF8: &str = "application/json;charset=UTF-8";
 
@@ -22,14 +22,14 @@ pub(crate) const JSON_UTF8: &str = "application/json;charset=UTF-8";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Transport {
     Http {
-        /// Path for error bodies in the format of Spring. The query is missing, because it can contain a token.
+        /// Request path, for error bodies in the format of Spring. The query is left out, because it can contain a token.
         path: String,
         /// Whether the request is for the config center, which formats some errors differently.
         config: bool,
         envelope: Envelope,
     },
     Grpc {
-        /// Repeated in the response.
+        /// Id of the request, which the response repeats.
         request_id: Option<String>,
         response: &'static str,
     },
@@ -48,12 +48,13 @@ pub(crate) enum Envelope {
     Bare,
     /// `{"code":0,"message":"success","data":…}`: v2 and v3.
     Result {
-        /// Whether Nacos reads the parameters as a form. Then the error for a missing one has another text.
+        /// Whether Nacos binds the parameters of this route to a form object. If so, the error for a missing parameter has a
+        /// different text.
         form: bool,
     },
-    /// Envelope for errors only, because the operation chooses another format or its own code.
+    /// Only errors get the envelope. The operation builds the whole body of a successful response itself.
     Errors {
-        /// As in `Result`.
+        /// Same meaning as in `Envelope::Result`.
         form: bool,
     },
 }
@@ -76,7 +77,8 @@ const OWN_FORMAT_PATHS: [&str; 13] = [
 ];
 
 impl Envelope {
-    /// Envelope for a path. As in Nacos, a few responses of v2 and v3 have none; config queries of v3 create their own.
+    /// Envelope for a path. As in Nacos, a few responses of v2 and v3 have no envelope. The config query of the v3 client API
+    /// builds its envelope itself.
     pub(crate) fn of(method: &http::Method, path: &str) -> Self {
         let path = path.strip_suffix('/').unwrap_or(path);
         let wrapped = path.starts_with("/nacos/v2/")
@@ -133,7 +135,7 @@ struct GrpcBody<'a, T> {
     success: bool,
 }
 
-/// No fields, for messages that only have the common ones.
+/// Empty JSON object, for messages that have only the common fields.
 #[derive(Serialize)]
 pub(crate) struct Empty {}
 
@@ -188,7 +190,8 @@ pub(crate) fn add_freshness(response: &mut http::Response<Bytes>, freshness: &Fr
     add_log_index(response, freshness);
 }
 
-/// Adds the node and its applied log index to the headers. A client that sends the index back never reads older data.
+/// Adds this node's id and its applied log index to the headers. If a client sends the index with a later read, that read
+/// never returns older data.
 pub(crate) fn add_log_index(response: &mut http::Response<Bytes>, freshness: &Freshness) {
     add_header(response, INDEX_HEADER, &freshness.applied.to_string());
     add_header(response, "x-trine-served-by", &freshness.served_by.to_string());
@@ -235,7 +238,7 @@ impl Transport {
         }
     }
 
-    /// Response with data in the envelope of v1. `wrap` adds the envelope of later versions.
+    /// Response with `data`. For v1, this adds the `RestResult` envelope. For later versions, `wrap` adds the envelope.
     pub(crate) fn data(&self, data: impl Serialize) -> Response {
         match self {
             _ if self.has_envelope() => Response::json(&data),
@@ -244,8 +247,8 @@ impl Transport {
         }
     }
 
-    /// Whether responses have the envelope of v2 and v3. For operations whose responses differ between v1 and later
-    /// versions.
+    /// Whether responses get the envelope of v2 and v3. Operations use this to choose between the format of v1 and that of
+    /// later versions.
     pub(crate) fn has_envelope(&self) -> bool {
         match self {
             Self::Http { envelope, .. } => matches!(envelope, Envelope::Result { .. }),
@@ -253,7 +256,7 @@ impl Transport {
         }
     }
 
-    /// Adds the envelope to a response of v2 or v3. JSON becomes its `data`; text becomes a JSON string.
+    /// Adds the envelope to a response of v2 or v3. A JSON body becomes the field `data`; a text body becomes a string in `data`.
     pub(crate) fn wrap(&self, response: Response) -> Response {
         match response {
             Response::Http(mut response) if self.has_envelope() => {

@@ -58,9 +58,10 @@ type Parse = fn(&Form) -> Result<Operation, ApiError>;
 enum Handler {
     /// Supported; this function parses the request.
     Served(Parse),
-    /// A `GET` with side effects.
+    /// Like `Served`, for a `GET` that has side effects.
     SideEffect(Parse),
-    /// Like `Served`, but the function checks the names itself, for example because they can be patterns.
+    /// Like `Served`, but skips the parameter filter. The function checks the names itself, for example because they can be
+    /// patterns.
     Unfiltered(Parse),
     /// Like `Served`, and the caller must also be an administrator.
     ForAdministrators(Parse),
@@ -70,11 +71,11 @@ enum Handler {
     PathValue(fn(&str) -> Result<Operation, ApiError>),
     /// Like `PathValue`, with parameters.
     PathValueAndForm(fn(&str, &Form) -> Result<Operation, ApiError>),
-    /// Exists in Nacos, and is refused for this reason.
+    /// Nacos has this route, but Trine refuses it with the given reason.
     Refused(&'static str),
 }
 
-/// Verb, path below `/nacos`, handling.
+/// HTTP method, path without the `/nacos` prefix, and handler.
 type Route = (&'static str, &'static str, Handler);
 
 /// Routes by the start of their paths. The first matching prefix decides.
@@ -90,7 +91,7 @@ const TABLES: [(&str, &[Route]); 9] = [
     ("", unversioned::ROUTES),
 ];
 
-/// Table that contains the routes of a path below `/nacos`, if there are any.
+/// Returns the route table for `below`, a path without the `/nacos` prefix.
 fn table_of(below: &str) -> &'static [Route] {
     let table = TABLES.iter().find(|(prefix, _)| below.starts_with(prefix));
     table.expect("the last prefix is empty").1
@@ -167,7 +168,7 @@ pub(crate) fn route(method: &Method, path: &str, form: &Form) -> Result<Operatio
     Err(unknown_route(method, path, below, known))
 }
 
-/// Freshness that a request requires: the `consistency` parameter, and the log index that the client has seen.
+/// Reads the freshness that a request requires: the `consistency` parameter, and the log index that the client has seen.
 pub(crate) fn read_options(method: &Method, form: &Form) -> Result<ReadOptions, ApiError> {
     if ![Method::GET, Method::HEAD].contains(method) {
         return Ok(ReadOptions::default());
@@ -195,7 +196,8 @@ fn decode_path_value(part: &str) -> String {
     value.unwrap_or_default()
 }
 
-/// Applies the registry status that an operator has set to HTTP requests. Operator and health paths remain available.
+/// Refuses HTTP requests to the registry that the server status set by an operator forbids, such as writes under `READ_ONLY`.
+/// Operator and health paths remain available.
 pub(crate) fn check_status(
     status: Option<ServerStatus>,
     method: &Method,

@@ -10,7 +10,7 @@ use std::{borrow::Cow, collections::BTreeMap, sync::Arc};
 /// Time for which a client can use a list before it queries again, in milliseconds.
 pub(crate) const CACHE_MILLIS: u64 = 10_000;
 
-/// Initial buffer size: for a list without its hosts, and for each host with little metadata.
+/// Estimates for the initial buffer size: `HEAD_BYTES` for a list without its hosts, and `HOST_BYTES` for each host.
 const HEAD_BYTES: usize = 256;
 const HOST_BYTES: usize = 384;
 
@@ -101,7 +101,7 @@ impl<'a> Host<'a> {
             service_name: grouped_name,
             metadata,
             ip_delete_timeout: millis("preserved.ip.delete.timeout", 30_000),
-            // Nacos omits the default if there is any metadata.
+            // As in Nacos, the default generator `simple` is only reported if the instance has no metadata.
             instance_id_generator: if metadata.is_empty() {
                 Some("simple")
             } else {
@@ -114,7 +114,7 @@ impl<'a> Host<'a> {
 }
 
 impl<'a> Host<'a> {
-    /// Creates an instance in the format of v3: it has an id only if its client set one.
+    /// Creates a host in the format of v3, which has an `instanceId` only if the registering client set one.
     pub(crate) fn with_client_id(
         grouped_name: &'a str,
         instance: &'a Instance,
@@ -125,7 +125,7 @@ impl<'a> Host<'a> {
     }
 }
 
-/// Id of an instance: the one that its client set, else `ip#port#cluster#group@@service`.
+/// Id of an instance: the id that its client set, or else `ip#port#cluster#group@@service`.
 pub(crate) fn instance_id<'a>(grouped_name: &str, instance: &'a Instance) -> Cow<'a, str> {
     match &instance.instance_id {
         Some(id) => Cow::Borrowed(id),
@@ -201,11 +201,11 @@ fn encode_view(view: &ServiceView, format: Format, selection: &Selection) -> Byt
         }
     };
     written.expect("text keys, and memory does not refuse it");
-    // The result is cached, so its unused capacity is released.
+    // Frees the unused capacity, because the result is cached.
     json.into_boxed_slice().into()
 }
 
-/// Encodes a view. Uses the cache that all subscribers share, unless only healthy instances are selected.
+/// Encodes a view through the cache that all subscribers share. If only healthy instances are selected, the cache is bypassed.
 pub(crate) fn encode_cached(
     views: &dyn Views,
     view: &Arc<ServiceView>,
@@ -219,8 +219,8 @@ pub(crate) fn encode_cached(
     views.rendered(view, format, &selection.clusters, &mut encode)
 }
 
-/// Encodes the current list of a service. An unknown service has an empty list with the largest version ever used,
-/// because SDKs ignore lists that look older than their own.
+/// Encodes the current list of a service. An unknown service gets an empty list with the highest version used so far, because
+/// SDKs ignore a list that is older than the list they already have.
 pub(crate) fn encode_current(
     views: &dyn Views,
     service: &ServiceKey,
@@ -233,8 +233,8 @@ pub(crate) fn encode_current(
     }
 }
 
-/// Returns the newer one of `view` and the published view of the same service. Pushes need this, because the client may
-/// already have read the newer one, and SDKs ignore lists that look older than their own.
+/// Returns `view` or the currently published view of the same service, whichever is newer. A push must use the newer view,
+/// because the client may already have read it, and SDKs ignore a list that is older than the list they have.
 pub(crate) fn newest(views: &dyn Views, view: Arc<ServiceView>) -> Arc<ServiceView> {
     let published = views.service(&view.key);
     published.filter(|published| published.version > view.version).unwrap_or(view)

@@ -27,8 +27,9 @@ use std::{
     net::IpAddr,
 };
 
-/// Longest wait of a request for the setup of its connection. The setup is sent earlier, but on another stream, so
-/// the request can overtake it. Without this wait the request would fail with 301, and the SDK would reconnect.
+/// Maximum time that a request waits for the setup of its connection. The client sends the setup first, but on another gRPC
+/// stream, so the request can overtake it. Without waiting, the request would fail with error 301, and the SDK would
+/// reconnect.
 pub const SETUP_WAIT: Duration = Duration::from_millis(300);
 
 /// Request that waits for the setup of its connection.
@@ -51,7 +52,8 @@ pub struct Session {
     seen: LogIndex,
     client: Client,
     liveness: Liveness,
-    /// Boxed, because a map node reserves space for eleven entries and most connections have one call.
+    /// Unanswered calls. They are boxed, because a `BTreeMap` node reserves space for eleven entries and most connections
+    /// have only one call.
     calls: BTreeMap<CallId, Box<Call>>,
     /// Unanswered requests to the node, with the call that sent them; `None` if no call waits for the reply.
     asked: BTreeMap<RequestId, Option<CallId>>,
@@ -122,7 +124,7 @@ impl edge::Session for Session {
                 }
             }
             Input::StreamClosed => {
-                // The end of a replaced stream does not affect its successor.
+                // Closes the connection only when its last stream ends, because the stream that ended may have been replaced.
                 self.client.streams = self.client.streams.saturating_sub(1);
                 if self.client.registered && !self.client.is_streaming() {
                     self.close("the client ended its stream");
@@ -170,7 +172,7 @@ impl edge::Session for Session {
 }
 
 impl Session {
-    /// Events for the metrics since the last call. Must be taken after each step.
+    /// Takes the events for the metrics that were recorded since the last call. Call this after each step.
     pub fn noted(&mut self) -> impl Iterator<Item = Metric> + '_ {
         self.noted.drain(..)
     }
@@ -302,7 +304,7 @@ impl Session {
         if grpc::kind(payload) == "ServerCheckRequest" {
             let transport = Transport::Grpc { request_id, response: "ServerCheckResponse" };
             let rendered = match views.state() {
-                // In both states the SDK should try another node or retry later. Error 300 makes it do so.
+                // Error 300 makes the SDK try another node or retry later, which is right in both states.
                 NodeState::Starting | NodeState::Draining => {
                     transport.error_response(&ApiError::starting(), now.unix_ms)
                 }
@@ -341,7 +343,8 @@ impl Session {
         } else if let Ok(Some(id)) = grpc::request_id(payload)
             && let Ok(request) = id.parse()
         {
-            // Any payload with the id of a request confirms it, because some SDKs answer with the wrong type.
+            // Any payload that carries the id of a server request counts as its confirmation, because some SDKs answer with
+            // the wrong message type.
             if let Some(waited) = self.client.listening.acknowledge(now.instant, request) {
                 self.noted.push(Metric::Acknowledged { plane: PushKind::Config, waited });
             }
@@ -474,7 +477,7 @@ impl Session {
         self.release(id, &call);
     }
 
-    /// Adds headers: for a read its freshness, for a write the log index from which it is visible.
+    /// Adds response headers. A read gets its freshness; a write gets a log index at which the write is visible.
     fn stamp(
         &mut self,
         now: Now,
@@ -542,10 +545,10 @@ impl Session {
         }
     }
 
-    /// Asks the client to connect to `to`, or else to another member, chosen round-robin.
+    /// Asks the client to reconnect to `to`. If `to` is `None`, another member is chosen round-robin.
     fn reset(&mut self, views: &impl Views, to: Option<HostPort>) {
         let to = to.or_else(|| members::next_alive_member(views, self.facts.connection.counter));
-        // The client believes that it still holds its locks, and renews them through the next node.
+        // Keeps the client's locks when this connection closes, because the client will renew them through the next node.
         self.set_ends_locks(false);
         let request = self.client.next_request();
         self.outputs.push_back(Output::Stream(setup::reset(request, to.as_ref())));

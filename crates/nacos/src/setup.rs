@@ -1,5 +1,5 @@
-//! Start of a gRPC connection: server check, connection setup and abilities. Also the server's requests that check
-//! whether a client responds, or move it to another node.
+//! Start of a gRPC connection: server check, connection setup and abilities. Also builds the server requests that check
+//! whether a client is alive, or ask it to move to another node.
 
 use crate::{
     Payload,
@@ -17,20 +17,20 @@ const APPLICATION_LABEL: &str = "AppName";
 /// Prefix that SDKs add to the labels of the application.
 const APPLICATION_LABEL_PREFIX: &str = "app_";
 
-/// Setup that a client sends on its new stream.
+/// Content of the `ConnectionSetupRequest` that a client sends on its new stream.
 pub(crate) struct Setup {
     pub(crate) agent: Arc<str>,
     pub(crate) application: Arc<str>,
-    /// Address of the client, as it sees itself; can be empty.
+    /// Address that the client reports for itself; can be empty.
     pub(crate) address: Arc<str>,
     /// Tag for gray versions of configs.
     pub(crate) tag: Option<Arc<str>>,
-    /// Labels that gray rules can match: those of the application without their prefix, its name, and the SDK.
+    /// Labels that gray rules can match: the application's labels without the prefix `app_`, plus `AppName` and `ClientVersion`.
     pub(crate) labels: config::Labels,
     /// Whether the client has opened this connection for locks.
     pub(crate) is_for_locks: bool,
-    /// Whether the client sent its abilities and waits for those of the server. Other clients do not understand the
-    /// answer.
+    /// Whether the client sent its ability table and waits for the server's table. The server sends its table only to these
+    /// clients, because other clients do not understand that message.
     pub(crate) wants_abilities: bool,
 }
 
@@ -105,8 +105,8 @@ pub(crate) fn server_request(
     )
 }
 
-/// Informs the client of the server's abilities. It names the unsupported ones too, because SDKs treat a missing
-/// name as unknown and send the request anyway.
+/// Creates the message with the server's abilities. Unsupported abilities are listed as `false`, because SDKs treat a missing
+/// ability as unknown and send the request anyway.
 pub(crate) fn abilities(request: u64) -> Payload {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
@@ -145,7 +145,7 @@ pub(crate) fn detection(request: u64) -> Payload {
     internal_request("ClientDetectionRequest", request, Empty {})
 }
 
-/// Asks the client to connect to another node: to `to`, if it is known.
+/// Creates the request that asks the client to reconnect to `to`. If `to` is `None`, the client chooses a node.
 pub(crate) fn reset(request: u64, to: Option<&HostPort>) -> Payload {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]

@@ -1,7 +1,8 @@
 //! Pushes of service lists. Each subscription keeps the newest unsent view and has at most one push in flight.
 //!
-//! A lost push and a lost confirmation look the same: the newest view is sent again, `RESEND_DELAY` after
-//! `ACK_TIMEOUT`. A slow subscriber holds at most two views per subscription, however often the service changes.
+//! If a push is not confirmed within `ACK_TIMEOUT`, the newest view is sent after a further `RESEND_DELAY`. This covers both
+//! a lost push and a lost confirmation. For a slow subscriber, the session keeps at most two views per subscription, however
+//! often the service changes.
 
 use crate::{
     Output, Payload, response,
@@ -20,7 +21,8 @@ pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Delay between a lost push and the next attempt.
 pub(crate) const RESEND_DELAY: Duration = Duration::from_secs(1);
 
-/// All subscriptions of a connection. The cost of a step depends on the number of changes, not of subscriptions:
+/// All subscriptions of a connection. Three indexes over the subscriptions `s` make the cost of a step depend on the number
+/// of changes, not on the number of subscriptions:
 ///
 /// * `ready` = { s | s has an unsent view ∧ nothing in flight ∧ no delay }
 /// * `in_flight` = { request → s | s.sent has this request id }
@@ -31,13 +33,13 @@ pub(crate) struct Subscriptions {
     ready: BTreeSet<ServiceKey>,
     in_flight: BTreeMap<u64, ServiceKey>,
     timers: BTreeSet<(Instant, ServiceKey)>,
-    /// Pushes that were not confirmed in time, since this count was last read.
+    /// Number of pushes that were not confirmed in time. The session resets the count when it reads it.
     pub(crate) lost_count: u32,
 }
 
 #[derive(Debug, Default)]
 struct Subscription {
-    /// Newest view, until it is sent.
+    /// Newest view that has not been sent yet, with the cluster names to select from it.
     unsent: Option<(ClusterNames, Arc<ServiceView>)>,
     sent: Option<InFlightPush>,
     /// Earliest time for the next push.

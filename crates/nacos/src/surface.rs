@@ -41,14 +41,15 @@ pub enum Input {
         forwarded: Option<IpAddr>,
         payload: Payload,
     },
-    /// The client opened its stream. A second stream replaces the first one, whose end may still be reported.
+    /// The client opened its gRPC stream. A new stream replaces the previous stream; `StreamClosed` for the previous stream
+    /// may still follow.
     StreamOpened,
     /// A payload received on the stream.
     StreamPayload(Payload),
     /// The client ended its stream.
     StreamClosed,
-    /// Ask the client to connect to the node at this address, or to any other node if there is none. The client may
-    /// stay.
+    /// Ask the client to reconnect to the node at this address, or to any other node if the address is `None`. The client may
+    /// ignore the request.
     Move(Option<HostPort>),
     /// An event that every edge understands.
     Event(SessionEvent),
@@ -78,8 +79,8 @@ pub enum Output {
         id: RequestId,
         request: Request,
     },
-    /// The client completed its setup on the stream, and can now own instances and subscriptions. They end with the
-    /// connection.
+    /// The client completed its setup on the stream, and can now register instances and subscribe. Its instances and
+    /// subscriptions end with the connection.
     Opened {
         /// Name and version of the SDK, for lists and metrics, e.g. `Nacos-Rust-Client:0.8.0`.
         agent: Arc<str>,
@@ -94,7 +95,7 @@ pub enum Output {
         /// Version of the confirmed view.
         version: u64,
     },
-    /// A 1.x client read a service list and wants its changes by UDP. Intended for the node's `UdpSession`.
+    /// A 1.x client read a service list and wants to receive changes by UDP. Pass this on to the node's `UdpSession`.
     SubscribeUdp(UdpSubscription),
     /// Close the connection after all earlier outputs are sent. The reason is for the journal.
     Close(&'static str),

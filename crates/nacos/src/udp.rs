@@ -4,10 +4,11 @@
 //! client listens. Each pair of IP address and port is one subscriber, with its own connection to the registry.
 //! Datagrams can get lost. The poll guarantees delivery; the push only makes it faster:
 //!
-//! * An unconfirmed push is repeated once after 10 s. A newer view replaces it after 1 s.
+//! * An unconfirmed push is repeated once after 10 s. If there is a newer view, that view is sent instead, already after 1 s.
 //! * A subscription ends if no poll renews it for 30 s. The end of the last subscription also ends the subscriber's
 //!   connection.
-//! * A confirmation only counts if it comes from the address of the push and contains its timestamp.
+//! * A confirmation only counts if it comes from the address that the push was sent to, and contains the timestamp of that
+//!   push.
 //! * At a limit (`SUBSCRIBERS_MAX`, `SUBSCRIPTIONS_PER_SUBSCRIBER_MAX`, `DATAGRAM_BYTES_MAX`) nothing is pushed, and
 //!   the client finds changes at its next poll.
 //!
@@ -39,7 +40,7 @@ pub const SUBSCRIPTIONS_PER_SUBSCRIBER_MAX: usize = 1_000;
 const SUBSCRIPTION_TTL: Duration = Duration::from_secs(30);
 /// Time after which an unconfirmed push is repeated.
 const ACK_TIMEOUT: Duration = Duration::from_secs(10);
-/// Time after which a newer view replaces an unconfirmed push.
+/// Time that a newer view waits for the confirmation of the previous push. After this time, the newer view is sent anyway.
 const REPLACE_DELAY: Duration = Duration::from_secs(1);
 /// Maximum number of times that the same view is sent.
 const SENDS_MAX: u32 = 2;
@@ -47,7 +48,7 @@ const SENDS_MAX: u32 = 2;
 /// Subscription of a 1.x client, created when it reads a service list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UdpSubscription {
-    /// Destination of pushes: the client's own IP address, with the UDP port that it named.
+    /// Destination of pushes: the client's own IP address, with the UDP port from its request.
     pub address: SocketAddr,
     pub agent: Arc<str>,
     /// Application name; empty if the client sent none.
@@ -117,12 +118,12 @@ pub struct UdpSession {
     pending_requests: BTreeMap<(ConnectionId, RequestId), ServiceKey>,
     last_request_id: RequestId,
     last_stamp_ms: u64,
-    /// Most recently encoded push. The subscribers of a service follow one another, so they can share it.
+    /// Most recently encoded push. Subscribers of the same service are processed one after another, so they can reuse it.
     last_encoded: Option<EncodedPush>,
     outputs: VecDeque<UdpOutput>,
 }
 
-/// Key of a list that a client holds. A client can hold one list per service and set of clusters.
+/// Identifies a subscription. A client can have one subscription per service and set of cluster names.
 type SubscriptionKey = (SocketAddr, ServiceKey, ClusterNames);
 
 #[derive(Debug)]
@@ -139,7 +140,7 @@ struct Subscription {
     /// View to send next, with the number of times that it was already sent.
     unsent: Option<(Arc<ServiceView>, u32)>,
     sent: Option<InFlightPush>,
-    /// Time of the next check.
+    /// Next time at which `process` must run for this subscription.
     due: Instant,
 }
 
@@ -269,7 +270,7 @@ impl UdpSession {
         let service = key.1.clone();
         self.subscriptions.insert(key, subscription);
         if !subscribed {
-            // Subscribes to all clusters. The clusters of each subscription are selected when the push is encoded.
+            // The registry subscription covers all clusters. Each push is filtered by cluster name when it is encoded.
             let address = address.to_string().into();
             let transport = naming::PushTransport::Udp;
             let subscriber = naming::Subscriber { address, agent, application, transport };
@@ -344,8 +345,8 @@ impl UdpSession {
         self.process(now, views, &key);
     }
 
-    /// Reports to the registry which version of the service list the subscriber has. If the client subscribes to
-    /// several sets of cluster names, this is the oldest of their versions.
+    /// Reports to the registry which version of the service list the subscriber has. If the client subscribes to several sets
+    /// of cluster names, the oldest version among those subscriptions is reported.
     fn acknowledge(&mut self, (address, service, _): &SubscriptionKey) {
         let lists = self.subscriptions_to(*address, service);
         let version = lists.map(|key| self.subscriptions[key].version).min();
@@ -415,7 +416,8 @@ impl UdpSession {
             push.clusters == key.2 && push.view.key == view.key && push.view.version == view.version
         });
         let push = cached.unwrap_or_else(|| {
-            // Whole milliseconds, written as nanoseconds. JavaScript clients cannot return other numbers unchanged.
+            // The stamp is in nanoseconds, but always a whole number of milliseconds. JavaScript clients would round other
+            // values and so confirm a different stamp.
             self.last_stamp_ms = now.unix_ms.max(self.last_stamp_ms + 1);
             let stamp = self.last_stamp_ms.saturating_mul(1_000_000);
             let bytes = datagram::push(views, &view, &key.2, stamp);

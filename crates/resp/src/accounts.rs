@@ -9,13 +9,13 @@ use cache::{ClientId, Rights, Use};
 use edge::{PasswordCheck, PasswordVerdict, Request, SessionEvent, Unavailable, Views};
 use std::{collections::VecDeque, fmt, sync::Arc};
 
-/// User for which `AUTH PASSWORD` logs in.
+/// Name of the user that `AUTH PASSWORD` logs in, because this form of the command contains no user name.
 pub const DEFAULT_USER: &str = "default";
 
 /// Request to the node to check a password.
 #[derive(Clone, PartialEq, Eq)]
 pub struct AccountRequest {
-    /// Connection that logs in.
+    /// Connection of the client that wants to log in.
     pub client: ClientId,
     /// Address of the client with its port.
     pub address: Arc<str>,
@@ -37,17 +37,17 @@ impl fmt::Debug for AccountRequest {
 /// Answer to an [`AccountRequest`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AccountReply {
-    /// The password belongs to this user.
+    /// The password is correct. Contains the name of the user.
     Right(Arc<str>),
     /// The user is unknown or the password is wrong.
     Wrong,
-    /// The node has not read its users yet. Clients try again by themselves.
+    /// The node is starting and has not loaded the users yet. The client receives `LOADING`, after which Redis libraries retry.
     Starting,
     /// The node cannot check the password now.
     Unavailable(String),
 }
 
-/// Rights of a user to the keys and channels of the cache. `None` if the user does not exist.
+/// Returns the rights that a user has for the keys and channels of the cache, or `None` if the user does not exist.
 pub(crate) fn rights(view: &access::View, user: &str) -> Option<Arc<Rights>> {
     let patterns = match view.cache_permissions(user) {
         Err(Denied::NotLoggedIn) => return None,
@@ -66,7 +66,7 @@ pub(crate) fn rights(view: &access::View, user: &str) -> Option<Arc<Rights>> {
 pub enum LoginInput {
     /// An event that every edge understands.
     Event(SessionEvent),
-    /// Check a password. Each session checks only one.
+    /// Check a password. Each session checks only one password.
     Check(AccountRequest),
     /// Report users and permissions now and after each change.
     Watch,
@@ -83,14 +83,15 @@ impl From<SessionEvent> for LoginInput {
 pub enum LoginOutput {
     /// A request for the node or the host.
     Request {
-        /// Id for the reply.
+        /// Id that the reply to this request will carry.
         id: RequestId,
         /// The request.
         request: Box<Request>,
     },
     /// Result of the check.
     Reply(ClientId, AccountReply),
-    /// Send `SessionEvent::AccessChanged` from now on, and once at the beginning.
+    /// Subscribes this session to `SessionEvent::AccessChanged`. The event is sent once immediately, and then after
+    /// each change of users or permissions.
     WatchAccess,
     /// Users and permissions.
     Access(Arc<access::View>),

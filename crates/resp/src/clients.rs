@@ -22,7 +22,7 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum size of the output buffer that is kept for the next turn, in bytes.
+/// Maximum capacity that the output buffer keeps between turns, in bytes. A larger buffer is shrunk.
 const OUTPUT_KEPT_BYTES: usize = 16 * 1024 * 1024;
 
 /// A store and its connections.
@@ -32,7 +32,7 @@ pub struct Clients {
     scratch: Scratch,
     /// Output of the current turn.
     output: Vec<u8>,
-    /// Parts of `output`, each with the client that receives it. An empty part closes the connection.
+    /// Ranges of `output`, each with the client that receives these bytes. An empty range means: close the connection.
     replies: VecDeque<(ClientId, Range<usize>)>,
     /// Connections whose next commands wait until earlier replies are sent.
     paused: BTreeSet<ClientId>,
@@ -53,8 +53,8 @@ impl Clients {
         }
     }
 
-    /// Creates an empty store to replace this one after a panic. Client ids continue after the old ones, so that the
-    /// late reply to an old login cannot reach a new connection.
+    /// Creates an empty store that replaces this store after a panic. The new store reuses no client id, so a late
+    /// reply to a login of an old connection cannot reach a new connection.
     #[must_use]
     pub fn successor(&self, now: Now, rng: Rng, facts: Facts) -> Self {
         let mut next = Self::new(now, rng, facts);
@@ -69,12 +69,12 @@ impl Clients {
         self.server.store.limit_memory(Some(bytes), policy);
     }
 
-    /// Decides whether new connections must log in.
+    /// Sets whether new connections must log in.
     pub fn require_login(&mut self, login: bool) {
         self.server.facts.login = login;
     }
 
-    /// Adds a connection between these addresses.
+    /// Adds a connection from the client's address `remote` to the store's address `local`.
     pub fn connect(&mut self, remote: &str, local: &str) -> ClientId {
         self.last_client += 1;
         let client = ClientId(self.last_client);
@@ -132,7 +132,7 @@ impl Clients {
         }
     }
 
-    /// Begins a turn: discards the output of the previous one.
+    /// Begins a turn, and discards the output of the previous turn.
     pub fn begin_turn(&mut self, now: Now) {
         self.output.clear();
         self.output.shrink_to(OUTPUT_KEPT_BYTES);
@@ -223,7 +223,7 @@ impl Clients {
         self.server.timing.longest_turn
     }
 
-    /// Reports the CPU time of a turn.
+    /// Records the CPU time of a turn. Only the maximum is kept, for `longest_turn`.
     pub fn record_turn(&mut self, cpu: Duration) {
         self.server.timing.longest_turn = self.longest_turn().max(cpu);
     }
@@ -239,7 +239,7 @@ impl Clients {
         self.server.scripts.blocks_silently()
     }
 
-    /// Runs the next part of the running script. The time of the store advances only after the script has ended.
+    /// Runs the next part of the running script. The store's clock stands still until the script has ended.
     fn continue_script(&mut self, now: Now) {
         let Some(running) = &mut self.server.scripts.running else { return };
         let client = running.client;
@@ -271,7 +271,7 @@ impl Clients {
         }
     }
 
-    /// Handles the requests that clients sent while a script blocked them.
+    /// Runs the requests that were held back because a script or a pause blocked their clients.
     fn release_held(&mut self) {
         let held: Vec<ClientId> = self
             .server
@@ -287,7 +287,7 @@ impl Clients {
         }
     }
 
-    /// Runs the commands in received bytes.
+    /// Parses the bytes received from a client, and runs the commands in them.
     pub fn receive(&mut self, client: ClientId, input: &[u8]) {
         self.server.traffic.input_bytes += input.len() as u64;
         self.step(client, |session, server, scratch, output| {
@@ -300,7 +300,7 @@ impl Clients {
     /// Delays the next commands of a connection until [`Self::resume`], because the client has not received earlier
     /// replies.
     pub fn pause(&mut self, client: ClientId) {
-        // A replica reports its offset while the stream is being sent.
+        // A replica is never paused, because its offset reports must be handled even while it has unsent output.
         if self.is_replica(client) {
             return;
         }
@@ -312,8 +312,8 @@ impl Clients {
         }
     }
 
-    /// Connections whose next commands wait until [`Self::resume`]: after a call of [`Self::pause`], or because their
-    /// requests or replies in one turn were too large.
+    /// Connections whose next commands wait until [`Self::resume`]. A connection is paused by [`Self::pause`], or
+    /// automatically if its requests or replies in one turn are too large.
     pub fn paused(&self) -> impl Iterator<Item = ClientId> {
         self.paused.iter().copied()
     }
@@ -328,8 +328,8 @@ impl Clients {
     pub fn resume(&mut self, client: ClientId) {
         if self.paused.remove(&client) {
             self.step(client, |session, server, scratch, output| {
-                // Only a wait for output ends here. A partial request may have been completed during the pause, and its
-                // command may be waiting for something else.
+                // Clears only `Waits::Output`. A partial request may have been completed during the pause, and its
+                // command may now be waiting for a different event.
                 if session.waits == Some(Waits::Output) {
                     session.waits = None;
                 }
@@ -339,7 +339,7 @@ impl Clients {
         }
     }
 
-    /// Next request for the access plane.
+    /// Next request to check a password. The caller sends it to the node.
     pub fn take_account_request(&mut self) -> Option<AccountRequest> {
         self.server.account_requests.pop_front()
     }
@@ -370,8 +370,9 @@ impl Clients {
         self.deliver();
     }
 
-    /// Applies new users and permissions. Connections of users who no longer exist are closed. If a user loses a
-    /// permission, so are connections that receive data without a new command, because only commands are checked.
+    /// Applies new users and permissions, and closes the connections of users who no longer exist. If a user loses a
+    /// permission, also closes the user's replica, subscriber and blocked connections. Such connections receive data
+    /// without sending a command, and rights are checked only when a command runs.
     pub fn set_access(&mut self, view: Arc<access::View>) {
         self.server.access = Some(view);
         if !self.server.facts.login {
@@ -398,7 +399,7 @@ impl Clients {
         self.deliver();
     }
 
-    /// Closes connections without the replies of this turn.
+    /// Discards this turn's replies to `clients`, and closes their connections.
     pub(crate) fn drop_replies(&mut self, clients: &[ClientId]) {
         self.replies.retain(|(client, _)| !clients.contains(client));
         self.replies.extend(clients.iter().map(|client| (*client, 0..0)));
@@ -441,7 +442,8 @@ impl Clients {
         }
     }
 
-    /// Collects replies and messages that the commands of other clients have caused.
+    /// Adds the output that clients receive as a side effect of other events: replies to blocked commands, published
+    /// messages and invalidations. Also closes killed connections.
     pub(crate) fn deliver(&mut self) {
         self.accept_offsets();
         if mem::take(&mut self.server.has_pause_ended) {
@@ -466,7 +468,8 @@ impl Clients {
             });
         }
         for client in mem::take(&mut self.server.killed) {
-            // The socket closes later. Until then, a subscriber or blocked client must not receive anything.
+            // Ends the session now, because a killed subscriber or blocked client must receive nothing until its socket
+            // is closed.
             self.step(client, |session, server, _, _| {
                 if session.is_closing() {
                     session.end(server);
@@ -485,7 +488,8 @@ impl Clients {
         }
     }
 
-    /// Sends an invalidation to a client that uses tracking, or to the client that its `REDIRECT` option names.
+    /// Sends an invalidation to a client that uses `CLIENT TRACKING`. If the client has set `REDIRECT`, the
+    /// invalidation goes to the redirect target instead.
     fn invalidate(&mut self, client: ClientId, keys: &ForgottenKeys) {
         let session = self.server.sessions.get(&client).and_then(Option::as_ref);
         let Some(tracking) = session.and_then(|session| session.tracking.as_ref()) else { return };
@@ -527,15 +531,15 @@ impl Clients {
     }
 }
 
-/// Writes an invalidation. RESP2 has no push messages, so RESP2 clients receive only redirected invalidations, on a
-/// channel.
+/// Writes an invalidation. RESP2 has no push messages, so a RESP2 client receives only invalidations that are
+/// redirected to it. They arrive as messages on the channel `__redis__:invalidate`.
 fn write_invalidation(
     keys: &ForgottenKeys,
     is_redirected: bool,
     session: &Session,
     output: &mut Vec<u8>,
 ) {
-    // A prefix can match keys whose names the user must not learn.
+    // Leaves out keys that the user may not read, because a tracked prefix can match such keys, too.
     let is_readable = |key: &&[u8]| session.caller.rights.allow(key, Use::READ);
     let keys: Option<Vec<&[u8]>> =
         keys.as_ref().map(|keys| keys.iter().map(|key| &**key).filter(is_readable).collect());

@@ -1,9 +1,9 @@
-//! Numbers of error replies by their first word, for `INFO errorstats`.
+//! Counts error replies by their code, which is their first word, for `INFO errorstats`.
 
 use std::collections::BTreeMap;
 
-/// Maximum number of different codes, and the length of one. Scripts can invent codes. Errors beyond these limits count
-/// only in the total.
+/// Maximum number of different error codes; `CODE_BYTES_MAX` is the maximum length of a code. The limits are needed
+/// because scripts can return arbitrary codes. An error beyond these limits is counted only in the total.
 const CODES_MAX: usize = 128;
 const CODE_BYTES_MAX: usize = 32;
 
@@ -44,7 +44,7 @@ impl ErrorCounts {
     fn count(&mut self, text: &[u8]) {
         self.total += 1;
         let word = text.split(|byte| matches!(byte, b' ' | b'\r')).next().unwrap_or_default();
-        // Other characters could break the lines of `INFO`.
+        // Accepts only letters, digits and `_` in a code, because other characters could break the format of `INFO`.
         let is_code = (1..=CODE_BYTES_MAX).contains(&word.len())
             && word.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'_');
         let Some(code) = std::str::from_utf8(word).ok().filter(|_| is_code) else { return };

@@ -11,11 +11,13 @@ use cache::{
     request::{Parsed, Progress, ProtocolError, RequestLimits, parse},
 };
 
-/// Maximum number of requests that are parsed before the first of them runs, so that their keys are loaded together.
+/// Maximum number of requests in a batch. A batch is parsed before its first request runs, so that the keys of all its
+/// requests can be prefetched into the CPU cache together.
 const BATCH_MAX: usize = 32;
 
-/// Maximum size of the requests, and of the replies, of one client in a turn. Beyond it, the next commands of the
-/// client wait until its replies are sent. So a long pipeline needs little memory and does not delay other clients.
+/// Maximum bytes of requests that one client can run in a turn. The same limit applies to its replies. If a limit is
+/// exceeded, the client's next commands wait until its replies are sent. So a long pipeline needs little memory and
+/// does not delay other clients.
 const TURN_BYTES: usize = 1024 * 1024;
 
 /// Maximum size of the input that is kept while a command waits. A client that sends more is disconnected.
@@ -27,7 +29,7 @@ const HELD_BYTES_ANONYMOUS_MAX: usize = 1024 * 1024;
 #[derive(Clone, Copy, Debug)]
 struct Pending {
     command: Option<&'static Command>,
-    /// Index of the first argument after this request.
+    /// Index in `Scratch::spans` just after the last argument of this request.
     end: usize,
     /// Offset in the input of the batch at which this request ends.
     bytes: usize,
@@ -45,7 +47,7 @@ pub(crate) struct Scratch {
 /// Input that cannot be handled yet.
 #[derive(Debug)]
 pub(crate) enum Unhandled {
-    /// A part of a request.
+    /// The beginning of a request whose remaining bytes have not arrived yet.
     Partial { bytes: Vec<u8>, spans: Vec<Span>, progress: Progress },
     /// Requests that must wait for an earlier command. The first `handled` bytes are not needed any more.
     Held { bytes: Vec<u8>, handled: usize },
@@ -124,18 +126,19 @@ impl Session {
         }
     }
 
-    /// Whether the next request must wait for an earlier one, or for the script of another client.
+    /// Whether the next request must wait for an earlier request of this client, or for the script of another client.
     fn must_wait(&self, server: &Server) -> bool {
         self.is_waiting() || server.scripts.blocks_silently()
     }
 
-    /// Keeps the requests after the first `handled` bytes, if there are any.
+    /// Saves the bytes after the first `handled` bytes, so that their requests can run later. Closes the connection if
+    /// too many bytes are waiting.
     fn hold(&mut self, mut bytes: Vec<u8>, mut handled: usize) {
         if handled == bytes.len() {
             return;
         }
-        // Copies the rest only if it is shorter than the handled part, so the cost of copying stays proportional to the
-        // input.
+        // Drops the handled bytes only if they are more than half of the buffer, because dropping them copies the rest.
+        // So the total cost of copying stays proportional to the input.
         if handled > bytes.len() / 2 {
             bytes = bytes[handled..].to_vec();
             handled = 0;
@@ -192,8 +195,8 @@ impl Session {
         input.len()
     }
 
-    /// Runs parsed requests until one of them waits or there is too much output. Returns the number of bytes and
-    /// arguments of the handled requests.
+    /// Runs parsed requests until a request has to wait or the output exceeds `output_max`. Returns how many bytes and
+    /// how many arguments the handled requests contain.
     fn run_batch(
         &mut self,
         input: &[u8],
@@ -274,8 +277,8 @@ fn parse_batch(
             Err(error) => return (used, End::Invalid(error)),
         }
         if limits == RequestLimits::ANONYMOUS {
-            // The batch ends after each request of an anonymous client, because this request may be a login, which
-            // raises the limits for the next request.
+            // If the client has not logged in, the batch ends after one request. That request may be a login, which
+            // raises the size limits for the next request.
             return (used, End::Full);
         }
     }

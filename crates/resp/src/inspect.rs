@@ -1,4 +1,4 @@
-//! Answers requests of operators, between the commands of clients.
+//! Answers the requests of operators, such as listing keys. These requests run between the commands of Redis clients.
 
 mod stores;
 
@@ -17,8 +17,9 @@ impl Clients {
     /// Answers a request. The caller has checked the rights.
     pub fn answer(&mut self, request: CacheRequest) -> CacheReply {
         let uses_keys = matches!(request, CacheRequest::Key(_) | CacheRequest::Set { .. });
-        // While a script runs, changes by this request would join the script's transaction in the log. During loading,
-        // the request would expire keys that the rest of the log still needs.
+        // Refuses access to a key during a script or during loading. During a script, the request's changes would be
+        // logged as part of the script's transaction. During loading, the request could expire keys that later records
+        // of the append-only file still need.
         if uses_keys && (self.is_running_script() || self.server.store.is_loading) {
             return CacheReply::Unavailable;
         }
@@ -107,8 +108,8 @@ mod tests {
     use crate::Facts;
     use base::{Now, Rng};
 
-    /// Writes of operators must respect a pause: `MIGRATE` pauses writes and then deletes the key, so a write in
-    /// between would be lost.
+    /// A pause must also block the writes of operators. `MIGRATE` pauses writes, copies the key and then deletes it, so
+    /// a write between the copy and the deletion would be lost.
     #[test]
     fn operator_cannot_write_during_pause() {
         let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), Facts::default());

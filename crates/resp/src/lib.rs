@@ -1,6 +1,7 @@
 //! Edge for clients of Redis: RESP2, RESP3 and inline commands.
 //!
-//! [`Clients`] has no sockets, threads or clocks. The caller passes received bytes and sends the output.
+//! [`Clients`] has no sockets, threads or clocks. The caller passes received bytes and sends the output. The caller
+//! works in *turns*: a turn is one iteration of the event loop of the store's thread.
 #![forbid(unsafe_code)]
 
 mod accounts;

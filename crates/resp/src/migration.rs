@@ -1,7 +1,8 @@
 //! `MIGRATE`: moves keys to another store.
 //!
-//! The store encodes the keys, and a task of the server sends them. Meanwhile, writes of all clients wait, so that no
-//! change of these keys is lost. Redis stops reads, too. The store deletes a key after the other store has confirmed it.
+//! The store encodes the keys, and a task of the `server` crate sends them to the target store. Meanwhile, the writes
+//! of all clients wait, so that no change of these keys is lost. Unlike in Redis, reads continue. The store deletes a
+//! key after the target store has confirmed that key.
 
 use crate::{
     Clients,
@@ -15,13 +16,13 @@ use cache::{Caller, ClientId, CommandError, OwnedArguments, Reply, Rights, comma
 
 /// Maximum size of the encoded keys of one command.
 const BYTES_MAX: usize = 1 << 30;
-/// Timeout if the client chooses none.
+/// Timeout that applies if the `TIMEOUT` argument of `MIGRATE` is zero or negative.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Error if the store has become a replica during `MIGRATE`.
 const NOT_DELETED: &str = "READONLY the keys were copied, but not deleted, because this store is a replica now: send MIGRATE with REPLACE to its primary";
 
-/// Keys for another store.
+/// Request to send keys to another store, in the form of `RESTORE` commands.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MigrationRequest {
     /// Host of the other store.
@@ -32,7 +33,7 @@ pub struct MigrationRequest {
     pub timeout: Duration,
     /// Commands for the other store.
     pub commands: Vec<u8>,
-    /// Number of `commands`.
+    /// Number of commands that are encoded in `commands`.
     pub commands_len: usize,
 }
 
@@ -41,7 +42,7 @@ pub struct MigrationRequest {
 pub struct MigrationResult {
     /// The text of each reply in order, `Err` for an error.
     pub replies: Vec<Result<String, String>>,
-    /// Reason why replies are missing.
+    /// Reason why some replies are missing, such as a timeout. `None` if all replies have arrived.
     pub failure: Option<String>,
 }
 
@@ -51,7 +52,7 @@ pub(crate) struct Migration {
     client: ClientId,
     keys: Vec<Box<[u8]>>,
     keeps_keys: bool,
-    /// Number of commands for the other store before the first key.
+    /// Number of setup commands (`AUTH`, `SELECT`) that are sent before the first `RESTORE`.
     setup_len: usize,
 }
 
@@ -121,7 +122,7 @@ pub(crate) fn migrate(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     }
     let timeout = u64::try_from(timeout).ok().filter(|timeout| *timeout > 0);
     let timeout = timeout.map_or(TIMEOUT, Duration::from_millis);
-    // The pause needs no deadline, because it ends with the migration, and the task always reports a result.
+    // The pause needs no deadline: `end_migration` ends it, and the task that sends the keys always reports a result.
     let pause = Pause { until: Instant::from_nanos(u64::MAX), only_writes: true };
     context.server.set_pause(PauseSource::Migration, Some(pause));
     context.server.migration = Some(Migration {
@@ -196,7 +197,7 @@ impl Server {
 }
 
 impl Clients {
-    /// Next keys for another store.
+    /// Takes the request of the running `MIGRATE`. The caller sends its commands, and passes the result to `end_migration`.
     pub fn take_migration(&mut self) -> Option<MigrationRequest> {
         self.server.migration_request.take()
     }
@@ -218,8 +219,9 @@ impl Clients {
             for (key, _) in keys.iter().zip(confirmed).filter(|(_, reply)| reply.is_ok()) {
                 self.server.run_internally(&[b"unlink", key]);
             }
-            // `serve_waiting` also closes the group of log records that holds the deletions. Only closed groups are
-            // passed to the append-only file and the replicas, so the deletions would otherwise miss this turn.
+            // `serve_waiting` is called because it also marks the log records of the deletions as complete. Only
+            // complete records are passed to the append-only file and the replicas, so the deletions would otherwise
+            // not be passed on in this turn.
             self.server.store.serve_waiting();
         }
         self.server.set_pause(PauseSource::Migration, None);

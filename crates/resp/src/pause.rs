@@ -1,4 +1,4 @@
-//! `CLIENT PAUSE`: delays the commands of all clients for some time, or only commands that write.
+//! A pause delays either all commands of clients or only their writes. `CLIENT PAUSE`, `MIGRATE` and failovers start pauses.
 
 use crate::{
     commands,
@@ -34,14 +34,14 @@ impl Pause {
 pub(crate) enum PauseSource {
     /// `CLIENT PAUSE`.
     Client,
-    /// A planned failover in the cluster.
+    /// A manual failover in the cluster, during which the primary pauses writes.
     Failover,
     /// `MIGRATE`, until the other store has the keys.
     Migration,
 }
 
 impl Server {
-    /// Begins or ends a pause. If there are several, the strictest one applies.
+    /// Sets the pause of `source`, or ends it if `pause` is `None`. If several sources have a pause, the strictest mode applies.
     pub fn set_pause(&mut self, source: PauseSource, pause: Option<Pause>) {
         match pause {
             Some(pause) => self.pauses.insert(source, pause),
@@ -61,13 +61,13 @@ impl Server {
     fn combine_pauses(&mut self) {
         let combined = self.pauses.values().copied().reduce(Pause::merge);
         let before = std::mem::replace(&mut self.pause, combined);
-        // Any change of the pause wakes the waiting clients. A client to which the new pause still applies waits again.
+        // Any change of the pause wakes the waiting clients. If the new pause still applies to a client, that client waits again.
         self.has_pause_ended |= before.is_some() && before != combined;
     }
 }
 
 impl Session {
-    /// Lets the client wait if a pause applies to its request. Returns true in this case.
+    /// If a pause applies to the request, marks the client as waiting and returns true.
     pub fn begins_pause(&mut self, args: Arguments<'_>, server: &Server) -> bool {
         let Some(pause) = server.pause else { return false };
         let is_paused = self.is_paused(args, pause, server);

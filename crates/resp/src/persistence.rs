@@ -1,4 +1,5 @@
-//! State of a store's files, for commands such as `SAVE` and `INFO`. The server reads and writes the files themselves.
+//! State of a store's files, for commands such as `SAVE` and `INFO`. The `server` crate reads and writes the files.
+//! Here, "the log" is the store's append-only file (AOF), not the Raft log.
 
 use crate::server::Server;
 use base::Instant;
@@ -6,19 +7,19 @@ use cache::{ClientId, CommandError, Dialect, Store, command::Command};
 use edge::CacheDisk;
 use std::{collections::VecDeque, sync::Arc};
 
-/// A file that a client can request.
+/// Type of file that a client can ask the store to write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SaveRequest {
     /// All keys in one file, for `SAVE` and `BGSAVE`.
     Dump,
-    /// A new base of the log, for `BGREWRITEAOF`.
+    /// A new base file of the append-only log, for `BGREWRITEAOF`. It contains all keys; the log then adds later changes.
     Base,
 }
 
-/// Results of the tasks that write a file with all keys.
+/// Results of the save tasks for one type of file. Each task writes one file with all keys.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SaveStatus {
-    /// Number of tasks that have ended.
+    /// Number of tasks that have ended, successfully or not.
     pub ended: u64,
     /// Duration of the last task in seconds.
     pub last_seconds: Option<u64>,
@@ -26,18 +27,18 @@ pub struct SaveStatus {
     pub has_failed: bool,
     /// Number of completed files.
     pub completed: u64,
-    /// Unix time of the last completed file in milliseconds.
+    /// Unix time in milliseconds at which the last file was completed.
     pub completed_ms: u64,
 }
 
 /// State of the files.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FilesStatus {
-    /// Reason why changes cannot be written. Meanwhile, commands that change keys are refused.
+    /// Reason why changes cannot be written to disk. While it is set, commands that change keys are refused.
     pub error: Option<Arc<str>>,
-    /// Length of the log in bytes.
+    /// Length of the append-only log in bytes, without the base file.
     pub log_bytes: u64,
-    /// Length of its base in bytes.
+    /// Length in bytes of the base file, which contains all keys as they were when the log began.
     pub base_bytes: u64,
     /// Bytes of the log that were not written yet.
     pub pending_bytes: u64,
@@ -52,15 +53,15 @@ pub struct FilesStatus {
 /// The last task that writes a file with all keys.
 #[derive(Clone, Copy, Debug, Default)]
 struct SaveTask {
-    /// Number of the task, counted from 1 for each type. Only one task of a type runs at a time, so it has ended if
-    /// [`SaveStatus::ended`] has reached this number.
+    /// Number of the task, counted from 1 for each `SaveRequest` type. Only one task of a type runs at a time, so this
+    /// task has ended once [`SaveStatus::ended`] has reached this number.
     number: u64,
     started: Instant,
-    /// Number of changes of the store that the file contains.
+    /// Value of `Store::changes` when the task began.
     changes: u64,
 }
 
-/// Progress of reading the files at the start.
+/// Progress of loading the keys: from the store's files at startup, or from the primary during a full synchronisation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Loading {
     /// Bytes that were read.
@@ -71,22 +72,22 @@ pub(crate) struct Loading {
 
 #[derive(Debug, Default)]
 pub(crate) struct Persistence {
-    /// When changes of keys are durable, as a value of Redis's setting `appendfsync`. `None` if the keys are only in memory.
+    /// Policy for syncing changes to disk, as a value of Redis's setting `appendfsync`. `None` if the keys are only in memory.
     pub sync: Option<&'static str>,
     pub status: FilesStatus,
-    /// `None` after all keys were read.
+    /// Progress of loading the keys. `None` if the store is not loading.
     pub loading: Option<Loading>,
     pub requests: VecDeque<SaveRequest>,
     /// Clients that wait for the end of `SAVE`.
     pub waiting: Vec<ClientId>,
-    /// Value of [`Store::changes`] when the last dump began.
+    /// Value of [`Store::changes`] when the last successful dump began. Before the first dump, the value at the end of loading.
     pub changes_saved: u64,
     dump: SaveTask,
     base: SaveTask,
 }
 
 impl Persistence {
-    /// Start of the running task.
+    /// Start time of the running task of this type. `None` if no such task is running.
     pub fn started(&self, request: SaveRequest) -> Option<Instant> {
         let (task, status) = match request {
             SaveRequest::Dump => (self.dump, self.status.dump),
@@ -100,7 +101,7 @@ impl Persistence {
         self.started(request).is_some() || self.requests.contains(&request)
     }
 
-    /// Whether some commands are refused.
+    /// Whether some commands are refused, because the store is loading or cannot write to disk.
     pub fn refuses_commands(&self) -> bool {
         self.loading.is_some() || self.status.error.is_some()
     }
@@ -115,8 +116,8 @@ impl Persistence {
         }
     }
 
-    /// Checks whether a command can run while the keys are read, or while the disk fails. `writes` is true for `EXEC`
-    /// with a command that writes.
+    /// Refuses a command that must not run while the keys are being loaded, or while disk writes fail. `writes` is true
+    /// for an `EXEC` whose transaction contains a write.
     pub fn check(&self, command: &Command, writes: bool) -> Result<(), CommandError> {
         let has = |flag| command.flags.contains(&flag);
         if self.loading.is_some() && !has("loading") {
@@ -137,15 +138,16 @@ impl Persistence {
 
 /// Functions for the thread of the store.
 impl crate::Clients {
-    /// Begins to read the keys from files. Until [`Self::end_loading`], most commands are refused.
-    /// `sync` is the value of Redis's setting `appendfsync`.
+    /// Marks the store as loading its keys from files. Until [`Self::end_loading`], most commands are refused. `sync`
+    /// is the value of Redis's setting `appendfsync`.
     pub fn begin_loading(&mut self, sync: &'static str) {
         self.server.persistence.sync = Some(sync);
         self.server.persistence.loading = Some(Loading::default());
         self.server.store.is_loading = true;
     }
 
-    /// Reads a part of the files. `read` returns the number of bytes read since the start, and the length of all files.
+    /// Calls `read` to load a part of the files into the store. `read` returns the number of bytes that were read so
+    /// far, and the total length of all files.
     pub fn load<E>(
         &mut self,
         read: impl FnOnce(&mut Store) -> Result<(u64, u64), E>,
@@ -157,7 +159,7 @@ impl crate::Clients {
         Ok(())
     }
 
-    /// Serves all commands, and writes the log from now on.
+    /// Ends loading. From now on, the store accepts commands and records their changes for the append-only log.
     pub fn end_loading(&mut self) {
         let Server { persistence, store, .. } = &mut self.server;
         persistence.loading = None;
@@ -169,7 +171,7 @@ impl crate::Clients {
         self.take_next_role();
     }
 
-    /// Number of changes by commands.
+    /// Number of changes that commands have made to keys since the start.
     #[must_use]
     pub fn changes(&self) -> u64 {
         self.server.store.changes()
@@ -181,8 +183,8 @@ impl crate::Clients {
         self.server.persistence.is_saving(request)
     }
 
-    /// Begins a file with all keys. The last file of this type must be complete, and no script may be running, because
-    /// the file would contain only a part of its changes.
+    /// Takes a snapshot of all keys, to be written to a file. The previous task of this type must have ended. No script
+    /// may be running, because the snapshot would contain only a part of the script's changes.
     #[must_use]
     pub fn snapshot(&mut self, request: SaveRequest) -> cache::SnapshotWriter {
         let Server { persistence, store, .. } = &mut self.server;

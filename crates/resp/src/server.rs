@@ -24,7 +24,7 @@ use std::{
 
 /// Maximum number of lines that scripts can write to the log in one turn. Further lines are dropped.
 const LOG_LINES_MAX: usize = 100;
-/// Time within which a client must log in. If it expires while the client's password is being checked, it starts again.
+/// Time within which a client must log in. If the time runs out during the check of the client's password, the timer restarts.
 pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Answer to a write on a replica.
@@ -73,35 +73,35 @@ pub(crate) struct ClientTraffic {
 pub(crate) struct Server {
     pub store: Store,
     pub facts: Facts,
-    /// `None` if this store has all slots.
+    /// Membership in a Redis Cluster. `None` if the store is not in a cluster; it then serves all slots.
     pub cluster: Option<Member>,
     /// Users and permissions, once they are known.
     pub access: Option<Arc<access::View>>,
     /// All connections. An entry is `None` while the connection runs a command.
     pub sessions: BTreeMap<ClientId, Option<Box<Session>>>,
-    /// Requests for the access plane.
+    /// Requests to check a password, which wait to be sent to the node.
     pub account_requests: VecDeque<AccountRequest>,
-    /// Times at which connections without a login are closed, the earliest first. A connection that has logged in
-    /// meanwhile is still listed.
+    /// Login deadlines of connections, the earliest first. A connection is closed if it has not logged in by its
+    /// deadline. An entry stays in the queue until its deadline, even if the client logs in earlier.
     pub logins_due: VecDeque<(Instant, ClientId)>,
-    /// Connections that must be closed because of `CLIENT KILL`.
+    /// Connections that must be closed, for example because of `CLIENT KILL`.
     pub killed: Vec<ClientId>,
     pub started: Now,
     pub traffic: ClientTraffic,
     /// Asks the operating system for the usage of resources. In simulations, it returns zeros.
     pub read_usage: Box<dyn Fn() -> ResourceUsage>,
     pub errors: ErrorCounts,
-    /// Settings without effect that clients have changed.
+    /// Values that clients have set with `CONFIG SET` for Redis settings that have no effect in Trine.
     pub overrides: Overrides,
     pub persistence: Persistence,
     pub replication: Replication,
     pub scripts: Scripts,
     /// Whether a script has been running for so long that other clients receive errors.
     pub is_busy: bool,
-    /// Combination of `pauses`.
+    /// The pause in effect: all entries of `pauses`, merged into one.
     pub pause: Option<Pause>,
     pub pauses: BTreeMap<PauseSource, Pause>,
-    /// Whether a pause has ended and the waiting clients must continue.
+    /// Whether `pause` has ended or changed, so that `Clients::deliver` must wake the paused clients.
     pub has_pause_ended: bool,
     /// The running `MIGRATE`.
     pub migration: Option<Migration>,
@@ -158,8 +158,8 @@ impl Server {
             || self.replication.guards.replicas_min > 0
     }
 
-    /// Checks whether a command can run in the present state of the store. `writes` is true for `EXEC` with a command
-    /// that writes.
+    /// Checks whether a command can run in the current state of the store. `writes` is true for an `EXEC` whose
+    /// transaction contains a write.
     pub fn check_state(&self, command: &Command, writes: bool) -> Result<(), CommandError> {
         let changes_role = ["replicaof", "slaveof"].contains(&command.name);
         if self.replication.link.is_some() {
@@ -184,7 +184,7 @@ impl Server {
         self.replication.check_replicas_min(self.store.now().instant)
     }
 
-    /// Begins a file with all keys. `about` are further auxiliary fields of the file.
+    /// Takes a snapshot of all keys, to be written as an RDB file. `about` contains additional auxiliary fields for the file.
     pub fn snapshot(&mut self, dialect: Dialect, about: &[(&str, &str)]) -> SnapshotWriter {
         let started = self.timing.time();
         let server = [("redis-ver", self.facts.redis_version), ("redis-bits", "64")];
@@ -200,8 +200,8 @@ impl Server {
         }
     }
 
-    /// Creates invalidations for the keys that have changed since the last call. `client` is the sender of the commands
-    /// that have changed them.
+    /// Creates invalidations for the keys that have changed since the last call. `client` is the client whose commands
+    /// changed these keys.
     pub fn report_changes(&mut self, client: ClientId) {
         if !self.tracking.is_idle() {
             let changes = std::iter::from_fn(|| self.store.take_change());
@@ -209,7 +209,7 @@ impl Server {
         }
     }
 
-    /// Starts the time in which a client must log in. Returns its end.
+    /// Starts the login timeout of a client. Returns the deadline.
     pub fn expect_login(&mut self, client: ClientId) -> Instant {
         let due = self.store.now().instant.after(LOGIN_TIMEOUT);
         self.logins_due.push_back((due, client));

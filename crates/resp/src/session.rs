@@ -26,7 +26,7 @@ use std::{
 #[derive(Debug, Default)]
 pub(crate) struct Transaction {
     pub commands: Vec<(&'static Command, OwnedArguments)>,
-    /// Memory of the commands.
+    /// Memory that the queued commands use, in bytes.
     pub bytes: usize,
     /// Whether a command was refused, so that `EXEC` must fail.
     pub is_broken: bool,
@@ -53,7 +53,7 @@ impl Transaction {
 pub(crate) enum Waits {
     /// A change of a key, for a blocking command such as `BLPOP`.
     Key,
-    /// The end of a `CLIENT PAUSE`.
+    /// The end of a pause, which `CLIENT PAUSE`, `MIGRATE` or a failover has started.
     Pause,
     /// The end of the script that this connection runs.
     Script,
@@ -65,13 +65,13 @@ pub(crate) enum Waits {
     Save,
     /// The end of a `MIGRATE`.
     Migration,
-    /// Replicas that receive the changes of this connection, for `WAIT`.
+    /// For `WAIT`: confirmations from enough replicas that they have applied the changes of this connection.
     Replicas,
     /// The transmission of earlier replies to the client.
     Output,
 }
 
-/// The command to which an `ASKING` of the client applies. This command may use a slot that this store imports.
+/// Tracks which command a client's `ASKING` applies to. That command may use a slot that this store is importing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Asking {
     #[default]
@@ -117,7 +117,7 @@ pub(crate) struct Session {
     pub replies: Replies,
     /// Options of `CLIENT TRACKING`. `None` if tracking is off.
     pub tracking: Option<Box<TrackingOptions>>,
-    /// Whether the client is a replica that receives the stream.
+    /// Whether the client is a replica that has requested the replication stream.
     pub is_replica: bool,
     /// Whether the connection has ended while its script was running.
     pub is_disconnected: bool,
@@ -239,7 +239,8 @@ impl Session {
         }
     }
 
-    /// Whether commands of the store can run without the checks for special states. True for almost all connections.
+    /// Whether the connection can use the fast path: it is logged in, wants replies, and uses no transaction,
+    /// subscription or tracking. True for almost all connections.
     fn is_plain(&self) -> bool {
         self.user.is_some()
             && self.transaction.is_none()
@@ -248,7 +249,8 @@ impl Session {
             && self.tracking.is_none()
     }
 
-    /// Whether this store owns the key of a command, so that no further checks are needed.
+    /// Whether a command can use the fast path in a cluster: it has one key, and this store serves the slot of that
+    /// key. A write also needs the write lease.
     fn is_served(&self, command: &Command, at: KeyLocation, server: &mut Server) -> bool {
         let now = server.store.now().instant;
         let client = self.caller.client;
@@ -364,7 +366,8 @@ impl Session {
         }
     }
 
-    /// Remembers which keys the client has read, if it uses tracking. For a script, these are its declared keys.
+    /// If the client uses `CLIENT TRACKING`, remembers the keys that the command has read. For a script that reads,
+    /// remembers the keys that are declared in its `EVAL` call.
     fn remember_keys(&self, command: &Command, args: Arguments<'_>, server: &mut Server) {
         if !self.tracking.as_ref().is_some_and(|tracking| tracking.remembers_reads())
             || server.scripts.running.is_some()
@@ -438,7 +441,8 @@ impl Session {
                 server.replication.check_freshness()?;
             }
         }
-        // The memory limit is checked here only for transactions. For other commands, the store checks it.
+        // The memory limit is checked here only inside a transaction. Otherwise, the store checks the limit when it
+        // runs the command.
         if let Some(transaction) = &self.transaction {
             let queued = transaction.commands.iter().map(|(command, _)| *command);
             let is_exec = command.name == "exec";
@@ -450,7 +454,7 @@ impl Session {
         Ok(())
     }
 
-    /// Removes a reply that the client does not want.
+    /// Removes the reply that begins at `start`, if the client has switched it off with `CLIENT REPLY`.
     fn suppress(&mut self, start: usize, output: &mut Vec<u8>) {
         match self.replies {
             Replies::On => return,
@@ -458,7 +462,7 @@ impl Session {
             Replies::Skip => self.replies = Replies::On,
             Replies::Off => {}
         }
-        // Confirmations of subscriptions are messages, not replies.
+        // Confirmations of `SUBSCRIBE` and similar commands are always sent, because they are push messages and not replies.
         if !self.last_command.ends_with("subscribe") {
             output.truncate(start);
         }
@@ -469,7 +473,8 @@ impl Session {
         !self.is_waiting() && matches!(self.unhandled.as_deref(), Some(Unhandled::Held { .. }))
     }
 
-    /// Continues the script of this connection, and then the transaction that contains it.
+    /// Continues the script of this connection. If the script ends and is part of a transaction, runs the rest of the
+    /// transaction.
     pub fn continue_script(&mut self, input: Input, server: &mut Server, output: &mut Vec<u8>) {
         let start = output.len();
         self.waits = None;
@@ -491,7 +496,7 @@ impl Session {
         }
     }
 
-    /// Continues after the check of a password.
+    /// Completes `AUTH` or `HELLO` with the result of the password check, and writes the reply.
     pub fn end_login(&mut self, answer: AccountReply, server: &Server, output: &mut Vec<u8>) {
         let waits = self.waits.take();
         let mut reply = Reply::new(output, self.protocol());
@@ -538,14 +543,14 @@ impl Session {
     }
 }
 
-/// State of a client that has sent no command. If it must log in, it has no rights yet.
+/// Returns the initial `Caller` of a connection. If a login is required, the connection starts without rights.
 pub(crate) fn first_caller(client: ClientId, login: bool) -> Caller {
     let rights = if login { Arc::default() } else { Rights::all() };
     Caller { may_wait: true, ..Caller::new(client, rights) }
 }
 
-/// Whether a line belongs to an HTTP request. A malicious web page can make a browser send commands in the body of such
-/// a request, so the connection must be closed before the body is read, as in Redis.
+/// Whether a line belongs to an HTTP request. As in Redis, such a connection is closed before the HTTP body is read,
+/// because a malicious web page can make a browser send Redis commands in that body.
 fn is_http(args: Arguments<'_>) -> bool {
     let first = &args[0];
     first.eq_ignore_ascii_case(b"post") || first.eq_ignore_ascii_case(b"host:")

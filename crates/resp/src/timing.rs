@@ -1,7 +1,7 @@
 //! Duration of commands: the slow log, latency events and histograms.
 //!
-//! Reading the clock twice takes a tenth of the time of a `GET`. So only one of [`SAMPLED`] calls of a short command is
-//! measured, unless the threshold of the slow log is very low.
+//! For a fast command such as `GET`, only one in [`SAMPLED`] calls is measured, because reading the clock twice costs a
+//! tenth of the time of a `GET`. If the threshold of the slow log is very low, all calls are measured.
 
 use base::{Duration, Instant, Now};
 use cache::{
@@ -10,9 +10,9 @@ use cache::{
 };
 use std::collections::{BTreeMap, VecDeque};
 
-/// One out of this many calls of a short command is measured.
+/// One out of this many calls of a fast command (`Command::is_short`) is measured.
 const SAMPLED: u64 = 64;
-/// A call with more arguments is always measured.
+/// A call with more than this number of arguments is always measured.
 const SHORT_ARGUMENTS_MAX: usize = 16;
 /// If the threshold of the slow log is below this duration, all commands are measured.
 const SHORT: Duration = Duration::from_millis(1);
@@ -20,7 +20,7 @@ const SHORT: Duration = Duration::from_millis(1);
 /// bucket.
 const BUCKETS: usize = 32;
 
-/// Entries of the slow log, unless a client sets `slowlog-max-len`.
+/// Default of `slowlog-max-len`, the maximum number of entries in the slow log.
 const SLOW_ENTRIES: usize = 128;
 /// Maximum of the setting `slowlog-max-len`.
 pub(crate) const SLOW_ENTRIES_MAX: usize = 100_000;
@@ -71,8 +71,8 @@ impl CommandStatistics {
         self.duration.as_secs_f64() * 1e6 / self.measured.max(1) as f64
     }
 
-    /// Upper bounds in microseconds, each with the number of calls that were not longer. The numbers are extrapolated
-    /// from the measured calls.
+    /// Returns the cumulative histogram: pairs of a duration in microseconds and the number of calls that took at most
+    /// this long. The numbers of calls are extrapolated from the measured calls.
     pub fn distribution(&self) -> Vec<(u64, u64)> {
         let mut sum = 0;
         let mut shown = Vec::new();
@@ -85,31 +85,31 @@ impl CommandStatistics {
     }
 }
 
-/// The longest duration of an event in each second. Seconds without the event are left out.
+/// History of one event of the latency monitor: its longest duration in each second. Seconds without the event are left out.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LatencyEvent {
-    /// Unix time in seconds, with the duration in milliseconds.
+    /// Pairs of a Unix time in seconds and a duration in milliseconds.
     pub samples: VecDeque<(u64, u64)>,
     pub longest: u64,
 }
 
 pub(crate) struct Timing {
-    /// `None` in simulations, where all durations are zero.
+    /// Clock that measures durations. `None` in simulations, where all durations are zero.
     pub clock: Option<Box<dyn Fn() -> Instant>>,
     pub commands: Vec<CommandStatistics>,
-    /// Whether short commands are measured, too.
+    /// Whether every call of a fast command is measured, instead of one in `SAMPLED`.
     measures_all: bool,
-    /// `None` switches the slow log off.
+    /// Minimum duration of a command that is added to the slow log. `None` switches the slow log off.
     slow_after: Option<Duration>,
     slow_entries_max: usize,
     pub slow_commands: VecDeque<SlowCommand>,
     last_slow: u64,
-    /// Zero switches the latency monitor off.
+    /// Minimum duration of an event that the latency monitor records. Zero switches the monitor off.
     pub latency_after: Duration,
     pub events: BTreeMap<&'static str, LatencyEvent>,
     /// CPU time of the longest turn of the thread.
     pub longest_turn: Duration,
-    /// Time for which the latest snapshot has stopped the store.
+    /// Time for which the store was blocked while it took the latest snapshot.
     pub latest_snapshot: Duration,
 }
 
@@ -178,7 +178,7 @@ impl Timing {
     pub fn end(&mut self, command: &Command, started: Instant, now: Now) -> Option<Duration> {
         let duration = self.time().since(started);
         let statistics = &mut self.commands[command.number];
-        // The count is at least 1, because `CONFIG RESETSTAT` may have reset it while this call was running.
+        // Raises `calls` to at least 1, because `CONFIG RESETSTAT` may have reset the counter while this call was running.
         statistics.calls = statistics.calls.max(1);
         statistics.add(duration);
         let event = if command.flags.contains(&"fast") { "fast-command" } else { "command" };
@@ -233,7 +233,7 @@ impl Timing {
         self.slow_entries_max
     }
 
-    /// Changes the slow log. `None` switches it off.
+    /// Sets the threshold and the maximum length of the slow log. If `after` is `None`, the slow log is off.
     pub fn configure_slow_log(&mut self, after: Option<Duration>, entries: usize) {
         self.slow_after = after;
         self.measures_all = after.is_some_and(|after| after < SHORT);

@@ -1,7 +1,7 @@
 //! Server side of client-side caching (`CLIENT TRACKING`): notifies clients when keys that they have cached change.
 //!
-//! The store remembers which client has read which key, up to a limit. A client in broadcast mode receives the changes
-//! of all keys with its prefixes instead. This needs no memory per key.
+//! The store remembers which client has read which key, up to a limit. A client in broadcast mode instead receives the
+//! changes of all keys that begin with one of its prefixes. Broadcast mode needs no memory per key.
 
 use cache::{ClientId, KeyChange};
 use std::{
@@ -12,9 +12,9 @@ use std::{
 
 /// Maximum number of remembered keys, unless a client sets `tracking-table-max-keys`.
 const KEYS_MAX: usize = 1_000_000;
-/// Maximum average number of remembered clients per key.
+/// Limits the table to `keys_max` times this number of pairs of key and client.
 const CLIENTS_PER_KEY: usize = 8;
-/// Maximum number of keys that are removed in one turn to enforce the limit.
+/// Maximum number of keys that one call of `enforce_limit` removes from the tracking table.
 const FORGOTTEN_MAX: usize = 1000;
 
 /// Tracking mode of a client. Determines which reads of the client are remembered.
@@ -27,7 +27,7 @@ pub(crate) enum Mode {
     OptIn,
     /// All reads, except after `CLIENT CACHING NO`.
     OptOut,
-    /// No reads, because the client receives the changes of all keys with its prefixes.
+    /// No reads are remembered. The client receives the changes of all keys that begin with one of its prefixes.
     Broadcast,
 }
 
@@ -35,14 +35,14 @@ pub(crate) enum Mode {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TrackingOptions {
     pub mode: Mode,
-    /// Whether the client receives no messages about its own changes (`NOLOOP`).
+    /// Whether invalidations for the client's own changes are skipped (`NOLOOP`).
     pub skips_own: bool,
     /// Client that receives the messages instead of this client.
     pub redirect: Option<ClientId>,
     /// Whether the client in `redirect` has disconnected.
     pub is_redirect_broken: bool,
     pub prefixes: BTreeSet<Box<[u8]>>,
-    /// Whether `CLIENT CACHING` was called for the next command.
+    /// Whether the client has sent `CLIENT CACHING`, which reverses the default of its mode for the next command.
     pub has_exception: bool,
 }
 
@@ -86,8 +86,7 @@ pub(crate) struct Tracking {
     /// Clients that use tracking.
     clients: BTreeMap<ClientId, Receiver>,
     pub keys_max: usize,
-    /// The key that was removed last to enforce the limit. The next removal takes the key after it, so no key is
-    /// preferred.
+    /// The key that `enforce_limit` removed last. The next removal takes the following key, so removals cycle through all keys.
     last_forgotten: Box<[u8]>,
     pub messages: VecDeque<Invalidation>,
 }
@@ -125,7 +124,7 @@ impl Tracking {
         }
     }
 
-    /// Removes a client. Its entries in `readers` are removed when the keys change.
+    /// Removes a client. Its entries in `readers` are removed later, when the keys of these entries change.
     pub fn disable(&mut self, client: ClientId, options: &TrackingOptions) {
         self.clients.remove(&client);
         if self.clients.is_empty() {
@@ -155,7 +154,7 @@ impl Tracking {
         }
     }
 
-    /// Creates messages about changed keys. `client` is the sender of the commands that have changed them.
+    /// Creates invalidations for changed keys. `client` is the client whose commands changed these keys.
     pub fn invalidate(&mut self, changes: impl Iterator<Item = KeyChange>, client: ClientId) {
         let mut broadcast: BTreeMap<Box<[u8]>, bool> = BTreeMap::new();
         for KeyChange { key, is_by_command } in changes {
@@ -193,8 +192,8 @@ impl Tracking {
         }
     }
 
-    /// Sends changed keys to the clients that track their prefixes. The value in `changes` is true if a command of
-    /// `client` has changed the key.
+    /// Creates invalidations for the clients in broadcast mode whose prefixes match changed keys. The value in
+    /// `changes` is true if a command of `client` has changed the key.
     fn broadcast(&mut self, changes: &BTreeMap<Box<[u8]>, bool>, client: ClientId) {
         for (prefix, receivers) in &self.prefixes {
             let matching = || {

@@ -61,7 +61,7 @@ impl Cluster {
             links: BTreeMap::new(),
             now: Now::START,
         };
-        // A restarted store waits before it serves.
+        // Skips the delay for which a store refuses commands after a restart.
         cluster.advance(Duration::from_secs(20));
         cluster
     }
@@ -146,9 +146,9 @@ impl Cluster {
     }
 }
 
-/// A key in slot 12182 of the second store.
+/// A key in slot 12182, which the second store owns.
 const THEIRS: &str = "foo";
-/// A key in slot 5061 of the first store.
+/// A key in slot 5061, which the first store owns.
 const MINE: &str = "bar";
 
 #[test]
@@ -230,7 +230,7 @@ fn transaction_notices_slot_that_moves_during_script() {
     assert_eq!(cluster.replies(0), format!(":7 -MOVED {slot} 127.0.0.1:2"));
 }
 
-/// A store that is cut off must not confirm writes, because another one may replace it.
+/// A store that is partitioned from the cluster must not confirm writes, because another store may replace it.
 #[test]
 fn writes_without_lease_are_refused() {
     let mut cluster = Cluster::start();
@@ -245,7 +245,7 @@ fn writes_without_lease_are_refused() {
     assert_eq!(cluster.ask(0, &format!("get {MINE}")), "$1 1");
     cluster.advance(Duration::from_secs(10));
     assert_eq!(cluster.ask(0, &format!("set {MINE} 3")), "+OK");
-    // The process is suspended between the command and its reply.
+    // Simulates a process that is suspended between the command and its reply, until the write lease has expired.
     let Store { clients, client, .. } = &mut cluster.stores[0];
     clients.begin_turn(cluster.now);
     clients.receive(*client, format!("set {MINE} 4\r\n").as_bytes());
@@ -253,7 +253,7 @@ fn writes_without_lease_are_refused() {
     assert_eq!(clients.take_output(), Some((*client, &b""[..])), "the connection is closed");
 }
 
-/// The stream must contain all changes of a script and its transaction, or none.
+/// The replication stream must contain either all changes of a script and of its transaction, or none.
 #[test]
 fn store_changes_its_role_after_the_transaction() {
     let mut cluster = Cluster::start();
@@ -274,7 +274,7 @@ fn store_changes_its_role_after_the_transaction() {
     assert!(cluster.stores[0].clients.replication().is_replica);
 }
 
-/// The script writes in its first turn, and its reply leaves in a later one.
+/// The script writes in its first turn, but its reply is due in a later turn, after the write lease has expired.
 #[test]
 fn slow_script_is_confirmed_only_with_lease() {
     let mut cluster = Cluster::start();
@@ -313,7 +313,8 @@ fn regained_slot_has_none_of_its_former_keys() {
     assert_eq!(cluster.ask(0, "dbsize"), ":0");
 }
 
-/// A store that has lost its disk returns at the same address, with another id and without keys.
+/// A primary that has lost its disk restarts at the same address, with another id and without keys. Its replica must
+/// not synchronise with the restarted store.
 #[test]
 fn replica_synchronises_only_with_the_id_of_its_primary() {
     for (id, is_accepted) in [(IDS[1], true), (IDS[0], false)] {

@@ -1,4 +1,4 @@
-//! The manual lists the commands that the server has.
+//! Checks that the manual lists the commands that the server supports.
 #![allow(missing_docs)]
 
 use std::{fs, path::Path};

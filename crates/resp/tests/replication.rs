@@ -58,7 +58,7 @@ impl Store {
                 let command = if other == "+set" { "smembers" } else { "hgetall" };
                 let reply = self.ask(&format!("{command} {key}"));
                 let mut lines: Vec<&str> = reply.lines().collect();
-                // The order depends on the seed of the store.
+                // Sorts the lines, because the order of set members and hash fields depends on the seed of the store.
                 lines.sort_unstable();
                 lines.join(" ")
             }
@@ -75,7 +75,7 @@ struct Pair {
     replica: Store,
     /// Connection of the replica to the primary.
     link: Option<ClientId>,
-    /// Bytes on their way to the replica.
+    /// Bytes that the primary has sent and the replica has not received yet.
     pipe: Vec<u8>,
     file: Option<(SnapshotWriter, String)>,
 }
@@ -186,7 +186,7 @@ fn random_command(rng: &mut Rng) -> String {
     }
 }
 
-/// Changes during the transfer of the file, and a connection that breaks at any point.
+/// The primary changes keys even while it sends the RDB file, and the connection breaks at random points.
 #[test]
 fn replica_gets_all_random_changes() {
     for seed in 0..20 {
@@ -303,8 +303,8 @@ fn wait_returns_when_replica_has_the_change() {
     panic!("no reply");
 }
 
-/// Skipping the command would make the keys of both servers differ. A full synchronisation would bring the same
-/// unsupported data type, so the store keeps the keys that it has.
+/// If the replica skipped the command, its keys would differ from the primary's keys. A full synchronisation would
+/// deliver the same unsupported data type. So the replica stops and keeps the keys that it has.
 #[test]
 fn unsupported_command_stops_replication() {
     let mut pair = Pair::new(1);
@@ -390,8 +390,8 @@ fn late_bytes_of_old_primary_are_ignored() {
     assert!(output.ends_with(b"PSYNC\r\n$1\r\n?\r\n$2\r\n-1\r\n"));
 }
 
-/// While a replica reads or loads the file, the primary keeps the stream for it.
-/// Without `REPLCONF capa eof`, the length precedes the file, and the stream follows without a report of the replica.
+/// If the replica has not sent `REPLCONF capa eof`, the primary announces the length of the RDB file. The stream then
+/// follows the file at once, without waiting for `REPLCONF ACK`.
 #[test]
 fn sync_without_mark_announces_length() {
     let mut store = Store::new(1);

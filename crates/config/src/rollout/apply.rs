@@ -104,7 +104,7 @@ impl Config {
         applied
     }
 
-    /// Begins the next step. After the last one, makes the content the formal version.
+    /// Begins the next step. If the last step is over, makes the content the formal version instead.
     fn apply_step(
         &mut self,
         mut rollout: Rollout,
@@ -177,8 +177,9 @@ impl Config {
         applied
     }
 
-    /// Ends the running rollout after a publish of the formal version. A publish that only repeats the previous formal
-    /// content does not end it, unless the rollout has the same content.
+    /// Called after a publish of the formal version. Ends the running rollout: as `Published` if the published content is
+    /// that of the rollout, and as `Replaced` if it is a new content. If the publish only repeats the previous formal
+    /// content, the rollout continues.
     pub(crate) fn formal_version_changed(
         &mut self,
         former: Option<&Entry>,
@@ -197,8 +198,8 @@ impl Config {
         self.retire_rollout(&entry.key, end, &Publication { revision, at_ms, author }, rows);
     }
 
-    /// Ends the running rollout of a config, if there is one. The history records only the change that ended the
-    /// rollout, because it has one row per config and revision.
+    /// Ends the running rollout of a config, if there is one. Writes no history row for the removed gray version, because
+    /// the history allows one row per config and revision. That row records the publish or removal that ended the rollout.
     ///
     /// Must be called after the formal version was published. Otherwise clients of the rollout would briefly see the
     /// former content.
@@ -240,7 +241,8 @@ impl Config {
         }
     }
 
-    /// Ended rollout to forget if there are too many: the oldest one in the namespace that has the most.
+    /// If more than `ENDED_MAX` results of ended rollouts are stored, returns the key of the result to delete. This is the
+    /// oldest result in the namespace with the most results.
     fn surplus_result(&self) -> Option<ConfigKey> {
         let mut by_namespace: BTreeMap<&str, Vec<&Arc<Rollout>>> = BTreeMap::new();
         for rollout in self.rollouts.values().filter(|rollout| !rollout.is_running()) {
@@ -268,8 +270,8 @@ impl Rollout {
     }
 }
 
-/// Details for a new content: those of the formal version without `encrypted_data_key`, which belongs to the formal
-/// content.
+/// Details for the content of a rollout. They are copied from the formal version, except for `encrypted_data_key`, which is
+/// valid only for the formal content.
 fn details_of_new_content(formal: &Entry) -> Box<Details> {
     Box::new(Details { encrypted_data_key: "".into(), ..formal.details.clone() })
 }

@@ -1,5 +1,5 @@
-//! Drives the running rollouts on the leader: reads the guarded instances once a second, and begins the next step when
-//! the time of the current one is over.
+//! Drives the running rollouts on the leader. Reads the guarded instances once a second, and begins the next step when the
+//! interval of the current step has elapsed.
 
 use super::{
     GUARDED_INSTANCES_MAX, GuardedInstances, Rollout, RolloutCommand, RolloutState, limit_of,
@@ -9,10 +9,11 @@ use base::{Duration, Instant, Now, Revision};
 use std::collections::BTreeMap;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Time after which a step is proposed again. The nodes need up to a second to report their listeners.
+/// Delay before the leader tries again to begin a step that is due. It exceeds one second, because the nodes need up to a
+/// second to report their listeners.
 const STEP_RETRY: Duration = Duration::from_secs(2);
 
-/// Timers of the running rollouts. Only the leader has any.
+/// Timers of the running rollouts. On all nodes but the leader, there are no timers.
 #[derive(Debug, Default)]
 pub(crate) struct Driver {
     is_leader: bool,
@@ -66,7 +67,7 @@ impl Config {
         }
     }
 
-    /// Sets a timer for each new step, and removes those of ended rollouts.
+    /// Starts a timer for each step that has just begun, and removes the timers of ended rollouts.
     pub(crate) fn update_step_timers(&mut self, now: Now) {
         if !std::mem::take(&mut self.driver.is_outdated) || !self.driver.is_leader {
             return;

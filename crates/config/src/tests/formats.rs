@@ -1,4 +1,4 @@
-//! Recorded rows of the state tables.
+//! Compares the encoding of the rows of the state tables with golden files.
 
 use crate::{Entry, Gray, HistoryRow, Rollout, rows};
 use base::Row;

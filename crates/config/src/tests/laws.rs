@@ -115,13 +115,13 @@ fn small() -> Config {
     config
 }
 
-/// Reference implementation without indexes, which searches lists.
+/// Simple reference implementation of `apply`. It searches lists instead of using indexes.
 #[derive(Default)]
 struct Model {
     entries: Vec<Entry>,
     grays: Vec<Gray>,
     history: Vec<HistoryRow>,
-    /// Skips the quota check, which was already done for a whole `PublishMany`.
+    /// Whether to skip the quota check. Set during a `PublishMany`, whose changes were already checked together.
     unlimited: bool,
 }
 
@@ -313,7 +313,7 @@ fn gray_weight(gray: &Gray) -> usize {
 
 fn restored(tables: &Tables, piece: usize) -> Config {
     let mut config = small();
-    // In reverse, because rows may arrive in any order.
+    // The rows are restored in reverse order, to test that any order works.
     let rows: Vec<Row> = tables.rows().into_iter().rev().collect();
     for rows in rows.chunks(piece) {
         config.step(Now::START, Input::Restore(rows.to_vec()));
@@ -342,7 +342,7 @@ proptest! {
             tables.write(applied.rows);
             prop_assert_eq!(&tables.0, &model.tables(), "after {}", index);
             prop_assert_eq!(one.contents_bytes(), model.weight() as u64);
-            // Restarting here must not change later results.
+            // Restores `two` from the rows, as after a restart. This must not change later results.
             two = restored(&tables, piece);
             prop_assert_eq!(&one.entries, &two.entries);
             prop_assert_eq!(&one.grays, &two.grays);
@@ -362,7 +362,7 @@ proptest! {
     }
 }
 
-/// Six clients with different addresses, with and without a tag.
+/// Properties of one of the six test clients. The clients use four addresses, and some of them have a tag.
 fn audience(client: u64) -> Audience {
     Audience {
         addresses: vec![(client % 4 + 1).to_string().as_str().into()],

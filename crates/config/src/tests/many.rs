@@ -181,7 +181,7 @@ proptest! {
             one_by_one.apply(LogIndex(index), &single(&change));
         }
         let (state_before, bytes_before) = (state(&many), many.contents_bytes());
-        // `Request::Remove` has no condition, so it is checked here.
+        // The test evaluates the CAS conditions itself, because a separate `Request::Remove` has no such condition.
         let meets = |change: &Change| match (many.entry(&change.key), &change.cas_md5) {
             (Some(entry), Some(md5)) => entry.md5 == *md5,
             (None, Some(md5)) => md5.is_empty(),

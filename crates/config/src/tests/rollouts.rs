@@ -206,7 +206,7 @@ proptest! {
     }
 }
 
-/// Nodes of different versions share a log, so a client must have the same bucket in all of them.
+/// A client must have the same bucket in all program versions, because nodes with different versions share a Raft log.
 #[test]
 fn bucket_of_an_address_never_changes() {
     let bucket = |address: &str| crate::rollout::bucket_of(&key("a"), address);
@@ -218,7 +218,7 @@ fn bucket_of_an_address_never_changes() {
     assert_ne!(bucket("10.0.0.1"), bucket("10.0.0.2"));
 }
 
-/// Without listeners, a step covers this share of all possible addresses.
+/// If there are no listeners, a step of 50 % covers about half of all addresses.
 #[test]
 fn share_without_listeners_is_proportional() {
     let half = crate::rollout::limit_of(50, Vec::new());

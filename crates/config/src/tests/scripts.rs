@@ -1,8 +1,8 @@
 //! Runs the scripts in `tests/scripts`. Steps:
 //!
 //! * `publish CONN KEY CONTENT [cas=CONTENT]`, `remove CONN KEY`
-//! * `gray CONN KEY RULE CONTENT [cas=CONTENT]`, `ungray CONN KEY NAME`: a rule is `beta:ADDRESSES`, `tag:TAG` or
-//!   `labels:NAME/PRIORITY/EXPRESSION`, a name `beta`, `tag:TAG` or that of a label rule
+//! * `gray CONN KEY RULE CONTENT [cas=CONTENT]`, `ungray CONN KEY NAME`: `RULE` is `beta:ADDRESSES`, `tag:TAG` or
+//!   `labels:NAME/PRIORITY/EXPRESSION`. `NAME` is `beta`, `tag:TAG` or the name of a label rule
 //! * `explain CONN KEY CONTENT MESSAGE`: publishes with a message
 //! * `past CONN KEY CONTENT AT_MS`: records a past version from another server
 //! * `commit`: applies all proposed commands
@@ -15,7 +15,7 @@
 //! * `rollout CONN KEY CONTENT STEPS [SERVICE:MAX]`: steps of 10 s with these percentages, separated by commas;
 //!   `stop CONN KEY`, `show CONN KEY`
 //! * `leader yes|no`, `instances unknown|ADDRESS…`: answers the pending observations; `!` marks an unhealthy instance
-//! * `restore`: restores from all rows, `snapshot KEY…`: only with the entries of these keys
+//! * `restore`: restores the state from all rows; `snapshot KEY…`: does the same, but keeps only the entries of these keys
 //! * `quota BYTES`, `listeners-max COUNT`: change the settings
 //!
 //! The transcript shows an md5 as `md5(CONTENT)`.
@@ -115,7 +115,8 @@ struct Conversation {
     tables: Tables,
     proposed: VecDeque<(ConnectionId, Command)>,
     loads: VecDeque<Load>,
-    /// Config, start, whether it has a guard, and whether the listeners are needed, of each pending `Effect::Observe`.
+    /// Pending `Effect::Observe` requests. Each tuple holds the config, the log index at which the rollout started, whether
+    /// the rollout has a guard, and whether the listeners are needed.
     observations: VecDeque<(ConfigKey, Revision, bool, bool)>,
     contents: BTreeMap<String, String>,
     transcript: String,

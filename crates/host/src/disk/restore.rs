@@ -2,10 +2,10 @@
 //!
 //! Clients of the old cluster can continue with the new one:
 //!
-//! * Log indexes continue above those of the old cluster. So fencing tokens and revisions are never repeated, and clients
-//!   that send the index of their last response are served.
+//! * Log indexes continue above those of the old cluster. So fencing tokens and revisions are never repeated. A client that
+//!   asks for data at least as new as the log index of its last response is still served.
 //! * The hybrid clock continues above that of the old cluster. So subscribers accept the new service lists.
-//! * The key of the login tokens is the same.
+//! * The key that signs login tokens stays the same, so existing tokens remain valid.
 //!
 //! The node has a new id and a new cluster, and no cluster secret. So nodes of the old cluster cannot connect.
 
@@ -17,10 +17,10 @@ use node::{BackupCheck, BackupCounts, consensus};
 use std::io::{self, Read};
 use storage::{BackupDecoder, BackupError, BackupHeader, BackupPart, Location, NewDisk};
 
-/// Number of log entries per millisecond that no cluster exceeds. As many indexes are skipped for the time since the
-/// backup, because the old cluster may have used them.
+/// Upper bound for the number of log entries that a cluster writes per millisecond. A restore skips this many log indexes
+/// for each millisecond since the backup, because the old cluster may have used them.
 const ENTRIES_PER_MS_MAX: u64 = 100;
-/// Number of indexes that are always skipped, in case the clocks of the two machines differ.
+/// Number of log indexes that every restore skips in addition, in case the clocks of the old and the new machine differ.
 const INDEX_GAP: u64 = 1 << 32;
 
 const CHUNK_BYTES: usize = 256 << 10;
@@ -67,8 +67,8 @@ pub fn verify_backup(source: impl Read) -> Result<BackupSummary, RestoreError> {
     backup.check(header, |_| Ok(()))
 }
 
-/// Creates the files of a node from a backup. After an interruption, no node starts with these files, and the next
-/// restore replaces them.
+/// Creates the files of a node from a backup. If the restore is interrupted, a node refuses to start with the incomplete
+/// files, and the next restore replaces them.
 ///
 /// # Errors
 /// As [`verify_backup`], and if the location contains other files or cannot be written.
@@ -98,8 +98,8 @@ fn index_after(backup: &BackupHeader, now: Now) -> LogIndex {
     LogIndex(backup.index + INDEX_GAP + elapsed_ms * ENTRIES_PER_MS_MAX)
 }
 
-/// Hybrid time that the old cluster has not reached. Its clock may still be as far ahead of the wall clock as it was at
-/// the time of the backup.
+/// Hybrid time that the old cluster has not reached. If the hybrid clock of the old cluster was ahead of the wall clock at
+/// the time of the backup, it is assumed to be still ahead by the same amount.
 fn clock_after(backup: &BackupHeader, now: Now) -> HybridTime {
     let ahead_ms = HybridTime(backup.clock).unix_ms().saturating_sub(backup.created_ms);
     clock_ceiling(HybridTime::from_unix_ms(now.unix_ms + ahead_ms), now)

@@ -1,4 +1,5 @@
-//! Snapshots: read in pieces for a peer, or received in pieces and staged until they replace the tables.
+//! Disk jobs of Raft snapshots. An outgoing snapshot is read in pieces from a read view of the state tables. An incoming
+//! snapshot is staged: its pieces are stored apart from the state tables until the snapshot replaces these tables.
 
 use super::{DiskDone, DiskWorker, Waiting};
 use base::{LogIndex, LogWrite};
@@ -22,18 +23,18 @@ pub enum SnapshotJob {
     Open(OutgoingSnapshotId),
     /// Read the next piece of a view; completed by `Read` or `Lost`.
     Read(OutgoingSnapshotId),
-    /// Close a view that is no longer needed; has no completion.
+    /// Close a read view that is no longer needed. No `SnapshotDone` confirms this job.
     Drop(OutgoingSnapshotId),
-    /// Start to stage a received snapshot; completed only on failure, by `StagingFailed`.
+    /// Start to stage a received snapshot. Success is not reported; a failure is reported by `StagingFailed`.
     Stage {
-        /// Id for its pieces.
+        /// Id by which the `Put` jobs refer to this snapshot.
         id: IncomingSnapshotId,
         /// Log index of the last entry that the snapshot includes.
         through: LogIndex,
     },
     /// Stage the next piece; completed by `Staged` or `StagingFailed`.
     Put(IncomingSnapshotId, Bytes),
-    /// Delete the staged snapshot, unless it has already replaced the tables; has no completion.
+    /// Delete the staged snapshot, unless it has already replaced the tables. No `SnapshotDone` confirms this job.
     Forget(IncomingSnapshotId),
 }
 
@@ -42,9 +43,9 @@ pub enum SnapshotJob {
 pub enum SnapshotDone {
     /// The log index of the opened view, or `None` if it could not be opened.
     Opened(OutgoingSnapshotId, Option<LogIndex>),
-    /// The next piece, or `None` after the last one, which also closes the view.
+    /// The next piece. `None` means that all pieces have been read; the read view is then closed.
     Read(OutgoingSnapshotId, Option<Vec<u8>>),
-    /// The view had to be closed.
+    /// The read view was closed before all pieces were read, for example because the disk was full.
     Lost(OutgoingSnapshotId),
     /// A piece was staged. The flag is `true` for the last piece; then the whole snapshot is durable.
     Staged(IncomingSnapshotId, bool),
@@ -137,8 +138,8 @@ impl DiskWorker {
         }
         let put = self.disk.install_piece(piece).and_then(|is_last| {
             if is_last {
-                // The checkpoint makes the staged snapshot durable. The disk may fill up before the Raft engine
-                // installs or rejects the snapshot.
+                // A checkpoint makes the staged snapshot durable now. Otherwise the snapshot would be lost if the disk
+                // filled up before the Raft engine installs or rejects it.
                 self.checkpoint(done)?;
             }
             Ok(is_last)
@@ -167,7 +168,7 @@ impl DiskWorker {
         }
     }
 
-    /// Ends all views and incomplete staged snapshots, because the files are about to be reopened.
+    /// Closes all read views and drops an incompletely staged snapshot, because the files are about to be reopened.
     pub(super) fn give_up_snapshots(&mut self, done: &mut Vec<DiskDone>) {
         for (transfer, _) in std::mem::take(&mut self.snapshots.readers) {
             done.push(DiskDone::Snapshot(SnapshotDone::Lost(transfer)));
@@ -195,7 +196,7 @@ impl DiskWorker {
             return Err(error);
         }
         self.snapshots.stage = None;
-        // The snapshot includes the effects of these rows.
+        // The rows since the last checkpoint are dropped, because the snapshot already includes their effects.
         self.unsettled.clear();
         self.unsettled_bytes = 0;
         self.waiting = Waiting::default();

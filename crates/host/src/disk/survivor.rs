@@ -1,12 +1,12 @@
 //! Recovery of a cluster that permanently lost its majority: turns the disk of a stopped node into a new cluster.
 //!
-//! One transaction of the log changes everything: the identity of the node (sole founder of a new cluster), the voters
-//! (only this node), the commit index (the whole log), and the list of removed nodes (all others). After a crash,
-//! either the old or the new state exists. Former members that reconnect are rejected because of the new cluster id,
-//! and receive the information that they were removed.
+//! One disk transaction makes all changes. The node becomes the sole founder and the only voter of a new cluster, its whole
+//! log counts as committed, and all other nodes are marked as removed. After a crash, either the old or the new state
+//! exists. Former members that reconnect are rejected because of the new cluster id, and are notified that they were
+//! removed.
 //!
-//! `node::consensus::make_sole_voter` creates this write. It cannot restore data that only the lost nodes had; the
-//! operator is warned about this first.
+//! `node::consensus::make_sole_voter` creates the log write of this transaction. Recovery cannot restore data that only the
+//! lost nodes had; the operator is warned about this first.
 
 use base::{NodeId, RecoveredLog, Rng};
 use cluster::{ClusterId, Identity};
@@ -90,13 +90,13 @@ impl Survivor {
         &self.log_summary
     }
 
-    /// All other nodes in the log. They are removed permanently.
+    /// All other nodes that the Raft log mentions. Recovery removes them from the cluster permanently.
     #[must_use]
     pub fn forgotten(&self) -> Vec<NodeId> {
         self.log_summary.named.iter().copied().filter(|node| *node != self.node()).collect()
     }
 
-    /// Whether the node has no vote according to its last log entry.
+    /// Whether the node is missing from the voters of the newest membership in its log.
     #[must_use]
     pub fn has_no_vote(&self) -> bool {
         !self.log_summary.voters.contains(&self.node())

@@ -83,8 +83,8 @@ fn adjacent_writes_share_one_fsync() {
     assert!(matches!(&done[..], [DiskDone::Failed(_)]), "{done:?}");
 }
 
-/// A table that does not fit into one piece continues in the next one. Small tables share a piece. The node also receives
-/// tables that only a newer build has, and then halts.
+/// A table that does not fit into one piece continues in the next piece, and small tables share a piece. Tables that only a
+/// newer build knows are read too, so that the node can detect them and halt.
 #[test]
 fn small_tables_share_a_piece_when_restored() {
     let disk = SimDisk::new(Rng::from_seed([3; 32]));

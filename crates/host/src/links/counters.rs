@@ -17,8 +17,8 @@ pub struct LinkCounters {
 /// Values of the counters at one moment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LinkCounts {
-    /// Dropped messages. There was no link to the receiver, or the message was a query and too many bytes were already
-    /// waiting.
+    /// Messages that were dropped instead of sent. Either there was no link to the receiver, or the message was a query and
+    /// too many bytes were already waiting on the link.
     pub unsent: u64,
     /// Links that were closed because an outbox was full.
     pub overflows: u64,

@@ -1,8 +1,9 @@
 //! Dialer: a state machine that decides when to dial which address, and which link leads to which node.
 //!
-//! The node sets the list of wanted addresses. A wanted address is dialed until a node answers there, and again
-//! whenever the link is lost. The wait between attempts doubles up to a limit and has jitter, so that nodes do not dial
-//! at the same moment. If this node itself or a node of another cluster answers, the wait is long.
+//! The node sets the list of wanted addresses, which are the addresses that it needs links to. A wanted address is dialed
+//! until a node answers there, and again whenever the link is lost. The delay between attempts doubles up to a limit. It
+//! has jitter, so that nodes do not dial at the same moment. If the address leads to this node itself or to a node of
+//! another cluster, the delay is about `REFUSED_WAIT`.
 //!
 //! There is one link per node. If a second address leads to the same node, its link is closed, and the address is
 //! dialed again only when the first link is lost. A link to a restarted node replaces the link to its earlier
@@ -10,21 +11,21 @@
 //!
 //! Invariants
 //!
-//! * Reports of a node alternate between up and down, starting with up.
-//! * links = {dialing} ∪ {up}; every other link is closed and forgotten.
+//! * For each node, `Output::Up` and `Output::Down` alternate, starting with `Output::Up`.
+//! * `links` contains exactly the links that are being dialed or are up. Every other link is closed and forgotten.
 
 use crate::links::LinkId;
 use base::{Duration, Instant, NodeId, Now, Rng};
 use cluster::{Address, Introduction, LinkRefusal};
 use std::collections::{BTreeMap, VecDeque};
 
-/// Wait after the first failure. It doubles with each further one.
+/// Delay before the next dial after the first failure. The delay doubles with each further failure.
 pub(crate) const BACKOFF_MIN: Duration = Duration::from_millis(50);
-/// Maximum wait after a failure.
+/// Maximum delay before the next dial after a failure.
 pub(crate) const BACKOFF_MAX: Duration = Duration::from_secs(5);
-/// A link that was up for this long resets the count of failures.
+/// If a link stayed up for this long, the failure count of its address is reset.
 const STAYED_UP: Duration = Duration::from_secs(5);
-/// Wait before an address is dialed again after either node refused the link.
+/// Delay before an address is dialed again after either node has refused the link.
 pub(crate) const REFUSED_WAIT: Duration = Duration::from_secs(30);
 
 /// An event for the dialer.
@@ -32,7 +33,7 @@ pub(crate) const REFUSED_WAIT: Duration = Duration::from_secs(30);
 pub(crate) enum Input {
     /// Replaces the list of wanted addresses.
     Want(Vec<Address>),
-    /// The other node proved the key and is admitted.
+    /// The link is connected: the other node has authenticated, and the cluster admits it.
     Opened { link: LinkId, peer: Introduction },
     /// One of the two nodes refuses the link.
     Refused { link: LinkId, why: LinkRefusal },
@@ -74,7 +75,7 @@ pub(crate) enum Output {
 #[derive(Debug)]
 struct Target {
     state: State,
-    /// Failures since the last link that stayed up long enough.
+    /// Number of failures since a link to this address last stayed up for `STAYED_UP`.
     failures: u32,
     /// Reason for the last failure.
     why: Option<String>,
@@ -146,8 +147,8 @@ impl Dialer {
                 if let Some(address) = self.links.get(&link).cloned() {
                     self.outputs.push_back(Output::Refused { address, why });
                 }
-                // An unknown key is retried early, because the other node may be joining and receive the cluster secret
-                // soon.
+                // After `UnknownKey`, the address is dialed again with the normal short backoff, because the other node may
+                // be joining and may soon receive the cluster secret.
                 let is_key_unknown = why == LinkRefusal::UnknownKey;
                 let retry = if is_key_unknown { Retry::AfterBackoff } else { Retry::Late };
                 self.gone(now, link, format!("refused: {why}"), retry);
@@ -178,7 +179,8 @@ impl Dialer {
         waiting.min()
     }
 
-    /// Makes an address due for dialing, because its node has just connected to this one.
+    /// Ends the backoff of an address, so that it is dialed at once. Called when the node at this address has just
+    /// connected to this node.
     pub(crate) fn expect(&mut self, address: &Address) {
         if let Some(target) = self.targets.get_mut(address)
             && let State::Waiting { until } = &mut target.state

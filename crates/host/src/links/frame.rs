@@ -54,7 +54,7 @@ pub enum BadFrame {
         /// Length of the frame, or the stated length of the inflated message.
         bytes: usize,
     },
-    /// The kind is unknown. The sender is a newer version, or not a node.
+    /// The kind is unknown. The sender runs a newer version, or is not a Trine node.
     #[error("a frame of unknown kind {0}")]
     Kind(u8),
     /// The frame is shorter than the header of its kind.
@@ -66,7 +66,7 @@ pub enum BadFrame {
     /// The message in the frame is invalid.
     #[error("{0}")]
     Message(String),
-    /// The message of a snapshot came without its pieces, or does not match them.
+    /// The Raft message that installs a snapshot arrived without the pieces of the snapshot, or does not match them.
     #[error("a snapshot's message and its pieces belong together")]
     Snapshot,
     /// A piece of a snapshot is out of order.
@@ -87,11 +87,11 @@ pub(crate) fn of_message(message: &PeerMessage) -> Bytes {
     message.encode_onto(vec![MESSAGE]).into()
 }
 
-/// Whether a long message of this kind is worth compressing. Names, addresses and versions repeat in messages of the
-/// registry and of gossip.
+/// Whether a long message of this kind is worth compressing. Messages of the registry and of gossip compress well, because
+/// they repeat names, addresses and versions.
 ///
-/// Log entries are not compressed. Publishes wait for them, and compression took a third to half of the total cost of a
-/// publish with three nodes.
+/// Raft log entries are not compressed, because that would delay publishes. In a cluster of three nodes, compression took a
+/// third to half of the total cost of a publish.
 pub(crate) fn is_compressible(message: &PeerMessage) -> bool {
     match message.payload {
         PeerPayload::Naming(_) | PeerPayload::Cluster(_) | PeerPayload::Query(_) => true,
@@ -153,14 +153,14 @@ pub(crate) fn decode(frame: &Bytes) -> Result<Frame, BadFrame> {
     }
 }
 
-/// Last log index of the snapshot, if this is a snapshot's message.
+/// If `message` is the Raft message that installs a snapshot, returns the last log index of that snapshot.
 pub(crate) fn snapshot_index(message: &PeerMessage) -> Option<LogIndex> {
     let PeerPayload::Consensus(message) = &message.payload else { return None };
     message.snapshot_index()
 }
 
-/// Decodes a message that is sent without pieces. Rejects the message of a snapshot, because its rows were not
-/// received.
+/// Decodes an ordinary message. Rejects a Raft message that installs a snapshot, because that message is valid only in an
+/// end frame, after the pieces of the snapshot.
 fn plain_message(bytes: &[u8]) -> Result<Frame, BadFrame> {
     let message = read_message(bytes)?;
     if snapshot_index(&message).is_some() {

@@ -5,8 +5,8 @@ use cluster::{Introduction, LinkRefusal};
 use node::Lane;
 use std::{collections::BTreeMap, sync::Arc, task::Waker};
 
-/// Maximum number of accepted connections: two from each of 64 nodes. A server reserves twice as many file descriptors:
-/// for these connections and for the links that it dials.
+/// Maximum number of accepted connections: two from each of 64 nodes. The server reserves twice this number of file
+/// descriptors, because it needs as many again for the links that it dials.
 pub const INBOUNDS_LEN_MAX: usize = 128;
 
 /// Identifies an accepted connection from another node. Never reused.
@@ -18,7 +18,7 @@ pub struct InboundId(pub u64);
 pub enum Flow {
     /// Continue to read.
     Go,
-    /// Stop reading until `Host::reading` allows it, because too many messages wait here.
+    /// Stop reading until `Host::reading` allows it, because too much received data still waits to be processed.
     Pause,
 }
 
@@ -56,7 +56,8 @@ pub enum AcceptError {
 pub(crate) struct Inbound {
     pub(crate) peer: Introduction,
     lane: Lane,
-    /// Whether pieces on this connection are ignored, because they belong to a snapshot that this node cannot stage.
+    /// Whether snapshot pieces on this connection are ignored. Set if another incoming snapshot is being stored instead,
+    /// because the node receives only one snapshot at a time.
     ignores_pieces: bool,
     pub(crate) signal: Arc<Signal>,
 }
@@ -69,8 +70,8 @@ pub(crate) struct Inbounds {
 }
 
 impl Inbounds {
-    /// Adds a connection. Returns the connections that it replaces: those of the same node with the same lane or an
-    /// older generation.
+    /// Adds a connection, and returns its id and the connections that it replaces. It replaces a connection from the same
+    /// node if that connection has the same lane or belongs to an older generation of the node.
     pub(crate) fn accept(
         &mut self,
         peer: &Introduction,
@@ -143,7 +144,7 @@ impl Inbounds {
         }
     }
 
-    /// Wakes all readers, because there is room again.
+    /// Wakes the readers of all connections, because the node's queue of peer messages has room again.
     pub(crate) fn resume(&self) {
         self.open.values().for_each(|inbound| inbound.signal.raise());
     }

@@ -1,6 +1,6 @@
-//! Snapshot from a peer. Its pieces are staged on disk. When all of them are durable, the Raft engine receives the
-//! message that installs it. Another snapshot is staged only after the engine has rejected this one, or its rows are
-//! loaded.
+//! Receives a snapshot from a peer. The pieces of the snapshot are staged, that is, stored on disk apart from the state
+//! tables. When all pieces are durable, the Raft engine receives the message that installs the snapshot. From then on,
+//! other snapshots are refused until the engine has rejected this snapshot or the node has loaded its rows.
 
 use super::{BadFrame, Effect, InboundId, Links};
 use crate::disk::{DiskJob, IncomingSnapshotId, SnapshotJob};
@@ -8,9 +8,9 @@ use base::{Duration, Instant, LogIndex, NodeId, Now};
 use bytes::Bytes;
 use node::PeerMessage;
 
-/// Maximum number of pieces that wait for the disk. At this limit, the connection is not read.
+/// Maximum number of pieces that wait for the disk. At this limit, reading from the connection pauses.
 const WAITING_MAX: usize = 4;
-/// A snapshot that receives no piece for this long can be replaced by another one.
+/// If no piece of the current snapshot arrives for this long, a snapshot from another connection may replace it.
 const SILENCE: Duration = Duration::from_secs(10);
 
 /// The snapshot that is being staged.
@@ -22,7 +22,7 @@ pub(super) struct IncomingSnapshot {
     through: LogIndex,
     /// Number of received pieces.
     received: u64,
-    /// Number of pieces that the disk has not completed yet.
+    /// Number of pieces that the disk has not written yet.
     waiting: usize,
     /// Whether the last piece is durable.
     is_whole: bool,
@@ -81,8 +81,8 @@ impl Links {
         Ok(())
     }
 
-    /// Starts to stage a snapshot. Returns `false` if another one is in progress; then all pieces of this one are
-    /// ignored.
+    /// Starts to stage a new snapshot. Returns `false` if another snapshot is in progress and may not be replaced; all
+    /// pieces of the new snapshot are then ignored.
     fn begin_incoming(
         &mut self,
         now: Now,
@@ -140,7 +140,7 @@ impl Links {
         Ok(())
     }
 
-    /// Processes the completion of a staged piece.
+    /// Handles the disk's confirmation that a piece is staged.
     pub(super) fn piece_staged(&mut self, id: IncomingSnapshotId, is_last: bool) {
         let Some(snapshot) = self.incoming.as_mut().filter(|snapshot| snapshot.id == id) else {
             return;
@@ -170,7 +170,7 @@ impl Links {
             return;
         }
         if !snapshot.is_whole {
-            // The sender ended the snapshot before the tables were complete.
+            // The end frame has arrived, but the received pieces do not form a complete snapshot.
             let id = snapshot.id;
             self.effects.push_back(job(SnapshotJob::Forget(id)));
             return self.staging_failed(id);
@@ -183,8 +183,8 @@ impl Links {
         }
     }
 
-    /// Ends the staged snapshot, because the engine has installed it and the planes have its rows, or because the
-    /// engine rejected it.
+    /// Discards the staged snapshot after the Raft engine has decided on it. Either the engine has installed the snapshot
+    /// and the planes have loaded its rows, or the engine has rejected it.
     pub(super) fn snapshot_decided(&mut self) {
         if self
             .incoming

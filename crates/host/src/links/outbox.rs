@@ -7,8 +7,8 @@ use std::{collections::VecDeque, sync::Arc};
 /// Maximum size of the frames that wait on the urgent lane. Its messages are short, so a peer that falls this far
 /// behind is considered lost.
 pub const URGENT_BYTES_MAX: usize = 4 << 20;
-/// Maximum size of the frames that wait on the bulk lane. The maximum size of the log is added to it, because a leader
-/// can queue the whole log for a follower.
+/// Base limit for the size of the frames that wait on the bulk lane. The actual limit is this value plus
+/// `Limits::log_bytes_max`, because a leader can queue its whole log for a follower.
 pub const BULK_BYTES_MAX: usize = 32 << 20;
 
 /// A frame that waits to be sent.

@@ -1,5 +1,6 @@
-//! Snapshots for peers. The rows come from a read view of the state tables. The disk reads the next piece only when the
-//! previous ones have been sent. So a slow link keeps the read view open for longer, but uses little memory.
+//! Sends snapshots to peers. The rows come from a read view of the state tables. The disk reads the next piece only when
+//! the link has sent most of the previous pieces. So a slow link keeps the read view open for longer, but uses little
+//! memory.
 
 use super::{Effect, FRAME_BYTES_MAX, LinkId, Links, frame, outbox::QueuedFrame};
 use crate::disk::{DiskJob, OutgoingSnapshotId, SnapshotJob};
@@ -127,8 +128,8 @@ impl Links {
         }
     }
 
-    /// Sends a piece that was read from the disk. `None` follows the last piece; then the message of the snapshot is
-    /// sent.
+    /// Sends a piece that was read from the disk. If `piece` is `None`, all pieces have been read, and the Raft message
+    /// that installs the snapshot is sent instead.
     pub(super) fn piece_read(&mut self, now: Now, id: OutgoingSnapshotId, piece: Option<Vec<u8>>) {
         let Some(transfer) = self.outgoing.in_progress.get_mut(&id) else { return };
         let State::Sending { through, message, sent, is_reading } = &mut transfer.state else {

@@ -1,4 +1,5 @@
-//! Methods for the owner of the sockets. `crate::links` describes the order of the calls.
+//! Methods that the code that owns the peer sockets (`server` or `sim`) calls. `crate::links` describes the order of the
+//! calls.
 
 use super::{
     AcceptError, BadFrame, Dial, Flow, InboundId, KeyName, LinkId, LinkState, Links, Reading,
@@ -59,8 +60,9 @@ impl Host {
         }
     }
 
-    /// Reports that both lanes of a dialed link are connected and both ends proved the key. `welcome` is the cluster
-    /// secret, received if a token was proved; the link is then closed and dialed again with the secret.
+    /// Reports that both lanes of a dialed link are connected and that both ends have authenticated. If this node
+    /// authenticated with a join token, `welcome` is the cluster secret that the peer has sent. The link is then closed and
+    /// dialed again with that secret.
     pub fn link_opened(&self, now: Now, link: LinkId, peer: Introduction, welcome: Option<Secret>) {
         let Some(view) = self.views.cluster() else {
             return self.link_closed(now, link, "this node is not there yet".to_owned());
@@ -78,7 +80,8 @@ impl Host {
         self.run(now, &[]);
     }
 
-    /// Whether this link is in use. A second link to the same node is closed.
+    /// Whether this link is up. It can be `false` right after `link_opened`, because the host closes a second link to the
+    /// same node.
     #[must_use]
     pub fn is_link_up(&self, link: LinkId) -> bool {
         lock(&self.links).outboxes.contains_key(&link)
@@ -112,18 +115,20 @@ impl Host {
         Some(if queued.is_compressible { frame::compressed(queued.frame) } else { queued.frame })
     }
 
-    /// Registers a waker that is called when `take_frame` has a frame. Call `take_frame` once more afterwards.
+    /// Registers a waker that is called when `take_frame` has a frame. Call `take_frame` once more after registering,
+    /// because a frame may have been queued just before.
     pub fn listen_link(&self, link: LinkId, lane: Lane, waker: Waker) {
         if let Some(lanes) = lock(&self.links).outboxes.get_mut(&link) {
             lanes.of(lane).signal.listen(waker);
         }
     }
 
-    /// Accepts a connection whose other end proved this key and introduced itself. An earlier connection of the same
-    /// node and lane is closed.
+    /// Accepts a connection from a peer that has authenticated with `key` and has sent its `Introduction`. Closes an
+    /// earlier connection with the same node and lane.
     ///
     /// # Errors
-    /// If the connection is rejected. The caller closes it, except after `Undecided`.
+    /// If the connection is rejected. The caller must close it, unless the error is `AcceptError::Undecided`; in that case,
+    /// try again shortly.
     pub fn accept(
         &self,
         now: Now,
@@ -148,14 +153,14 @@ impl Host {
         accepted
     }
 
-    /// Reports that another node dialed this address and expected a member of its cluster. This node has no cluster
-    /// secret, so it could not authenticate that node.
+    /// Reports that the node at the address `by` has dialed this node and expected it to be a member of its cluster. This
+    /// node could not authenticate the other node, because it has no cluster secret.
     pub fn member_expected(&self, now: Now, by: IpAddr) {
         self.push_input(Input::MemberExpected { by });
         self.run(now, &[]);
     }
 
-    /// Checks whether a join token admits this node.
+    /// If the connecting `node` authenticated with a join token, checks whether the token admits that node.
     fn check_invitation(
         &self,
         now: Now,
@@ -176,7 +181,7 @@ impl Host {
         }
     }
 
-    /// Processes a frame from an accepted connection, with all its consequences.
+    /// Processes a frame from an accepted connection, and then steps the node with the resulting input.
     ///
     /// # Errors
     /// If the frame is invalid. The caller must close the connection; nothing else changed.
@@ -220,8 +225,8 @@ impl Host {
         if is_crowded() { Reading::Pause } else { Reading::Go }
     }
 
-    /// Registers a waker that is called when the result of `reading` may have changed. Call `reading` once more
-    /// afterwards.
+    /// Registers a waker that is called when the result of `reading` may have changed. Call `reading` once more after
+    /// registering, because the result may have changed just before.
     pub fn listen_inbound(&self, inbound: InboundId, waker: Waker) {
         lock(&self.links).inbounds.listen(inbound, waker);
     }

@@ -1,9 +1,10 @@
-//! Tasks that concern the clients of all connections: list them, count them, and move some to other nodes. A session is
-//! stepped under its own lock and must not lock another one, so these tasks are queued and run afterwards.
+//! Tasks that concern the clients of all connections: list them, count them, and move some of them to other nodes. These
+//! tasks are queued and run when no session is locked, because a session that is being stepped must not lock another
+//! session.
 //!
-//! Clients are moved in batches with random pauses. Each client registers all its instances again at its new node, and
-//! several nodes may move clients to the same one. A new request replaces an unfinished one, because that was based on
-//! outdated client counts.
+//! Clients are moved in batches with random pauses, to spread the load: each client registers all its instances again at
+//! its new node, and several nodes may move clients to the same target. A new request to move clients replaces an
+//! unfinished request, because the older request was based on outdated client counts.
 
 use super::slot::{AnySlot, Ready, Slot};
 use crate::{Host, mutex::lock};
@@ -19,7 +20,7 @@ use std::{
 
 /// Maximum number of clients in a batch.
 const MOVED_CLIENTS_MAX: usize = 50;
-/// Minimum interval between two batches; the maximum is twice as long.
+/// Minimum interval between two batches. The actual interval is random, between this value and twice this value.
 const MOVES_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A task that concerns all clients, with the session or node that receives its result.
@@ -27,11 +28,11 @@ const MOVES_INTERVAL: Duration = Duration::from_millis(100);
 pub(crate) enum ClientsTask {
     /// List the connected clients, up to this number.
     List { session: ConnectionId, id: RequestId, limit: usize },
-    /// List the connected clients among the given ones.
+    /// List those of `clients` that are connected to this node.
     Find { session: ConnectionId, id: RequestId, clients: BTreeSet<ConnectionId> },
     /// Move these clients to other nodes.
     Move { session: ConnectionId, id: RequestId, clients: MoveClients },
-    /// Query of this node or of a peer.
+    /// Count or move the clients of this node, as requested by this node itself or by a peer.
     Query { from: NodeId, id: QueryId, query: ClientsQuery },
 }
 
@@ -54,8 +55,8 @@ struct PendingMove {
 enum Destination {
     /// This address, or any other node if `None`.
     Address(Option<HostPort>),
-    /// The node with this id. Its address is looked up when the client moves. If the node is down then, the client
-    /// picks any other.
+    /// The node with this id. Its address is looked up when the client moves. If the node is not alive at that time, the
+    /// client chooses another node itself.
     Node(NodeId),
 }
 
@@ -68,7 +69,7 @@ impl Host {
     /// Runs the queued tasks. No session may be locked.
     pub(crate) fn run_clients_tasks(&self, now: Now, ready: &mut Ready) {
         loop {
-            // This is not in the condition of a `while let`, because that would hold the lock in the body.
+            // The task is taken in a separate statement, because `while let` would hold the lock for the whole loop body.
             let task = lock(&self.clients.tasks).pop_front();
             let Some(task) = task else { return };
             let clients = match &task {
@@ -111,7 +112,7 @@ impl Host {
         }
     }
 
-    /// Selected clients with a stream, oldest first.
+    /// Clients that have a gRPC stream and for which `selected` returns `true`, oldest first.
     fn connected_clients(&self, selected: impl Fn(ConnectionId) -> bool) -> Vec<Client> {
         let connected = |slot: Arc<Slot<Session>>| {
             let client = slot.state().connected()?;
@@ -126,7 +127,7 @@ impl Host {
         connections.values().filter_map(|open| open.sessions.nacos.clone()).collect()
     }
 
-    /// Number of addresses from which clients without a stream wait for changes.
+    /// Number of distinct addresses of HTTP clients that wait for changes, by long polling or by a UDP subscription.
     fn http_clients_count(&self) -> usize {
         let mut addresses = self.udp.clients();
         for session in self.nacos_sessions() {
@@ -170,7 +171,7 @@ impl Host {
         *lock(&self.clients.machine_load) = busy;
     }
 
-    /// Client address of another node, if the node is alive and the address is known.
+    /// Address at which clients reach another node, if that node is alive and the address is known.
     fn client_address(&self, node: NodeId) -> Option<HostPort> {
         let view = self.views.cluster()?;
         let member = view

@@ -67,13 +67,13 @@ pub(crate) struct ConnectionFacts {
     pub(crate) remote: SocketAddr,
     pub(crate) local: SocketAddr,
     pub(crate) login: Login,
-    /// Whether the connection belongs to a client. False for a store in this process, and for a read that another node
-    /// has forwarded.
+    /// Whether the connection belongs to a client. `false` for the internal connection of a cache store, and for a read
+    /// that another node has forwarded.
     pub(crate) is_client: bool,
 }
 
 impl ConnectionFacts {
-    /// Address of the client. Worker jobs are queued per address, and the addresses take turns.
+    /// IP address of the client. Worker jobs are queued per address, and the queues are served round-robin.
     pub(crate) fn source(&self) -> IpAddr {
         self.remote.ip().to_canonical()
     }
@@ -89,12 +89,13 @@ pub(crate) struct Connection {
     closing: AtomicBool,
     /// Reason why a session closed the connection, for the journal.
     close_reason: OnceLock<&'static str>,
-    /// Sender and id of the query that this connection answers. `None` for the connection of a client.
+    /// If this connection only answers a read that another node has forwarded, the id of that node and of its query. `None`
+    /// for all other connections.
     pub(crate) answers: Option<(NodeId, QueryId)>,
 }
 
 impl Connection {
-    /// `streams_bytes` counts the unsent bytes of all connections.
+    /// Creates a connection. `streams_bytes` is the shared counter of the unsent bytes of all connections.
     pub(crate) fn new(
         facts: ConnectionFacts,
         limits: StreamLimits,
@@ -111,8 +112,8 @@ impl Connection {
         }
     }
 
-    /// Creates a connection without a transport, to answer a read that another node has received. It ends with the
-    /// response.
+    /// Creates a connection without a socket, to answer a read that another node has forwarded. The connection ends once
+    /// the response is produced.
     pub(crate) fn of_node_read(
         facts: ConnectionFacts,
         streams_bytes: Arc<AtomicUsize>,

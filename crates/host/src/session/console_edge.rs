@@ -55,7 +55,8 @@ impl HostedSession for Session {
                 }
                 Output::WatchAccess(true) => {
                     lock(&host.access_watchers).insert(slot.id());
-                    // The access tables may have changed just before the session was added to the set.
+                    // Notifies the session once, because the access tables may have changed just before it was added to the
+                    // set.
                     slot.post(SessionEvent::AccessChanged);
                 }
                 Output::WatchAccess(false) => {

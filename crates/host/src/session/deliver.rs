@@ -23,7 +23,7 @@ use std::{
 pub enum Arrival {
     /// An HTTP request with its whole body.
     Http {
-        /// Id for the reply: one `Sending::Http` or `Sending::Events`.
+        /// Id of the call. The reply is one `Sending::Http` or `Sending::Events` with this id.
         call: CallId,
         /// Address of the client if a proxy forwarded the request, otherwise `None`.
         forwarded: Option<IpAddr>,
@@ -31,7 +31,7 @@ pub enum Arrival {
     },
     /// A unary gRPC request.
     Unary {
-        /// Id for the reply: one `Sending::Unary`.
+        /// Id of the call. The reply is one `Sending::Unary` with this id.
         call: CallId,
         /// Address of the client if a proxy forwarded the request, otherwise `None`.
         forwarded: Option<IpAddr>,
@@ -59,7 +59,8 @@ pub(crate) struct OpenConnection {
 }
 
 impl Host {
-    /// Registers a new connection. Its sessions begin with the first request for their edge.
+    /// Registers a new connection. It has no sessions yet: the session of an edge is created at the first request for that
+    /// edge.
     pub fn open(
         &self,
         now: Now,
@@ -101,8 +102,9 @@ impl Host {
         transport
     }
 
-    /// Processes something received on a connection. If no other thread steps the node, all consequences are processed
-    /// on return, except those that wait for the disk, a worker, another node or another client.
+    /// Processes something received on a connection. Unless another thread is stepping the node, all resulting work is done
+    /// when this method returns. The exception is work that waits for the disk, a worker thread, another node or another
+    /// client.
     pub fn deliver(&self, now: Now, transport: TransportId, arrival: Arrival) {
         match arrival {
             Arrival::Http { call, forwarded, request } if console::serves(request.uri().path()) => {
@@ -200,7 +202,8 @@ impl Host {
         self.run(now, &[]);
     }
 
-    /// Marks the node as about to stop, which its status then shows. Returns the connections to move with `drain`.
+    /// Marks the node as about to stop, which its status then shows. Returns all open connections, which the caller passes
+    /// to `drain`.
     pub fn begin_drain(&self) -> Vec<TransportId> {
         self.views.drain();
         self.transports()
@@ -211,8 +214,8 @@ impl Host {
         lock(&self.connections).keys().copied().collect()
     }
 
-    /// Asks the clients of these connections to use another node. A client with a stream is notified, and disconnected
-    /// if it does not leave by itself. Any other connection is closed after its pending requests are answered.
+    /// Asks the clients of these connections to use another node. A client with a gRPC stream is notified, and is
+    /// disconnected if it does not leave by itself. Any other connection is closed after its pending requests are answered.
     pub fn drain(&self, now: Now, transports: &[TransportId]) {
         let open: Vec<OpenConnection> = {
             let connections = lock(&self.connections);
@@ -245,7 +248,7 @@ impl Host {
         connection.streams().poll(stream, waker)
     }
 
-    /// Records that a part of the last chunk of a stream is sent.
+    /// Records that the transport has sent `bytes` more bytes of the chunk that `poll_stream` returned last.
     pub fn sent_part(&self, now: Now, transport: TransportId, stream: StreamId, bytes: usize) {
         if let Some(connection) = self.connection(transport) {
             connection.streams().accept(now.instant, stream, bytes);

@@ -110,7 +110,7 @@ impl SessionState<Session> {
         self.metrics.agent.is_some()
     }
 
-    /// Description of the client, if it has a stream.
+    /// Description of the client, if it has a gRPC stream.
     pub(super) fn connected(&self) -> Option<ConnectedClient> {
         if self.closed { None } else { self.session.connected() }
     }

@@ -1,4 +1,5 @@
-//! Answers reads that clients have sent to other nodes. Each read has its own session, which ends with the response.
+//! Answers reads that another node has forwarded on behalf of its clients. Each read has its own session, which ends with
+//! the response.
 
 use super::{
     connection::{Connection, ConnectionFacts, Sending},

@@ -14,7 +14,8 @@ use edge::{HostReply, HostRequest, Reply, Request, SessionEvent, Unavailable};
 use node::Input;
 
 impl Host {
-    /// Passes a request to the node or carries it out here. Exactly one reply follows.
+    /// Passes a request to the node, or handles it in the host if it is a `Request::Host`. The session receives exactly one
+    /// reply.
     pub(super) fn request(&self, slot: &dyn AnySlot, id: RequestId, request: Request) {
         match request {
             Request::Host(request) => self.request_host(slot, id, request),
@@ -62,7 +63,7 @@ impl Host {
                 return self.queue_clients_task(ClientsTask::Move { session, id, clients });
             }
         };
-        // If too many jobs of the client's address wait, the request is rejected immediately.
+        // If too many worker jobs from the client's address are already queued, the request is rejected immediately.
         let owner = WorkOwner::Session { session: slot.id(), id };
         let source = slot.connection().facts.source();
         if self.push_work(Some(source), Work { owner, task }).is_err() {
@@ -70,7 +71,8 @@ impl Host {
         }
     }
 
-    /// Puts a request into its lane. At the lane's limit, the request is rejected immediately, without the node's lock.
+    /// Queues a request for the node. If its lane is full, the request is rejected immediately, without taking the node's
+    /// lock.
     fn request_node(&self, slot: &dyn AnySlot, id: RequestId, request: Request) {
         if let Request::Access(access::Request::Attempted { attempt, right: true }) = &request {
             self.views.credentials.remember(attempt.password);
@@ -87,7 +89,8 @@ impl Host {
         slot.post(SessionEvent::Reply { id, reply });
     }
 
-    /// Notifies the node of a client that can own instances and subscriptions.
+    /// Registers the session with the node as a client that can own instances and subscriptions. Only the first call has an
+    /// effect.
     pub(super) fn announce<S: HostedSession>(&self, slot: &Slot<S>, state: &mut SessionState<S>) {
         if !std::mem::replace(&mut state.announced, true) {
             self.push_input(Input::Opened(slot.id()));

@@ -1,4 +1,5 @@
-//! Sessions of the cache's stores. Redis clients themselves talk to their store only.
+//! Sessions through which the stores of the cache check logins and receive the users and permissions. Redis clients have no
+//! session in the host, because they connect directly to a store.
 
 use super::{
     Connection, Sending, StoreMail,

@@ -1,4 +1,4 @@
-//! One slot per session, with its queued inputs.
+//! Slots. A slot holds one session together with its queued inputs; it is unrelated to the hash slots of Redis.
 
 use super::connection::{Connection, take};
 use crate::{Host, mutex::lock};
@@ -15,10 +15,10 @@ pub(crate) trait HostedSession: Session<Input: Send> + Sized + Send + 'static {
     /// Values of a session that are included in the metrics.
     type Metrics: Default + Send;
 
-    /// Creates a session, because the client uses this edge for the first time.
+    /// Creates the session. Called when the client uses this edge for the first time on a connection.
     fn begin(host: &Host, connection: &Connection, id: ConnectionId) -> Self;
 
-    /// The session of this edge among those of a connection.
+    /// Returns the field of `sessions` that holds the session of this edge.
     fn among(sessions: &mut Sessions) -> &mut Option<Arc<Slot<Self>>>;
 
     /// Carries out the outputs of a session.
@@ -70,7 +70,8 @@ pub(crate) trait AnySlot: Send + Sync {
     fn connection(&self) -> &Connection;
     /// Queues an event for the session.
     fn post(&self, event: SessionEvent);
-    /// Queues `Wake`, because the deadline in the host's timers has passed and was removed.
+    /// Queues `SessionEvent::Wake`. Called after the session's deadline has passed and has been removed from the host's
+    /// timers.
     fn wake(&self);
     /// Steps the session with its queued inputs, and carries out its outputs.
     fn step(&self, host: &Host, now: Now);
@@ -139,12 +140,14 @@ impl<S: HostedSession> AnySlot for Slot<S> {
             let session = &mut state.session;
             let stepped = catch_unwind(AssertUnwindSafe(|| session.step(now, &host.views, input)));
             if stepped.is_err() {
-                // A session only has state of its own client, so closing the connection is enough.
+                // The session has panicked. Closing its connection is enough, because a session holds only the state of its
+                // own client.
                 host.sessions_broken.fetch_add(1, Ordering::Relaxed);
                 state.closed = true;
                 self.connection.close();
                 if self.connection.answers.is_some() {
-                    // This session answers a peer's query, so it has no client socket whose closing would remove it.
+                    // Removes the slot here. A session that answers a peer's query has no client socket, so no call of
+                    // `Host::close` would remove it.
                     lock(&host.slots).remove(&self.id);
                 }
                 continue;

@@ -10,7 +10,7 @@ use base::{Instant, Limit, Now};
 use std::sync::{Arc, atomic::Ordering};
 
 impl Host {
-    /// Counts a long response as unsent, until `response_sent`.
+    /// Counts the bytes of a large HTTP response as unsent data, until `response_sent` is called.
     pub fn response_begins(&self, now: Now, transport: TransportId, bytes: usize) {
         if let Some(connection) = self.connection(transport) {
             let next_check = connection.streams().add_response(now.instant, bytes);
@@ -39,8 +39,8 @@ impl Host {
         }
     }
 
-    /// Disconnects the clients that have been over their limit for too long. If the unsent data of all clients is over
-    /// the common limit, disconnects the slowest ones, too.
+    /// Disconnects the clients whose unsent data has been above the limit per client for too long. If the unsent data of
+    /// all clients together exceeds `all_bytes_max`, also disconnects the slowest clients.
     pub(crate) fn close_slow_clients(&self, now: Now) {
         let limits = self.settings.limits.streams;
         let mut next_check: Option<Instant> = None;

@@ -1,7 +1,7 @@
 //! Unsent data of the long-lived streams of a connection, limited in bytes.
 //!
-//! A chunk counts until the transport has sent it, and not only until the transport has taken it, because a slow client
-//! keeps it in memory until then.
+//! A chunk still counts against the limits after the transport has taken it from the queue. It stops counting only when the
+//! transport has sent it, because the chunk occupies memory until a slow client has read it.
 
 use base::{Duration, Instant};
 use bytes::Bytes;
@@ -17,13 +17,13 @@ use std::{
     task::{Poll, Waker},
 };
 
-/// Limit for the unsent data of a client. A client may exceed it, because one event can change many lists, and a single
-/// config can be larger than the limit. A client above the limit must read this many bytes in each `STREAM_PATIENCE`,
-/// or it is disconnected.
+/// Soft limit for the unsent data of one client. The data may exceed it, because one event can change many service lists,
+/// and a single config can be larger than the limit. While above the limit, the client must read at least this many bytes
+/// per `STREAM_PATIENCE`, or it is disconnected.
 pub const STREAM_BYTES_MAX: usize = 1024 * 1024;
-/// A client above `STREAM_BYTES_MAX` must accept that many bytes within this time.
+/// Time within which a client must read `STREAM_BYTES_MAX` bytes while its unsent data is above that limit.
 pub const STREAM_PATIENCE: Duration = Duration::from_secs(10);
-/// Total size of the unsent data of all clients. Above it, the slowest clients are disconnected immediately.
+/// Maximum size of the unsent data of all clients together. Above it, the slowest clients are disconnected immediately.
 pub const ALL_STREAMS_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// Limits of the unsent data of clients.
@@ -31,7 +31,8 @@ pub const ALL_STREAMS_BYTES_MAX: usize = 256 * 1024 * 1024;
 pub struct StreamLimits {
     /// Maximum per client; see `STREAM_BYTES_MAX`.
     pub bytes_max: usize,
-    /// A client above `bytes_max` must accept that many bytes within this time; see `STREAM_PATIENCE`.
+    /// Time within which a client must read `bytes_max` bytes while its unsent data is above that limit; see
+    /// `STREAM_PATIENCE`.
     pub patience: Duration,
     /// Maximum for all clients together; see `ALL_STREAMS_BYTES_MAX`.
     pub all_bytes_max: usize,
@@ -89,7 +90,7 @@ pub(crate) struct Streams {
     queues: BTreeMap<StreamId, Queue>,
 }
 
-/// State of a client that has more unsent data than it may have.
+/// Reading progress of a client whose unsent data exceeds `StreamLimits::bytes_max`.
 #[derive(Clone, Copy, Debug)]
 struct Excess {
     since: Instant,
@@ -106,8 +107,9 @@ struct Queue {
     reader: Option<Waker>,
 }
 
-/// Unsent data of a client. The client with the smallest value is disconnected first: the one that has been over its limit
-/// for the longest time, then the one with the most data.
+/// Unsent data of a client. Values sort in the order in which clients are disconnected. Clients above their limit come
+/// first, starting with the client that has been above it for the longest time. Ties and all other clients are sorted by
+/// their unsent bytes, largest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Backlog {
     within_limit: bool,
@@ -134,8 +136,8 @@ impl Streams {
         }
     }
 
-    /// Queues a chunk. Drops it if the stream has ended. Returns the time of the next check of the limits, if this chunk
-    /// makes one necessary.
+    /// Queues a chunk. Drops it if the stream does not exist or has been removed. If the chunk exceeds a limit and a new
+    /// check for slow clients is needed, returns the time of that check.
     pub(crate) fn push(&mut self, now: Instant, id: StreamId, chunk: Chunk) -> Option<Instant> {
         let queue = self.queues.get_mut(&id)?;
         self.bytes += chunk.len();
@@ -166,7 +168,8 @@ impl Streams {
         }
     }
 
-    /// Counts a long response as unsent. Returns the time of the next check of the limits, if it makes one necessary.
+    /// Counts a large HTTP response as unsent. If the total of all clients then exceeds its limit, returns `now` as the
+    /// time of the next check for slow clients.
     pub(crate) fn add_response(&mut self, now: Instant, bytes: usize) -> Option<Instant> {
         self.response_bytes += bytes;
         let all = self.all.fetch_add(bytes, Ordering::Relaxed) + bytes;
@@ -213,7 +216,7 @@ impl Streams {
         self.give_back(now, bytes);
     }
 
-    /// Records that the transport has sent everything that it has taken. Returns `false` if there was nothing.
+    /// Records that the transport has sent all chunks that it has taken. Returns `false` if no chunk was in transit.
     pub(crate) fn accept_rest(&mut self, now: Instant, id: StreamId) -> bool {
         let taken = self.queues.get_mut(&id).and_then(|queue| queue.in_transit.take());
         self.give_back(now, taken.unwrap_or_default());

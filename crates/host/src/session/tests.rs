@@ -1,4 +1,4 @@
-//! Several edges on one connection, as browsers and proxies use it.
+//! Tests of sessions, including several edges on one connection, as browsers and proxies use them.
 
 use crate::{
     Arrival, Chunk, Host, Sending, StreamId, TransportId, links::tests::net::Net, mutex::lock,

@@ -12,7 +12,8 @@ use std::{
     sync::Mutex,
 };
 
-/// Default maximum number of datagrams that wait to be sent. Further ones are dropped, as a network would.
+/// Default maximum number of datagrams that wait to be sent. Further datagrams are dropped, as a congested network would
+/// drop them.
 pub const DATAGRAMS_LEN_MAX: usize = 4_096;
 
 /// A datagram to send.
@@ -49,7 +50,7 @@ impl Udp {
         Ok(())
     }
 
-    /// Number of subscriptions that were rejected at a limit.
+    /// Number of subscriptions that were rejected because a limit was reached.
     pub(crate) fn refused_count(&self) -> u64 {
         lock(&self.session).0.refused_count()
     }

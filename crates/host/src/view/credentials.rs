@@ -1,8 +1,8 @@
 //! Cache of verified passwords, valid until the user's password changes.
 //!
-//! A bcrypt check costs tens of milliseconds, and some SDKs send user name and password with every request. The cache
-//! contains keyed digests, which are useless without the key, and the key exists only in memory. The stored bcrypt hash
-//! is part of the digest. So a changed password invalidates the entry, and changes of other users do not.
+//! The cache is needed because a bcrypt check costs tens of milliseconds, and some SDKs send user name and password with
+//! every request. It contains only HMAC digests. They are useless without the HMAC key, which exists only in memory. Each
+//! digest also covers the user's stored bcrypt hash. So changing a password invalidates the entry of that user only.
 
 use access::PasswordDigest;
 use hmac::{Hmac, Mac};
@@ -29,8 +29,9 @@ impl Credentials {
         self.right.read().unwrap_or_else(PoisonError::into_inner).contains(digest)
     }
 
-    /// Adds a verified password, once its login attempt is recorded. If it were added directly after the bcrypt check,
-    /// a client could disconnect before the recording, and then test the same password again without limits.
+    /// Adds a verified password to the cache. Call this only when the login attempt is recorded for rate limiting, not
+    /// directly after the bcrypt check. Otherwise a client could disconnect before its attempt is recorded, and then use
+    /// the cache to test the same password without being counted.
     pub(crate) fn remember(&self, digest: PasswordDigest) {
         let mut right = self.right.write().unwrap_or_else(PoisonError::into_inner);
         if right.len() >= REMEMBERED_LEN_MAX {
@@ -39,8 +40,8 @@ impl Credentials {
         right.insert(digest);
     }
 
-    /// Digest of a password for a user with this stored hash (`None` if the user does not exist). Lengths are included,
-    /// so that ("ab", "c") and ("a", "bc") differ.
+    /// Digest of a user name and password. `hash` is the user's stored bcrypt hash, or `None` if the user does not exist.
+    /// The digest covers the length of each text, so that ("ab", "c") and ("a", "bc") differ.
     pub(crate) fn digest(&self, hash: Option<&str>, user: &str, password: &str) -> PasswordDigest {
         let mut mac = Hmac::<Sha256>::new_from_slice(&self.key).expect("HMAC takes any key length");
         for text in [hash.unwrap_or_default(), user, password] {

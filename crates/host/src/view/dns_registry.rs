@@ -1,4 +1,4 @@
-//! The registry as the DNS edge reads it.
+//! Read access to the service views for the DNS edge.
 
 use super::read;
 use crate::Host;

@@ -1,4 +1,4 @@
-//! Freshness headers of responses that no session has created.
+//! Freshness headers, which show how old the data of a response can be. This module adds them to responses that lack them.
 
 use crate::Host;
 use base::{Consistency, LogIndex, Now};
@@ -6,8 +6,8 @@ use edge::{FRESHNESS_HEADERS, Views, freshness_values};
 use http::{HeaderMap, HeaderName, HeaderValue};
 
 impl Host {
-    /// Adds the freshness headers to a response without them, for example an error, a write, or a page that reads no
-    /// data.
+    /// Adds the freshness headers to a response that lacks them. Examples are errors, responses to writes, and pages that
+    /// read no data.
     pub fn stamp(&self, now: Now, headers: &mut HeaderMap) {
         if FRESHNESS_HEADERS.iter().all(|name| headers.contains_key(*name)) {
             return;

@@ -1,4 +1,5 @@
-//! Changes of the service lists, from which the list of a past moment is restored.
+//! Record of recent changes of the service lists. From it, the instance list that a service had at a past time can be
+//! reconstructed.
 
 use naming::{Instance, InstanceAddress, ServiceKey, ServiceView};
 use std::{
@@ -9,7 +10,7 @@ use std::{
 /// Maximum size of the changes of all services in bytes, estimated. The oldest ones are dropped.
 const CHANGES_BYTES_MAX: usize = 4 << 20;
 
-/// Estimated size of a change without its instances: the former view, and the entries in both collections.
+/// Estimated size of a change without its instances. It covers the former view and the entries in `by_service` and `order`.
 const CHANGE_BYTES: usize = 320;
 
 /// Newest changes of all service lists.
@@ -100,7 +101,8 @@ impl PastLists {
 }
 
 impl PastList {
-    /// The list at the requested time. If it is not known any more, fails with the oldest known time.
+    /// Reconstructs the list at the requested time. If the recorded changes do not reach back that far, the error contains
+    /// the earliest time for which the list is known.
     pub(super) fn restore(self) -> Result<Option<Arc<ServiceView>>, u64> {
         let Self { current, later, at_ms, since_ms } = self;
         let view = match later.first() {
@@ -110,8 +112,9 @@ impl PastList {
                 Arc::new(ServiceView { instances, ..former })
             }),
         };
-        // The version of a list is not earlier than the time of its change. So a list whose version is at most `at_ms`
-        // was already valid at that time, even if changes of other services have been dropped since.
+        // The version of a list is a time in milliseconds, at or after the change that created the list. So a list whose
+        // version is at most `at_ms` was already valid at `at_ms`. This holds even if `since_ms` is later, because changes
+        // of other services have been dropped.
         let version = view.as_ref().map_or(u64::MAX, |view| view.version);
         let oldest_ms = since_ms.min(version);
         if oldest_ms <= at_ms { Ok(view) } else { Err(oldest_ms) }
@@ -135,8 +138,8 @@ fn instances(view: Option<&ServiceView>) -> &[Arc<Instance>] {
     view.map_or(&[], |view| &view.instances)
 }
 
-/// Instances that are only in the former list, and those that are only in the newer one. Both lists are in the order of
-/// their addresses.
+/// Returns the instances that are only in `former`, and the instances that are only in `newer`. Both input lists must be
+/// sorted by address.
 fn difference(
     former: &[Arc<Instance>],
     newer: &[Arc<Instance>],
@@ -162,7 +165,7 @@ fn difference(
     (removed, added)
 }
 
-/// Instances before all these changes.
+/// Returns the instances that the service had before the changes in `later`, by undoing these changes on the current list.
 fn former_instances(current: Option<&ServiceView>, later: &[ListChange]) -> Arc<[Arc<Instance>]> {
     let current = instances(current).iter();
     let mut instances: BTreeMap<InstanceAddress, Arc<Instance>> =

@@ -185,7 +185,8 @@ enum Table {
 enum Row<'a> {
     User {
         username: &'a str,
-        /// Always empty. Nacos sends the hash, and its consoles show no user if the field is absent.
+        /// Always empty. Nacos sends the password hash here. The field must be present, because otherwise Nacos's consoles
+        /// list no users.
         password: &'a str,
     },
     Role {

@@ -1,5 +1,5 @@
-//! Creates the first administrator: `POST /v1/auth/users/admin`, `/v3/auth/user/admin`. Open to everyone until there
-//! is an administrator. A node creates one at the first start of its cluster, before it accepts this call.
+//! Creates the first administrator: `POST /v1/auth/users/admin`, `/v3/auth/user/admin`. Open to everyone until there is an
+//! administrator. At the first start of a cluster, a node creates the administrator itself, before it accepts this call.
 //!
 //! Nacos generates a password if the request has none. Trine refuses such a request.
 
@@ -40,8 +40,8 @@ impl CreateAdministrator {
     }
 }
 
-/// Response if there is an administrator already. The status is 200, because scripts that create the administrator at
-/// every start interpret this as success.
+/// Response if an administrator already exists. The HTTP status is 200, because scripts that create the administrator at
+/// every start expect success.
 fn conflict(api: Api) -> Step {
     let message = Some(api.name("have admin user cannot use it", "have admin user cannot use it."));
     Step::Respond(Response::json(&RestResult { code: 409, message, data: None::<()> }))

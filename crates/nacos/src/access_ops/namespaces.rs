@@ -55,7 +55,8 @@ impl ListNamespaces {
         Self::all(form)
     }
 
-    /// The consoles also send a blank id, for which the server will generate a new one. So it does not exist.
+    /// Parses a request that checks whether a namespace id exists. A blank id counts as not existing, because the consoles
+    /// send it when the server should generate the id.
     pub(crate) fn exists(form: &Form) -> Result<Operation, ApiError> {
         let id =
             form.get("customNamespaceId").ok_or_else(|| ApiError::required("customNamespaceId"))?;
@@ -125,7 +126,7 @@ impl Operate for ListNamespaces {
 
 #[derive(Debug)]
 pub(crate) struct ChangeNamespace {
-    /// A new namespace without an id gets one from the server before this change is requested.
+    /// If a new namespace has no id, the server generates the id before it requests this change.
     change: Change,
 }
 

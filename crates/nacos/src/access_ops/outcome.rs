@@ -7,9 +7,10 @@ use crate::{
 use access::{Outcome, Reply};
 use http::StatusCode;
 
-/// Returns the outcome of a change. An existing or unknown name is an outcome, not an error.
+/// Returns the outcome of a change. "Already exists" and "unknown name" are returned as outcomes, not as errors.
 ///
-/// # Errors If the change was refused, or the node replied `Unavailable`.
+/// # Errors
+/// If the change was refused, or the node replied `Unavailable`.
 pub(crate) fn outcome(event: Event) -> Result<Outcome, ApiError> {
     match event {
         Event::Reply(edge::Reply::Access(Reply::Outcome(outcome))) => match outcome {

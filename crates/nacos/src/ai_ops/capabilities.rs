@@ -1,5 +1,5 @@
-//! Lists the supported kinds of the AI registry: `GET /v3/client/ai/capabilities`. With this answer, SDKs refuse calls
-//! for other kinds themselves.
+//! Lists the resource types that the AI registry supports: `GET /v3/client/ai/capabilities`. SDKs use the answer to refuse
+//! calls for other types without sending them.
 
 use crate::{
     error::ApiError,

@@ -1,6 +1,7 @@
-//! Executes a change of the AI registry: first its configs, atomically, then its requests to the service registry.
+//! Executes a change of the AI registry: first publishes the configs atomically, then sends the requests to the service
+//! registry.
 //!
-//! Each MCP server and skill has an index config, and each change requires the md5 of the index that it has read. If a
+//! Each MCP server and skill has an index config, and each change is a compare-and-set on the md5 of that index. If a
 //! concurrent change wins, the operation is planned again from the new state.
 
 use super::store;
@@ -18,14 +19,15 @@ use access::Action;
 use config::{Change, Outcome, Reply, Request};
 use std::collections::VecDeque;
 
-/// Maximum number of plans for one request. Then the answer is 409.
+/// Maximum number of times that a request is planned. If the last attempt also conflicts, the answer is 409.
 const ATTEMPTS_MAX: usize = 8;
 
 #[derive(Debug)]
 pub(super) struct Plan {
-    /// Readers see these changes one by one, so an index must follow new configs and precede removed ones.
+    /// Config changes in the order in which readers see them. The change of an index must come after new configs and before
+    /// removals, so that the index never refers to a missing config.
     pub(super) changes: Vec<Change>,
-    /// Sent after the changes, so that the loser of a race registers nothing.
+    /// Requests to the service registry. They are sent after `changes` succeed, so that a conflicting change registers nothing.
     pub(super) instances: VecDeque<naming::Request>,
     pub(super) response: Response,
 }
@@ -44,7 +46,7 @@ pub(super) struct Commit {
 }
 
 impl Commit {
-    /// Checks the permission for each config, and publishes them.
+    /// Checks the write permission for each config of `plan`, and requests to publish all changes together.
     pub(super) fn begin(&mut self, context: &Context<'_>, plan: Result<Plan, ApiError>) -> Step {
         let may_write =
             |change: &Change| store::authorize(context, Action::Write, &resource(&change.key));

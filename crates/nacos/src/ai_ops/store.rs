@@ -11,16 +11,17 @@ use http::StatusCode;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
 
-/// Maximum number of versions of an MCP server or a skill. One atomic change must be able to remove all of them.
+/// Maximum number of versions of an MCP server or a skill. It is low enough that one atomic change can remove all versions.
 pub(super) const VERSIONS_MAX: usize = 80;
-/// Name for the default version. No version can have it.
+/// Alias for the default version. It is not allowed as the name of a version.
 pub(super) const LATEST: &str = "latest";
 
 pub(super) fn key(namespace: &Arc<str>, group: &str, data_id: &str) -> ConfigKey {
     ConfigKey { namespace: namespace.clone(), group: group.into(), data_id: data_id.into() }
 }
 
-/// Requires a permission for a config, and linearizable views. This includes writes, because each begins with a read.
+/// Requires a permission for a config, and linearizable views. Writes also need linearizable views, because each write begins
+/// with a read.
 pub(super) fn requirement(action: Action, key: &ConfigKey) -> Requirement {
     let (resources, consistency) = (vec![resource(key)], Consistency::Linearizable);
     Requirement::Permission { action, resources, consistency }
@@ -35,7 +36,7 @@ pub(super) fn authorize(
     verdict.map_err(|_| ApiError::forbidden("authorization failed!"))
 }
 
-/// Reads a config that the caller may read.
+/// Checks that the caller may read a config, and reads it.
 pub(super) fn read(context: &Context<'_>, key: &ConfigKey) -> Result<Option<Arc<Entry>>, ApiError> {
     authorize(context, Action::Read, &resource(key))?;
     find(context, key)
@@ -66,7 +67,7 @@ pub(super) fn parse<T: DeserializeOwned>(entry: &Entry) -> Result<T, ApiError> {
     json::read(entry.content.as_bytes()).map_err(|error| damaged(&entry.key, &error.to_string()))
 }
 
-/// Error for a config that was edited or removed through the config API.
+/// Error for a config of the AI registry that is invalid or missing, because it was edited or removed through the config API.
 pub(super) fn damaged(key: &ConfigKey, problem: &str) -> ApiError {
     let text = format!("the config {key} is invalid: {problem}; restore it from its history");
     ApiError::new(ErrorFormat::Plain, StatusCode::INTERNAL_SERVER_ERROR, 500, text)
@@ -99,14 +100,14 @@ pub(super) fn check_version_count(count: usize) -> Result<(), ApiError> {
     Err(ApiError::plain(format!("there are already {VERSIONS_MAX} versions: remove an old one")))
 }
 
-/// Publishes a config without a condition.
+/// Returns a change that publishes a config without a CAS check.
 pub(super) fn put(key: ConfigKey, content: String, content_type: &str, tag: &str) -> Change {
     let details =
         Details { content_type: content_type.into(), tags: tag.into(), ..Details::default() };
     Change { key, cas_md5: None, to: Some((Arc::<str>::from(content).into(), details)) }
 }
 
-/// Removes a config without a condition.
+/// Returns a change that removes a config without a CAS check.
 pub(super) fn remove(key: ConfigKey) -> Change {
     Change { key, cas_md5: None, to: None }
 }

@@ -39,7 +39,7 @@ struct Capacity<'a> {
     max_aggr_size: u32,
     gmt_create: Option<&'a str>,
     gmt_modified: Option<&'a str>,
-    /// The group or the namespace, under the name of its parameter.
+    /// The group or the namespace. The JSON field has the same name as the request parameter.
     #[serde(flatten)]
     scope: BTreeMap<&'static str, &'a str>,
 }
@@ -65,7 +65,7 @@ impl ShowCapacity {
 }
 
 impl Operate for ShowCapacity {
-    /// A group is counted over all namespaces, so the caller needs the permission for all of them.
+    /// Requires the permission to read all counted configs. For a group, this means all namespaces, because the count spans them.
     fn requirement(&self) -> Requirement {
         let all = || "*".into();
         let (namespace, group) = match self {

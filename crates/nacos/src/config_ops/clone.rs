@@ -34,19 +34,19 @@ pub(crate) struct CloneConfigs {
     namespace: Arc<str>,
     policy: TransferPolicy,
     source_user: String,
-    /// Selected configs, by the ids that lists show.
+    /// Configs to copy. The key is the numeric config id that config lists show.
     selected: BTreeMap<u64, NewNames>,
     transfer: Option<Transfer>,
 }
 
-/// Names of the copy, where they differ from the original.
+/// Group and data id of the copy. `None` keeps the value of the original.
 #[derive(Debug)]
 struct NewNames {
     group: Option<Arc<str>>,
     data_id: Option<Arc<str>>,
 }
 
-/// Element of the request. The aliases are the names in the admin API of v3.
+/// One entry of the JSON list in the request. The aliases are the field names in the admin API of v3.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct SelectedConfig {
@@ -113,7 +113,7 @@ impl CloneConfigs {
 }
 
 impl Operate for CloneConfigs {
-    /// The configs are not known yet, so this only requires a login. `run` checks the permission for each config.
+    /// Requires only a login, because the configs are not known yet. `run` checks the permission for each config.
     fn requirement(&self) -> Requirement {
         Requirement::Permission {
             action: Action::Write,

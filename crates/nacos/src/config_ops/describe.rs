@@ -1,8 +1,7 @@
 //! Replaces the description and the tags of a config: `PUT /v3/admin/cs/config/metadata`.
 //!
-//! The change publishes the current content again, on the condition that it is still current. So it never reverts a
-//! concurrent change of the content, and never restores a removed config. Listeners are not notified, because the md5
-//! stays the same.
+//! The operation publishes the current content again, with a compare-and-set on its md5. So it never reverts a concurrent
+//! change of the content, and never restores a removed config. Listeners are not notified, because the md5 stays the same.
 
 use super::{
     fields::{NOT_FOUND_V3, author, key_of_form, resource},
@@ -36,7 +35,7 @@ impl DescribeConfig {
 }
 
 impl Operate for DescribeConfig {
-    /// The content and the other details are copied from the views, so the views must be current.
+    /// Requires linearizable views, because the content and the other details are copied from the views.
     fn requirement(&self) -> Requirement {
         Requirement::Permission {
             action: Action::Write,

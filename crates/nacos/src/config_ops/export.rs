@@ -76,7 +76,8 @@ impl ExportConfigs {
 }
 
 impl Operate for ExportConfigs {
-    /// The configs of the ids are not known yet, so `run` checks the permission for each config.
+    /// If configs are selected by id, this requires only a login, because their keys are not known yet. `run` then checks the
+    /// permission for each config.
     fn requirement(&self) -> Requirement {
         let resources = if self.ids.is_empty() { vec![self.scope.clone()] } else { Vec::new() };
         let consistency = Consistency::Linearizable;

@@ -25,8 +25,8 @@ pub(crate) struct ConfigFields {
     pub(crate) tenant: Option<String>,
 }
 
-/// Defines a gRPC request that identifies a config and has fields of its own. Avoids serde's `flatten`, like
-/// `request_of_service`.
+/// Defines the struct of a gRPC request: the fields that identify a config, plus the given fields. Like `request_of_service`,
+/// this macro avoids serde's `flatten`.
 macro_rules! request_of_config {
     ($(#[$about:meta])* struct $name:ident { $($(#[$how:meta])* $field:ident: $kind:ty,)* }) => {
         $(#[$about])*
@@ -63,7 +63,7 @@ impl ConfigFields {
         check::namespace(trimmed(&self.tenant))
     }
 
-    /// Key of the config; `None` if a part of it is blank.
+    /// Key of the config; `None` if the data id or the group is blank.
     pub(crate) fn key(&self) -> Option<ConfigKey> {
         self.key_or_error().ok()
     }
@@ -71,7 +71,7 @@ impl ConfigFields {
     /// Key of the config.
     ///
     /// # Errors
-    /// If a part of the key is blank, with Nacos's text for this part.
+    /// If the data id or the group is blank. The error has Nacos's text for that field.
     pub(crate) fn key_or_error(&self) -> Result<ConfigKey, ApiError> {
         key(trimmed(&self.data_id), trimmed(&self.group), self.tenant.as_deref())
     }
@@ -114,7 +114,7 @@ pub(crate) fn namespace_of_ids(name: Option<&str>) -> Option<Arc<str>> {
     name.filter(|name| !name.trim().is_empty()).map(|name| form::canonical(Some(name)))
 }
 
-/// Author that the client names. The console API of v3 spells the parameter differently.
+/// Author name that the client sends as `src_user`. The console API of v3 spells the parameter `srcUser`.
 pub(crate) fn source_user(form: &Form) -> String {
     form.non_blank("src_user").or_else(|| form.non_blank("srcUser")).unwrap_or_default().to_owned()
 }
@@ -127,7 +127,7 @@ pub(crate) fn resource(key: &ConfigKey) -> Resource {
     }
 }
 
-/// Author of a change: the authenticated user, else the one that the client names.
+/// Author of a change: the authenticated user, or else `source_user`, the name that the client sent.
 pub(crate) fn author(context: &Context<'_>, source_user: &str) -> Author {
     let user: Arc<str> = match context.principal {
         Principal::User(user) => user.clone(),

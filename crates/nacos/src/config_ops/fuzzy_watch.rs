@@ -27,7 +27,7 @@ pub(crate) struct WatchConfigs {
     /// Pattern as the client wrote it. The client identifies its watch by this text.
     text: Arc<str>,
     pattern: Pattern,
-    /// `None` ends the watch.
+    /// State that the client sent to start the watch; `None` if the request cancels the watch.
     watch: Option<ClientState>,
 }
 
@@ -95,7 +95,7 @@ fn pattern(text: &str) -> Result<Pattern, ApiError> {
 }
 
 impl Operate for WatchConfigs {
-    /// The caller needs the permission for the pattern, which includes all matching names.
+    /// Requires the permission to read the pattern itself, which covers all names that match it.
     fn requirement(&self) -> Requirement {
         let Pattern { namespace, group, data_id } = self.pattern.clone();
         Requirement::Permission {

@@ -1,9 +1,9 @@
 //! History of a config: `GET /v1/cs/history` with `search=accurate` or with `nid=`, and `/v1/cs/history/previous`.
 //! In v2 and v3 the list has a path of its own.
 //!
-//! A row of Nacos shows the state before the change. So the row of an update has the previous content, and publishing
-//! this content reverts the change. Trine stores the new content in each row instead. Therefore the response takes the
-//! previous content from the preceding row of the same version (formal or gray).
+//! In Nacos, a history row shows the state before the change. So the row of an update has the previous content, and
+//! publishing this content reverts the change. Trine instead stores the content after the change in each row. Therefore the
+//! response takes the previous content from the preceding row of the same version (formal or gray).
 
 use super::{
     fields::{key_of_form, resource, tenant_of_form},
@@ -21,7 +21,8 @@ use base::{Consistency, Revision};
 use config::{ConfigKey, HISTORY_ROWS_MAX, HistoryRow, Reply, Request};
 
 const PAGE_SIZE_DEFAULT: usize = 100;
-/// Rows per request while searching for the preceding row of the same version. Rows of other versions can come first.
+/// Number of rows to request at a time when searching for the preceding row of the same version. Several are requested
+/// because rows of other versions (formal or gray) can lie in between.
 const SEARCH_ROWS: usize = 4;
 
 /// Query for one page of a config's changes.
@@ -81,7 +82,7 @@ pub(crate) struct ShowHistoryRow {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum RowSelector {
-    /// The change with this number.
+    /// The change with this revision, which Nacos calls `nid`.
     Change(Revision),
     /// The newest change of the config with this id.
     NewestOf(Revision),
@@ -109,7 +110,7 @@ impl ShowHistoryRow {
             .into())
     }
 
-    /// Reads the parameters. The parameter with the name `parameter` contains the number for `selector`.
+    /// Reads the request parameters. The value of `parameter` is parsed as a revision and passed to `selector`.
     fn read(
         form: &Form,
         parameter: &str,
@@ -164,7 +165,7 @@ impl ShowHistoryRow {
         }
     }
 
-    /// Searches a part of the history, newest rows first.
+    /// Searches `rows`, newest first, for the selected change and its preceding row. Requests older rows if necessary.
     fn search(&mut self, rows: &[HistoryRow], api: Api) -> Step {
         let Some(last) = rows.last() else { return self.not_found() };
         for row in rows {

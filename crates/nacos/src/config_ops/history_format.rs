@@ -49,7 +49,7 @@ pub(super) struct HistoryInfo<'a> {
     encrypted_data_key: Option<&'a str>,
 }
 
-/// Converts a row. `content` is the row with the content to show, if any.
+/// Converts `row` to Nacos's format. The shown content is taken from the row `content`; if that is `None`, no content is shown.
 pub(super) fn history_info<'a>(
     row: &'a HistoryRow,
     tenant: &'a str,

@@ -91,8 +91,8 @@ impl ImportConfigs {
 }
 
 impl Operate for ImportConfigs {
-    /// The configs are not known before the archive is read, so this only requires a login. `plan` checks the
-    /// permission for each config.
+    /// Requires only a login, because the configs are not known before the archive is read. `plan` checks the permission for
+    /// each config.
     fn requirement(&self) -> Requirement {
         Requirement::Permission {
             action: Action::Write,

@@ -16,7 +16,7 @@ use config::{ConfigKey, Refusal, Reply, Request};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
 
-/// Listener number of a connection's gRPC stream.
+/// Number that identifies a connection's gRPC stream as a listener in the config plane. Long polls use other numbers.
 pub(crate) const STREAM_LISTENER: u64 = 0;
 
 #[derive(Debug)]
@@ -71,7 +71,7 @@ fn too_many(limit: usize) -> ApiError {
     config_error(&Refusal::TooManyListeners { limit }).at_limit(Limit::Listeners)
 }
 
-/// Tenant in the notifications to the client. Blank and absent are the same.
+/// Tenant as it appears in notifications to the client. Both a blank and an absent tenant become the empty string.
 fn tenant_spelling(tenant: &Option<String>) -> Arc<str> {
     tenant.as_deref().unwrap_or_default().trim().into()
 }
@@ -119,7 +119,7 @@ impl Operate for BatchListen {
             .map(|item| item.key.clone())
             .collect();
         if keys.is_empty() {
-            // For the plane, an empty list of keys means all keys.
+            // Sends no `Unlisten`, because the plane would treat an empty list of keys as all keys.
             return Step::Respond(self.listen_response(context, &[]));
         }
         Step::Request(edge::Request::Config(Request::Unlisten { listener: STREAM_LISTENER, keys }))

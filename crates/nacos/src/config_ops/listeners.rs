@@ -191,12 +191,12 @@ fn by_key(
     md5s.into_iter().map(|(key, md5)| (shown(key), md5)).collect()
 }
 
-/// Listener of this node, or as another node reports it.
+/// A config listener, either on this node or reported by another node.
 #[derive(Deserialize)]
 struct Listener {
     address: Arc<str>,
     md5: Arc<str>,
-    /// Connection on this node, or name of the reporting node.
+    /// Connection id for a listener on this node; otherwise the name of the node that reported the listener.
     #[serde(rename = "node")]
     origin: String,
 }
@@ -211,8 +211,8 @@ impl From<KeyListener> for Listener {
     }
 }
 
-/// Md5s by client address, as in Nacos. Clients with the same address and different md5s are distinguished by their
-/// origin.
+/// Maps each client address to the md5 that the client holds, as in Nacos. If clients at the same address hold different
+/// md5s, `origin` is appended to the address to distinguish them.
 fn by_address(listeners: impl IntoIterator<Item = Listener>) -> BTreeMap<String, Arc<str>> {
     let mut all: BTreeMap<String, Arc<str>> = BTreeMap::new();
     for Listener { address, md5, origin } in listeners {

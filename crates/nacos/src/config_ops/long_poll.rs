@@ -1,7 +1,7 @@
 //! Long poll of v1: `POST /v1/cs/configs/listener`.
 //!
-//! The client sends keys with the md5s that it holds. The response is held until one of them differs or the hold time
-//! is over.
+//! The client sends keys with the md5s that it holds. The response is held until the current md5 of a key differs from the
+//! client's, or the hold time is over.
 
 use super::{
     fields::{config_error, resource},
@@ -25,7 +25,7 @@ use std::sync::Arc;
 /// Separates the fields of a line.
 const FIELD_SEPARATOR: char = '\u{2}';
 const LINE_SEPARATOR: char = '\u{1}';
-/// Time by which the response precedes the timeout of the client.
+/// The response is sent this long before the client's timeout expires.
 pub(crate) const RESPONSE_MARGIN: Duration = Duration::from_millis(500);
 /// Minimum hold time, even if the client requests less. A smaller `poll_hold_max` takes precedence.
 pub(crate) const HOLD_MIN: Duration = Duration::from_secs(10);
@@ -37,9 +37,10 @@ pub(crate) struct LongPoll {
     agent: Arc<str>,
     /// Name of the application; empty if the client did not send it.
     application: Arc<str>,
-    /// `None` means that the response is not held.
+    /// Time to hold the response while nothing changes; `None` means that the response is sent at once.
     hold: Option<Duration>,
-    /// Whether the response is in headers, as the oldest clients expect. They do not send the header of a long poll.
+    /// Whether the changed keys are returned in headers instead of the body. The oldest clients expect this; they are
+    /// recognized by the missing `Long-Pulling-Timeout` header.
     in_headers: bool,
     /// Whether a request to listen was sent to the plane.
     is_listening: bool,

@@ -24,9 +24,9 @@ pub(crate) struct PublishConfig {
     content: Arc<str>,
     cas_md5: Option<Arc<str>>,
     details: Details,
-    /// Clients that get this version, if it is a gray one.
+    /// Rule that selects the clients of a gray version; `None` publishes the formal version.
     gray: Option<GrayRule>,
-    /// Author named by the client.
+    /// Author name that the client sent.
     source_user: String,
     /// Reason for the change, for the history; can be empty.
     message: Arc<str>,
@@ -43,7 +43,7 @@ request_of_config! {
     }
 }
 
-/// Maximum length of the author named by the client.
+/// Maximum length of the author name that the client sends.
 const SOURCE_USER_CHARS_MAX: usize = 128;
 
 impl PublishConfig {
@@ -72,8 +72,9 @@ impl PublishConfig {
     pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
         let key = key_of_form(form)?;
         let content = form.get("content").ok_or_else(|| ApiError::missing("content"))?;
-        // The editor of the 2.x console posts its whole form, with the addresses of a beta that has just ended. It is
-        // the only client that sends `md5`, and it marks a beta by the header.
+        // Ignores the parameter `betaIps` if the request comes from the editor of the 2.x console, which still posts the
+        // addresses of a beta that has just ended. The editor marks a real beta with the `betaIps` header. It is recognized
+        // by `md5`, which no other client sends.
         let is_editor = form.get("md5").is_some();
         let get = |name: &str| match name {
             "betaIps" => form.header(name).or_else(|| form.get(name).filter(|_| !is_editor)),
@@ -136,7 +137,7 @@ impl PublishConfig {
         let text = |name| -> Arc<str> { non_blank(name).unwrap_or_default().into() };
         let encrypted_data_key = text("encryptedDataKey");
         if encrypted_data_key.chars().any(char::is_control) {
-            // The key is sent in an HTTP header.
+            // Control characters are refused, because queries return this key in an HTTP header.
             return Err(ApiError::caused("invalid encryptedDataKey : control characters"));
         }
         let source_user = non_blank("src_user").unwrap_or_default().to_owned();

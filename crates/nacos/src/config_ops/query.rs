@@ -25,14 +25,14 @@ use std::{borrow::Cow, sync::Arc};
 
 #[derive(Debug)]
 pub(crate) struct QueryConfig {
-    /// `None` if a part of the key is blank. No such config can exist.
+    /// `None` if the data id or the group is blank. No such config can exist.
     key: Option<ConfigKey>,
     part: ConfigPart,
     /// Requested tag. If there is one, the response is a gray version, never the formal version.
     tag: Option<Arc<str>>,
     /// Namespace as the client wrote it.
     tenant: String,
-    /// Md5 of the content in the response, if the client listens to this config.
+    /// Md5 of the content in the response; only set if the client listens to this config. `release` reports it to the plane.
     received: Option<Arc<str>>,
     /// Md5 of the copy that the client has. If it is current, the response omits the content.
     local_md5: Option<String>,
@@ -46,7 +46,7 @@ enum ConfigPart {
     Details,
     /// All fields except the content.
     Catalog,
-    /// The beta version, even if the caller does not belong to its addresses.
+    /// The beta version, even if the caller's address is not among the beta addresses.
     Beta,
     /// The content in the format of the gRPC response, for v3 clients over HTTP.
     V3Response,
@@ -127,7 +127,8 @@ impl Operate for QueryConfig {
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
-        // The config may exist on other nodes, and clients interpret "not found" as "deleted".
+        // If this node has not caught up, it does not answer "not found": the config may exist on other nodes, and clients
+        // interpret "not found" as "deleted".
         if self.key.is_some() && !context.views.is_caught_up() && !self.exists(context) {
             return Step::Fail(ApiError::starting());
         }
@@ -232,7 +233,7 @@ impl QueryConfig {
             encrypted_data_key: Option<&'a str>,
             tenant: &'a str,
             app_name: &'a str,
-            /// Always null in Nacos. Here it is null for the default type `text`.
+            /// Content type. Nacos always sends null; Trine sends null only for the default type `text`.
             r#type: Option<&'a str>,
             beta_ips: Cow<'a, str>,
         }
@@ -438,7 +439,7 @@ fn details(entry: &Entry, tenant: &str) -> Response {
     })
 }
 
-/// Returns a response instead of an error, so that it gets freshness headers like every other read.
+/// The 404 for a missing config. It is a `Response`, not an `ApiError`, so that it gets freshness headers like every other read.
 fn not_found() -> Response {
     let json = Some(response::JSON_UTF8);
     Response::Http(response::http(StatusCode::NOT_FOUND, json, fields::NOT_FOUND))

@@ -19,7 +19,7 @@ use config::{ConfigKey, GrayName, Outcome, Reply, Request};
 #[derive(Debug)]
 pub(crate) struct RemoveConfig {
     key: ConfigKey,
-    /// Removes only this gray version.
+    /// If set, only this gray version is removed.
     gray: Option<GrayName>,
 }
 

@@ -1,5 +1,5 @@
-//! Removes configs by the ids that lists show: `DELETE /v1/cs/configs?delType=ids&ids=1,2`,
-//! `/v3/admin/cs/config/batch`, `/v3/console/cs/config/batchDelete`.
+//! Removes configs by their numeric ids: `DELETE /v1/cs/configs?delType=ids&ids=1,2`, `/v3/admin/cs/config/batch`,
+//! `/v3/console/cs/config/batchDelete`.
 //!
 //! The configs are removed one after another, not atomically. If one removal fails, the response is an error, and the
 //! previous configs remain removed.
@@ -24,7 +24,7 @@ pub(crate) const IDS_MAX: usize = 1_000;
 #[derive(Debug)]
 pub(crate) struct RemoveConfigs {
     ids: BTreeSet<u64>,
-    /// Ids of other namespaces have no effect. `None` means all namespaces.
+    /// Only configs in this namespace are removed; other ids are ignored. `None` means all namespaces.
     namespace: Option<Arc<str>>,
     remaining: VecDeque<ConfigKey>,
     author: Author,
@@ -57,7 +57,7 @@ impl RemoveConfigs {
 }
 
 impl Operate for RemoveConfigs {
-    /// The configs are not known yet, so this only requires a login. `run` checks the permission for each config.
+    /// Requires only a login, because the configs are not known yet. `run` checks the permission for each config.
     fn requirement(&self) -> Requirement {
         Requirement::Permission {
             action: Action::Write,

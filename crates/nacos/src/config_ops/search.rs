@@ -24,13 +24,13 @@ use std::sync::Arc;
 const PAGE_SIZE_DEFAULT: usize = 100;
 /// Maximum number of configs per page. Requests for larger pages get this size.
 pub(crate) const PAGE_SIZE_MAX: usize = 500;
-/// Maximum size of the contents on one page. A larger page is refused, because an incomplete one could be mistaken
-/// for a complete one.
+/// Maximum total size of the contents on one page. A larger page is refused, because a truncated page could be mistaken for a
+/// complete page.
 pub(crate) const PAGE_BYTES_MAX: usize = 64 << 20;
-/// Maximum number of configs in a list without contents. A longer list is refused, because an incomplete one could be
-/// mistaken for a complete one.
+/// Maximum number of configs in a list without contents. A longer list is refused, because a truncated list could be mistaken
+/// for a complete list.
 pub(crate) const NAMESPACE_CONFIGS_MAX: usize = 100_000;
-/// Maximum number of tags, and of types, in a search. Each is compared with every config.
+/// Maximum number of tags in a search, and maximum number of types. They are limited because each is compared with every config.
 const CHOICES_MAX: usize = 100;
 
 #[derive(Debug)]
@@ -45,15 +45,15 @@ pub(crate) struct SearchConfigs {
     /// Selects configs with any of these tags; empty means all.
     tags: Vec<String>,
     types: Vec<String>,
-    /// Configs that the caller must have the permission to read.
+    /// Resource for the permission check. It covers all configs that the search can return.
     scope: Resource,
     format: ResultFormat,
 }
 
-/// Content of the result.
+/// Shape of the search result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ResultFormat {
-    /// One page. Before v3 it has the contents.
+    /// One page of configs. Before v3, the page includes their contents.
     Page { paging: Paging, blurred: bool },
     /// All configs, without contents.
     Names,

@@ -1,4 +1,4 @@
-//! Shows a version of a config to operators, whichever version clients see: `GET cs/config`, `cs/config/beta` and
+//! Shows the requested version of a config to operators, without applying gray rules: `GET cs/config`, `cs/config/beta` and
 //! `cs/config/gray` of the admin and console APIs of v3.
 
 use super::{
@@ -60,7 +60,7 @@ impl Operate for ShowVersion {
         };
         match found {
             Some(response) => Step::Respond(response),
-            // The version may exist on other nodes.
+            // This node has not caught up, so it must not answer "not found": the version may exist on other nodes.
             None if !views.is_caught_up() => Step::Fail(ApiError::starting()),
             None if context.transport.api() == Api::V3Console => Step::Respond(Response::json(&())),
             None => Step::Fail(self.not_found()),

@@ -1,7 +1,7 @@
 //! Results of imports and clones, in the format of Nacos. `ConfigTransfer` publishes the configs.
 //!
-//! As in Nacos, the response contains the result for each config. Unlike Nacos, Trine never counts an unchanged config
-//! as published.
+//! As in Nacos, the response contains the result for each config. Unlike Nacos, Trine never counts a config as published if
+//! it was not written.
 
 use crate::{
     api::Api,
@@ -77,7 +77,7 @@ impl Failure {
     }
 }
 
-/// Describes a file that is no config, or a config without a file, with the text of Nacos.
+/// Returns Nacos's text for an archive file that is not a recognized config, or for a metadata entry whose file is missing.
 pub(crate) fn unrecognized_name(unrecognized: &Unrecognized) -> String {
     match unrecognized {
         Unrecognized::File(name) => name.clone(),
@@ -115,7 +115,8 @@ impl Transfer {
         Self { unrecognized, ..self }
     }
 
-    /// Publishes all configs, or the next one, or returns the response. `content` reads a file of the archive.
+    /// Requests to publish all configs in one batch or, failing that, the next single config. Returns the response when no
+    /// config remains. `content` reads a file of the archive.
     pub(crate) fn next(&mut self, content: impl Fn(usize) -> Option<String>) -> Step {
         match self.configs.next(content) {
             Some(request) => Step::Request(edge::Request::Config(request)),

@@ -72,7 +72,7 @@ pub(super) struct GrayInfo<'a> {
     #[serde(flatten)]
     detail: DetailInfo<'a>,
     gray_name: String,
-    /// JSON inside a string.
+    /// The gray rule, encoded as a JSON string.
     gray_rule: String,
 }
 

@@ -1,4 +1,4 @@
-//! Version of a config that a client sees: a gray version for this client, else the formal one.
+//! Version of a config that a client sees: a gray version that matches the client, or else the formal version.
 
 use crate::{error::ApiError, form::Form, operation::Context, response};
 use config::{Audience, ConfigKey, Entry, GRAY_TAG_CHARS_MAX, Gray, GrayName, GrayRule};
@@ -19,8 +19,8 @@ impl Version {
         views.grays(key).and_then(|grays| grays.of(audience).cloned()).map(Self::Gray)
     }
 
-    /// Gray version for a request that names a tag. Excludes the version of a rollout, because it replaces the formal
-    /// one.
+    /// Gray version for a request with an explicit tag. The version of a rollout is excluded, because it stands in for the
+    /// formal version, which such a request never returns.
     pub(crate) fn tagged(views: &dyn Views, key: &ConfigKey, audience: &Audience) -> Option<Self> {
         Self::gray(views, key, audience).filter(|version| match version {
             Self::Formal(_) => false,

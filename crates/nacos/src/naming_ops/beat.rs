@@ -1,6 +1,7 @@
 //! Beat of an instance that was registered over HTTP: `PUT /v1/ns/instance/beat`.
 //!
-//! A full beat contains the instance, and registers it if it is unknown. A light beat only contains its address.
+//! A full beat contains the whole instance, and registers the instance if it is unknown. A light beat contains only the
+//! instance's address.
 
 use super::fields::resource;
 use crate::{
@@ -74,7 +75,7 @@ impl Beat {
         let (ip, port, cluster_name) = match &full {
             Some(instance) => (instance.ip.clone(), instance.port, instance.cluster_name.clone()),
             None => {
-                // Light beats may lack the port. Port 0 is harmless, because they register nothing.
+                // A light beat may lack the port. The default port 0 is harmless, because a light beat registers nothing.
                 let port = form.non_blank("port").map_or(Some(0), |text| text.parse().ok());
                 let ip = form.non_blank("ip").unwrap_or_default();
                 (ip.into(), check::port(port)?, form.cluster_name()?)
@@ -152,7 +153,7 @@ impl Operate for Beat {
                 if known {
                     return Step::Respond(Response::text("ok"));
                 }
-                // The status is 200 in Nacos as well. Clients check the code.
+                // As in Nacos, the HTTP status is 200. Clients check the `code` field of the body.
                 let (status, text) = (StatusCode::OK, "");
                 let error = ApiError::new(ErrorFormat::Plain, status, 404, text);
                 Step::Fail(error.with_code(ErrorCode::InstanceNotFound))

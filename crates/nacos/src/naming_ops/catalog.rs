@@ -1,8 +1,8 @@
 //! Service catalog for the old console and scripts: `GET /v1/ns/catalog/services`, `/v1/ns/catalog/instances`,
-//! `/v2/ns/catalog/instances`, and `ns/service/list` and `ns/instance/list` of the admin and console APIs of v3.
-//! Also the similar `/v1/ns/service/names` and `/v1/ns/instance/statuses`.
+//! `/v2/ns/catalog/instances`, and `ns/service/list` and `ns/instance/list` of the admin and console APIs of v3. Also serves
+//! the similar `/v1/ns/service/names` and `/v1/ns/instance/statuses`.
 //!
-//! Unlike the lists for callers, the catalog includes disabled instances and shows the true health status. A name
+//! Unlike the instance lists for SDKs, the catalog includes disabled instances and shows the true health status. A name
 //! matches if it contains the search text, in which `*` stands for any characters.
 
 use super::{fields::resource, service_detail::not_found};
@@ -33,9 +33,9 @@ const PAGE_SIZE_MAX: usize = 5_000;
 struct ServiceFilter {
     /// `None` means all namespaces.
     namespace: Option<Arc<str>>,
-    /// Text that the group contains.
+    /// Matches services whose group contains the search text.
     group: Filter,
-    /// Text that the name contains.
+    /// Matches services whose name contains the search text.
     name: Filter,
     /// Whether to include only services with instances.
     non_empty: bool,
@@ -89,7 +89,7 @@ struct ServiceSummary<'a> {
     cluster_count: usize,
     ip_count: usize,
     healthy_instance_count: usize,
-    /// Nacos also sends a string instead of a boolean.
+    /// Whether the protect threshold is reached. As in Nacos, this is a string instead of a boolean.
     trigger_flag: &'static str,
 }
 
@@ -271,7 +271,7 @@ impl Operate for CatalogInstances {
 #[derive(Debug)]
 pub(crate) struct ServiceNames {
     filter: ServiceFilter,
-    /// Text that `group@@name` contains.
+    /// Matches services whose `group@@name` contains the search text.
     part: Filter,
 }
 

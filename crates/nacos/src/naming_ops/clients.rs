@@ -1,8 +1,8 @@
 //! Clients of the registry, for operators: `GET /v2/ns/client/list`, `/v2/ns/client`, `/v2/ns/client/publish/list`,
 //! `/v2/ns/client/subscribe/list`, and the same under `/v3/admin`.
 //!
-//! The id of a client is its connection, `ip:port#true` (ephemeral, kept alive by beats) or `ip:port#false`
-//! (persistent). Clients can register instances in all namespaces, so only administrators have access.
+//! A client id has one of three forms: a connection id, `ip:port#true` (ephemeral, kept alive by beats), or `ip:port#false`
+//! (persistent). Only administrators have access, because a client can have instances in any namespace.
 //!
 //! Every node knows all clients with an address. Only the node of a connection knows this connection.
 
@@ -185,7 +185,8 @@ impl ShowClient {
         Step::Fail(ApiError::not_found(text))
     }
 
-    /// Describes the client itself. The properties of a connection come from one of its subscriptions.
+    /// Response with the details of the client. The application, SDK version and address of a connection are taken from
+    /// `subscriber`, which is one of the client's subscriptions.
     fn details_response(&self, subscriber: Option<&Subscriber>) -> Response {
         #[derive(Serialize)]
         #[serde(rename_all = "camelCase")]

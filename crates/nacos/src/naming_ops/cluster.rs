@@ -1,4 +1,4 @@
-//! Settings of a cluster name: `PUT /v1/ns/cluster`.
+//! Updates the settings of a cluster of instances within a service: `PUT /v1/ns/cluster`.
 //!
 //! The health checker applies to persistent instances. Each instance is checked by one node (see the `naming` crate).
 //! Only instances without a checker accept a health status from clients (see `health`).

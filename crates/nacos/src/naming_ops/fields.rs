@@ -24,8 +24,8 @@ pub(crate) struct ServiceFields {
     pub(crate) group_name: Option<String>,
 }
 
-/// Defines a gRPC request that identifies a service and has fields of its own. Avoids serde's `flatten`, which first
-/// reads the whole request into a tree, with up to ten thousand instances.
+/// Defines the struct of a gRPC request: the fields that identify a service, plus the given fields. This macro avoids serde's
+/// `flatten`, which would first buffer the whole request, with up to ten thousand instances.
 macro_rules! request_of_service {
     ($(#[$about:meta])* struct $name:ident { $($(#[$how:meta])* $field:ident: $kind:ty,)* }) => {
         $(#[$about])*
@@ -229,7 +229,7 @@ pub(crate) fn resource(service: &ServiceKey) -> Resource {
     }
 }
 
-/// Response to a successful change: `ok` over HTTP, the type of the request over gRPC.
+/// Response to a successful change: the text `ok` over HTTP, or a body with `kind` in the field `type` over gRPC.
 pub(crate) fn success_response(transport: &Transport, kind: &'static str) -> Response {
     #[derive(serde::Serialize)]
     struct TypeField {
@@ -254,7 +254,7 @@ pub(crate) fn outcome(event: Event) -> Result<(), ApiError> {
 pub(crate) fn registry_error(refusal: &Refusal) -> ApiError {
     let (status, code) = match refusal {
         Refusal::UnknownClient => {
-            // SDKs reconnect on code 301, which solves the problem.
+            // Code 301 makes SDKs reconnect, and the new connection is known to the registry.
             let format = ErrorFormat::ErrorResponse { result_code: 500 };
             return ApiError::new(format, StatusCode::CONFLICT, 301, "Connection is unregistered.");
         }
@@ -271,7 +271,8 @@ pub(crate) fn registry_error(refusal: &Refusal) -> ApiError {
             ));
         }
         Refusal::TooLong { what: LimitedText::Metadata, limit } => {
-            // Text of the parameter filter. The plane has already counted the limit.
+            // Uses the error text of the parameter filter. `limit` is cleared, because the plane has already counted this
+            // refusal in the metrics.
             return ApiError { limit: None, ..check::metadata_too_long(*limit) };
         }
         Refusal::Full { .. } => (StatusCode::INSUFFICIENT_STORAGE, 500),

@@ -30,7 +30,7 @@ pub(crate) struct WatchServices {
     /// Pattern as the client wrote it. The client identifies its watch by this text.
     text: Arc<str>,
     pattern: Pattern,
-    /// `None` ends the watch.
+    /// State that the client sent to start the watch; `None` if the request cancels the watch.
     watch: Option<ClientState>,
 }
 
@@ -60,7 +60,7 @@ impl WatchServices {
         let pattern = read(&text)?;
         let watch = match body.watch_type.as_deref() {
             None | Some("WATCH") => {
-                // A client that starts a watch holds no names, whatever it claims.
+                // In an initial request, `receivedGroupKeys` is ignored, so the client is sent all names.
                 let is_initial = body.initializing.unwrap_or(true);
                 let received = body.received_group_keys.filter(|_| !is_initial).unwrap_or_default();
                 let received = received.iter().take(HELD_NAMES_MAX);

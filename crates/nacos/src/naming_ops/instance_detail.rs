@@ -41,7 +41,7 @@ impl Operate for ShowInstance {
         struct InstanceInfo<'a> {
             #[serde(skip_serializing_if = "Option::is_none")]
             service: Option<&'a str>,
-            /// Name of the field `service` from v2 on.
+            /// Same value as `service`, under the field name that v2 uses.
             #[serde(skip_serializing_if = "Option::is_none")]
             service_name: Option<&'a str>,
             ip: &'a str,

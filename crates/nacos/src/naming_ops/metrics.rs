@@ -22,7 +22,7 @@ impl Metrics {
     }
 }
 
-/// Status set by an operator, else the actual one.
+/// Server status: the status that an operator has set, or else the status that follows from the node's state.
 fn status(views: &dyn Views) -> &'static str {
     if let Some(status) = views.switches().status {
         return status_text(status);

@@ -69,7 +69,7 @@ impl ListTargets {
 }
 
 impl Operate for ListTargets {
-    /// The services are not known yet, so this only requires a login. `run` selects those that the caller may read.
+    /// Requires only a login, because the services are not known yet. `run` returns only services that the caller may read.
     fn requirement(&self) -> Requirement {
         Requirement::Permission {
             action: Action::Read,

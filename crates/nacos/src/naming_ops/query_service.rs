@@ -21,7 +21,7 @@ pub(crate) struct QueryService {
     selection: Selection,
     /// UDP receiver of the client, if it wants pushes.
     receiver: Option<Receiver>,
-    /// Whether to return only the instances, as in v3.
+    /// Whether to return a plain array of instances without the `serviceInfo` object, as v3 does.
     bare: bool,
 }
 

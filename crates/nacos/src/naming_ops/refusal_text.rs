@@ -2,7 +2,7 @@
 
 use naming::Refusal;
 
-/// Text for a refusal. Reasons that Nacos does not have get the registry's own text.
+/// Text for a refusal. If Nacos has no equivalent refusal, the text of Trine's registry is used.
 pub(super) fn refusal_text(refusal: &Refusal) -> String {
     match refusal {
         Refusal::NotEphemeral => {

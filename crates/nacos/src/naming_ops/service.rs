@@ -25,9 +25,9 @@ enum Action {
 }
 
 impl ManageService {
-    /// Creates a service in v1. The first registration decides whether it has ephemeral or persistent instances. The
-    /// parameter `ephemeral` is ignored, because some clients send it and then register persistent instances, which
-    /// Nacos accepts.
+    /// Creates a service in v1. The first registration decides whether the service has ephemeral or persistent instances. The
+    /// parameter `ephemeral` is ignored, because some clients send it and then register persistent instances, and Nacos
+    /// accepts those.
     pub(crate) fn create(form: &Form) -> Result<Operation, ApiError> {
         let service = form.service()?;
         let metadata = read_metadata(form, form.non_blank("protectThreshold").unwrap_or("0"))?;
@@ -37,8 +37,8 @@ impl ManageService {
     pub(crate) fn create_v2(form: &Form) -> Result<Operation, ApiError> {
         let service = form.service()?;
         let mut metadata = read_metadata(form, form.non_blank("protectThreshold").unwrap_or("0"))?;
-        // Official 2.5.1 always creates a service for persistent instances, and then refuses clients with ephemeral
-        // ones. Here the request decides, or else the first registration.
+        // The parameter `ephemeral` decides the kind of the service; if it is absent, the first registration decides.
+        // Official Nacos 2.5.1 instead always creates a persistent service, and then refuses ephemeral instances.
         metadata.kind = form.boolean("ephemeral")?.map(|ephemeral| match ephemeral {
             true => ServiceKind::Ephemeral,
             false => ServiceKind::Persistent,
@@ -92,7 +92,7 @@ fn read_metadata(form: &Form, threshold: &str) -> Result<ServiceMetadata, ApiErr
         ApiError::plain("Param 'protectThreshold' is illegal, the value should be between 0 and 1.")
     })?;
     Ok(ServiceMetadata {
-        // Minus zero would be encoded as `-0.0`.
+        // `abs` turns minus zero into zero, because minus zero would be encoded as `-0.0`.
         protect_threshold: protect_threshold.abs(),
         metadata: form.metadata()?.unwrap_or_default(),
         selector: form.non_blank("selector").map(selector).transpose()?.unwrap_or_default(),

@@ -157,7 +157,7 @@ impl<'a> V1Cluster<'a> {
     }
 }
 
-/// The only field whose name differs between v2 and v3.
+/// Namespace of the service. It is the only field whose name differs between v2 and v3.
 #[derive(Serialize)]
 enum Namespace<'a> {
     #[serde(rename = "namespace")]

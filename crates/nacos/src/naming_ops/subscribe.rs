@@ -17,7 +17,7 @@ pub(crate) struct Subscribe {
     service: ServiceKey,
     selection: Selection,
     subscribe: bool,
-    /// Whether this request created the subscription. If it fails, the subscription is removed.
+    /// Whether this request created the subscription. If so and the request fails, the subscription is removed again.
     is_new: bool,
 }
 
@@ -51,7 +51,7 @@ impl Operate for Subscribe {
     fn run(&mut self, context: &mut Context<'_>) -> Step {
         let service = self.service.clone();
         if !self.subscribe {
-            // Removed before the plane replies, because no push may follow the response.
+            // Removes the subscription before the plane replies, so that no push is sent after the response.
             context.client.subscriptions.remove(&service);
             return Step::Request(edge::Request::Naming(Request::Unsubscribe { service }));
         }

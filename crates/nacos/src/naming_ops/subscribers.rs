@@ -43,12 +43,12 @@ impl From<RemoteSubscriber> for Subscriber {
     }
 }
 
-/// Application on one machine. As in Nacos, its connections count once. Clients of 1.x are distinguished by their UDP
-/// port.
+/// One entry in the subscriber list: an application on one machine. As in Nacos, several connections of that application
+/// count as one subscriber. 1.x clients are distinguished by their UDP port.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Application<'a> {
     ip: IpAddr,
-    /// 0 for clients with a connection.
+    /// UDP port of a 1.x client; 0 for a gRPC client.
     port: u16,
     agent: &'a str,
     name: &'a str,

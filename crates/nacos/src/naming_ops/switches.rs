@@ -129,7 +129,7 @@ impl SetSwitch {
             "check" | "healthCheckEnabled" => Switch::HealthCheck(enabled()?),
             "autoChangeHealthCheckEnabled" => Switch::AutoChangeHealthCheck(enabled()?),
             "lightBeatEnabled" => Switch::LightBeat(enabled()?),
-            // An invalid number becomes 0, which is out of range.
+            // A value that is not a number becomes 0, which is then refused as out of range.
             "clientBeatInterval" => Switch::BeatInterval(value.parse().unwrap_or(0)),
             other if UNSUPPORTED_SWITCHES.contains(&other) => {
                 return Err(ApiError::unsupported(format!("not served yet: the switch {other}")));

@@ -1,4 +1,4 @@
-//! Reasons why calls of Nacos are refused, each with the alternative in Trine. Clients receive these texts.
+//! Reasons why Trine refuses some calls of the Nacos API, each with the alternative in Trine. Clients receive these texts.
 
 pub(super) const AI_IMPORT: &str = "the server does not connect to addresses that a request names; send the tools as `toolSpecification`";
 pub(crate) const AI_KINDS: &str = "the AI registry of Trine has MCP servers and skills, but no prompts, agents, A2A cards, agent specs, pipelines or imports; store such data as configs";

@@ -1,6 +1,6 @@
-//! Nodes of the cluster, as seen by this one: `GET /v1/core/cluster/nodes`, `/self`, `/health`, `/simple/nodes`,
-//! `/v1/ns/operator/servers`, `/v2/core/cluster/node/list`, `/v2/core/cluster/node/self` and its `health`, the same
-//! under `/v3/admin/core/cluster`, and `/v3/console/core/cluster/nodes`.
+//! Nodes of the cluster, as seen by this node: `GET /v1/core/cluster/nodes`, `/self`, `/health`, `/simple/nodes`,
+//! `/v1/ns/operator/servers`, `/v2/core/cluster/node/list`, `/v2/core/cluster/node/self` and its `health`, the same under
+//! `/v3/admin/core/cluster`, and `/v3/console/core/cluster/nodes`.
 
 use super::{
     NACOS_VERSION,
@@ -89,7 +89,7 @@ struct NodeInfo {
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct ExtendInfo {
-    /// Present if this node is linked to the other one.
+    /// The current time if the member is this node or has a connection to this node; otherwise absent.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_refresh_time: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -147,7 +147,7 @@ impl Operate for ClusterNodes {
             // As in Nacos, these need no login: scripts check the health, and the addresses are the same as in
             // `/serverlist`.
             Self::Health | Self::Addresses => Requirement::Ready,
-            // Nacos needs no login here either, but the response contains the leader and the addresses between nodes.
+            // These require a login, unlike in Nacos, because the response reveals the leader and the nodes' internal addresses.
             Self::List(_) | Self::ThisNode | Self::Servers { .. } => {
                 Requirement::read(Resource::Server, Consistency::Stale)
             }

@@ -1,5 +1,5 @@
-//! Notices that the official consoles load before the login: `GET /v1/console/server/announcement` and `guide`, and
-//! the same under `/v3/console`. Trine has none, and the consoles hide an empty one.
+//! Notices that the official consoles load before the login: `GET /v1/console/server/announcement` and `guide`, and the same
+//! under `/v3/console`. Trine always returns an empty notice, which the consoles hide.
 
 use crate::{
     error::ApiError,

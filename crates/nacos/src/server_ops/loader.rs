@@ -2,10 +2,10 @@
 //! `reloadCurrent`, `reloadClient`, `smartReloadCluster`. The same paths exist under `/v3/admin`, where requests that
 //! move clients are `POST`.
 //!
-//! A client that is asked to move gets the address of another node. SDKs connect there and restore their
-//! registrations and subscriptions. Each node counts its own clients, and reports the count on request. If a node
-//! does not reply, `cluster` omits it and sets `completed` to false. `smartReloadCluster` then balances the other
-//! nodes, and returns a failure that names the missing one.
+//! A client that is asked to move gets the address of another node. SDKs connect there and restore their registrations and
+//! subscriptions. Each node counts its own clients, and reports the count on request. If a node does not reply, `cluster`
+//! omits it and sets `completed` to false. `smartReloadCluster` then balances the other nodes, and returns a failure that
+//! lists the node that did not reply.
 
 use super::members;
 use crate::{
@@ -30,7 +30,7 @@ pub(crate) enum Loader {
     Cluster,
     Reload(MoveClients),
     Balance {
-        /// In thousandths.
+        /// Fraction by which a node may exceed its share of the clients, in thousandths.
         tolerance: u32,
         silent: Vec<NodeId>,
     },
@@ -142,7 +142,7 @@ fn success_response(context: &Context<'_>, text: &'static str) -> Response {
     if context.transport.has_envelope() { Response::json(&()) } else { Response::text(text) }
 }
 
-/// Response to a rebalance. Names the nodes that did not reply; official v2 only answers `Fail`.
+/// Response to a rebalance. A failure lists the nodes that did not reply, whereas v2 of official Nacos only answers `Fail`.
 fn rebalance_response(context: &Context<'_>, silent: &[NodeId]) -> Step {
     if silent.is_empty() {
         return Step::Respond(success_response(context, "Ok"));

@@ -6,9 +6,9 @@ use cluster::State;
 use edge::{HostPort, NodeState, Views};
 
 pub(crate) struct Member {
-    /// Address for clients, if it is known.
+    /// Address at which clients reach the member, if it is known.
     pub(crate) api: Option<HostPort>,
-    /// Address for other nodes, if it is known.
+    /// Address at which other nodes reach the member, if it is known.
     pub(crate) peer: Option<HostPort>,
     /// Name of the node, shown if no address is known.
     pub(crate) name: String,
@@ -16,13 +16,13 @@ pub(crate) struct Member {
     pub(crate) state: &'static str,
     pub(crate) is_voter: bool,
     pub(crate) is_leader: bool,
-    /// Whether the member is this node or linked to it.
+    /// Whether the member is this node, or this node has a connection to the member.
     pub(crate) is_linked: bool,
     pub(crate) is_self: bool,
 }
 
 impl Member {
-    /// Host for clients, else the host for other nodes, else the name of the node.
+    /// Host of the `api` address, or else of the `peer` address. If neither is known, returns the name of the node.
     pub(crate) fn host(&self) -> &str {
         let address = self.api.as_ref().or(self.peer.as_ref());
         address.map_or(&self.name, |address| &address.host)
@@ -103,7 +103,7 @@ pub(crate) fn list(context: &Context<'_>) -> Vec<Member> {
     list
 }
 
-/// Address of a node for clients, as in the list of members. For an unlisted node its name.
+/// Address at which clients reach `node`. If `node` is not in `members`, returns the node's name instead.
 pub(crate) fn address_of(members: &[Member], node: NodeId) -> String {
     let name = node.to_string();
     members.iter().find(|member| member.name == name).map_or(name, Member::address)

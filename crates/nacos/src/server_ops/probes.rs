@@ -40,7 +40,7 @@ impl Operate for Probe {
         let unmet = checks.find(|check| !check.passed);
         let ok_text = if context.transport.has_envelope() { "ok" } else { "OK" };
         let status = if unmet.is_none() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-        // The reason contains nothing confidential, because no login is needed.
+        // `unmet.detail` is sent without a login, so it must contain nothing confidential.
         let response = match (self, &unmet) {
             (Self::Liveness, _) => response::http(StatusCode::OK, Some(response::TEXT), ok_text),
             (Self::Readiness, None) => response::http(status, Some(response::TEXT), ok_text),

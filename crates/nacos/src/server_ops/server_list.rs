@@ -1,4 +1,5 @@
-//! Lists the servers for SDKs that use an "endpoint": `GET /serverlist`, one `ip:port` per line, without login.
+//! Lists the servers for SDKs that use an address server (Nacos's `endpoint` setting): `GET /serverlist`, one `ip:port` per
+//! line, without login.
 
 use super::members::{self, Member};
 use crate::{

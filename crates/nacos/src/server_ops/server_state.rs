@@ -10,9 +10,9 @@ use crate::{
 use edge::Login;
 use serde::Serialize;
 
-/// Nacos version that this edge emulates. Clients choose their requests by it.
+/// Nacos version that this edge emulates. Clients use the version to decide which requests to send.
 pub(crate) const NACOS_VERSION: &str = "2.5.1";
-/// Version in the responses of v3, which Nacos 2 does not have.
+/// Nacos version that the v3 API reports. It differs from `NACOS_VERSION`, because Nacos 2 has no v3 API.
 const NACOS_V3_VERSION: &str = "3.3.0";
 
 const SECONDS_PER_DAY: u64 = 24 * 3600;
@@ -53,7 +53,8 @@ impl Operate for ServerState {
             Login::Required | Login::Warn => "true",
             Login::Open => "false",
         };
-        // Consoles then offer to create the administrator. A node that is behind may not know the existing one yet.
+        // If this is true, consoles offer to create the administrator. It stays false until the node has caught up, because
+        // the node may not know an existing administrator yet.
         let needs_administrator = context.facts.login != Login::Open
             && context.views.is_caught_up()
             && context.views.access().administrators().next().is_none();

@@ -1,4 +1,4 @@
-//! MCP servers and skills. Each operation reads what earlier ones wrote, so the driver applies the requests to the views.
+//! MCP servers and skills. The test driver applies each write to the views, because operations read what earlier ones wrote.
 
 use super::*;
 use serde_json::{Value, json};
@@ -249,7 +249,7 @@ fn mcp_server_migrated_from_nacos_is_found_by_name() {
     assert_eq!(driver.codes(&format!("POST {MCP} | {}", server("m", "2"))), (409, json!(50_002)));
 }
 
-/// The config API can write what the MCP API refuses.
+/// The MCP API refuses an oversized server, but the config API can still store one.
 #[test]
 fn oversized_mcp_server_is_refused_and_hides_no_other() {
     let mut driver = Driver::new(Login::Open);

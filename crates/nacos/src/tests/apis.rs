@@ -62,7 +62,7 @@ fn path_of(target: &str) -> &str {
     target.split('?').next().unwrap()
 }
 
-/// Users who have the rights that an operation needs, in the terms of the list.
+/// Describes who may call an operation with this requirement, in the wording of `apis.txt`.
 fn permitted_users(need: &Requirement) -> String {
     let (action, resources) = match need {
         Requirement::None | Requirement::Ready => return "anyone".into(),
@@ -89,7 +89,7 @@ fn permitted_users(need: &Requirement) -> String {
     }
 }
 
-/// Status and permitted users of an API, according to the router.
+/// Returns the columns "status" and "permitted users" of an `apis.txt` line, as the router determines them.
 fn routed(line: &Line) -> (String, String) {
     if line.verb == "gRPC" {
         return routed_grpc(&line.target);
@@ -175,10 +175,11 @@ fn api_list_matches_router() {
     assert!(wrong.is_empty(), "apis.txt should say:\n{wrong}");
 }
 
-/// Web pages can make browsers send any `GET`, so those with side effects are marked in the routing table.
+/// A `GET` with side effects must be marked in the routing table, because any web page can make a browser send a `GET`.
 #[test]
 fn get_with_write_permission_is_marked_as_side_effect() {
-    // These show clients of all namespaces, which only administrators may see. Or Nacos shows them only to writers.
+    // These routes need the write permission but have no side effects. They either show clients of all namespaces, which only
+    // administrators may see, or Nacos shows their data only to writers.
     const SHOWS: [&str; 14] = [
         "/nacos/v2/core/loader/cluster",
         "/nacos/v2/core/loader/current",
@@ -221,7 +222,7 @@ fn get_with_write_permission_is_marked_as_side_effect() {
     }
 }
 
-/// Corrects the list according to the router. Missing APIs are added at the end, without a test.
+/// Corrects `apis.txt` so that it matches the router. Missing APIs are added at the end, without a test.
 fn rewrite(corrections: &str) {
     let mut text = std::fs::read_to_string(list()).unwrap();
     for line in corrections.lines() {
@@ -282,7 +283,7 @@ fn each_route_refuses_users_outside_the_api_list() {
                 "anyone" => true,
                 "any user" => user != "nobody",
                 "administrator" => user == "root",
-                // The sample changes the password of another user.
+                // `SAMPLE` changes the password of another user, so only the administrator is allowed.
                 "oneself" => user == "root",
                 // Users without permission for any item get an empty answer or a more specific error.
                 "read each" | "write each" => user != "nobody",
@@ -337,8 +338,8 @@ fn warned_client_can_only_do_what_sdks_do() {
     }
 }
 
-/// Sends a request as a user. A login has no token, but contains the name. If it fails, the user was still permitted to
-/// try.
+/// Sends the request of `line` as `user`, and returns the transcript. For a login route, the steps of the password check are
+/// not run, because every user may try to log in.
 fn request_as(test: &mut TestSession, line: &Line, user: &str) -> String {
     let login = line.target.ends_with("login");
     let token = test.views.access.issue(user, test.now.unix_ms, Duration::from_secs(60));
@@ -405,7 +406,7 @@ fn compatibility_page_shows_counts_of_api_list() {
     testkit::golden(&path, &expected);
 }
 
-/// The answer is never a success or "not found", so that it is clear that the server lacks the feature.
+/// An unsupported API gets 501, never a success or "not found", so the client can see that the server lacks the feature.
 #[test]
 fn unsupported_api_is_refused_by_name() {
     for line in lines().iter().filter(|line| line.verb != "gRPC" && line.status != "served") {

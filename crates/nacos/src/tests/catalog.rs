@@ -18,7 +18,7 @@ fn v2_metadata_batch_updates_instances() {
     }
 }
 
-/// The recorded body has 1000 bytes, but only the first 900 were kept.
+/// Compares only the length, because the recording kept just the first 900 of the body's 1000 bytes.
 #[test]
 fn switches_response_has_recorded_length() {
     let transcript = run("http GET /nacos/v1/ns/operator/switches");

@@ -1,4 +1,4 @@
-//! Queries about configs, other than for their contents.
+//! Queries about configs that do not read the current content, such as history and capacity.
 
 use super::*;
 

@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// Over gRPC the tag is a label of the connection or a header of the request. The address that the client reports
-/// counts as well.
+/// Over gRPC, the tag comes from a label of the connection or a header of the request. Beta rules also match the address that
+/// the client reports for itself.
 #[test]
 fn grpc_gray_version_is_selected_by_tag_and_address() {
     let mut test = TestSession::new(Login::Open);

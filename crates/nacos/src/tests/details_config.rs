@@ -155,7 +155,7 @@ fn search_with_empty_name_matches_all_configs() {
     }
 }
 
-/// The namespace was never created. It is isolated from the others.
+/// The test uses a namespace that was never created. Its configs are not visible in other namespaces.
 #[test]
 fn unknown_namespace_accepts_configs() {
     let transcript = run(r#"
@@ -169,7 +169,7 @@ fn unknown_namespace_accepts_configs() {
     assert!(transcript.contains("http 2 200") && transcript.contains("http 3 404"), "{transcript}");
 }
 
-/// The official import counts untouched configs as published. Trine never does.
+/// Official Nacos also counts configs that an import did not write as published. Trine never does.
 #[test]
 fn import_counts_only_published_configs() {
     // `transfer::import_counts_match_policy` tests all policies with their counts. This test covers only the
@@ -208,7 +208,7 @@ fn import_counts_only_published_configs() {
     }
 }
 
-/// A client with a beta version is notified of its changes, but not of changes to the formal version.
+/// A client that gets the beta version is notified when that version changes, but not when the formal version changes.
 #[test]
 fn long_poll_of_beta_client_compares_beta_md5() {
     let poll = |md5: &str| {

@@ -380,7 +380,7 @@ fn unsupported_switch_is_refused() {
     assert!(refused.starts_with("400 ") && refused.contains("between 1000 and 7500"), "{refused}");
 }
 
-/// The namespace was never created. It is isolated from the others.
+/// The test uses a namespace that was never created. Its instances are not visible in other namespaces.
 #[test]
 fn unknown_namespace_accepts_instances() {
     let mut registry = Registry::new();

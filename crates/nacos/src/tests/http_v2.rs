@@ -1,8 +1,8 @@
-//! HTTP v2: the same operations in an envelope, with codes instead of texts, as recorded.
+//! HTTP v2: the operations of v1, with responses in an envelope and with error codes, as recorded from official Nacos.
 
 use super::*;
 
-/// The list of v2 is the one of v1 in an envelope. Its cached bytes are used again.
+/// The instance list of v2 is the list of v1 inside an envelope, so both use the same cached bytes.
 #[test]
 fn v2_instance_list_is_v1_list_in_envelope() {
     let mut test = TestSession::new(Login::Open);
@@ -16,8 +16,8 @@ fn v2_instance_list_is_v1_list_in_envelope() {
     assert_eq!(lists[1], format!(r#"{{"code":0,"message":"success","data":{}}}"#, lists[0]));
 }
 
-/// The server generates an id for a namespace without one. Users without the permission to create it are refused
-/// before that.
+/// If a request to create a namespace has no id, the server generates the id. Users who may not create namespaces are refused
+/// before an id is generated.
 #[test]
 fn namespace_without_id_gets_generated_id() {
     check(

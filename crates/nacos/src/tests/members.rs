@@ -75,7 +75,7 @@ fn member_list_is_served_in_every_format() {
     );
 }
 
-/// SDKs with an endpoint try these servers in turn. The list omits members that are down or have no known address.
+/// SDKs that use an address server try the listed servers in turn. The list omits members that are down or have no known address.
 #[test]
 fn server_list_omits_unreachable_members() {
     check(

@@ -21,8 +21,8 @@ fn only_clients_with_abilities_get_server_abilities() {
     );
 }
 
-/// After three changes during an unconfirmed push, only the newest view is sent, once. A confirmation of another type
-/// is accepted. A push that is never confirmed is repeated with the newest view.
+/// After three changes during an unconfirmed push, only the newest view is sent, once. A confirmation with the wrong message
+/// type is accepted. A push that is never confirmed is repeated with the newest view.
 #[test]
 fn pushes_are_conflated_and_repeated_until_confirmed() {
     let info = |version: u64, hosts: &str| {
@@ -76,7 +76,8 @@ fn pushes_are_conflated_and_repeated_until_confirmed() {
     );
 }
 
-/// A push waits for the confirmation of the one before it, and meanwhile the client reads a newer list.
+/// While a push waits for the confirmation of the previous push, the client reads a newer list. The waiting push must then
+/// carry that newer list.
 #[test]
 fn waiting_push_is_never_older_than_response() {
     let transcript = run(r#"
@@ -225,8 +226,8 @@ fn request_before_setup_waits_for_setup() {
     );
 }
 
-/// Ten thousand subscriptions are each pushed twice. Each has one push in flight, and every confirmation triggers the
-/// next one.
+/// Ten thousand subscriptions each change twice. Each subscription has one push in flight, and confirming that push triggers
+/// its next push.
 #[test]
 fn ten_thousand_subscriptions_are_pushed_independently() {
     let mut test = TestSession::new(Login::Open);

@@ -212,14 +212,14 @@ fn import_restores_exported_configs() {
         driver.published,
         ["ns1/G/fx.yaml = a: 值 [yaml,shop,it's\n#1,a,b,k: \"1\"] by ann"]
     );
-    // Of the details, the older format contains only the application name.
+    // The older export format keeps only the application name; the other details of a config are lost.
     driver.published.clear();
     let old = driver.get("/nacos/v1/cs/configs?export=true").into_body();
     driver.import("&namespace=", &old);
     assert_eq!(driver.published, ["public/G/fx.yaml = a: 值 [yaml,shop,,,] by "]);
 }
 
-/// Only published configs are counted as published. Untouched ones are counted as skipped or failed.
+/// Only configs that were written count as published. The others count as skipped or failed.
 #[test]
 fn import_counts_match_policy() {
     let all = archive(&[("G/a", "1"), ("G/b", "2"), ("G/c", "3")]);
@@ -295,7 +295,7 @@ fn import_skips_empty_files() {
     }
 }
 
-/// Files that are no configs are listed by name and not published.
+/// Files that are not configs are listed by name in the response, and are not published.
 #[test]
 fn import_reports_unrecognized_files() {
     let described = "metadata:\n- dataId: a\n  group: G\n  type: text\n- dataId: gone\n  group: G\n  type: text\n";
@@ -380,7 +380,7 @@ fn import_ignores_outer_folder() {
             &["G/a.yml = 1 [json"],
         ),
         (&[("x/.meta.yml", "G.a~yml.app=shop"), ("x/G/a.yml", "1")], &["G/a.yml = 1 [yaml,shop"]),
-        // These folders are groups.
+        // Here the top-level folder is a group, so it is not removed from the paths.
         (&[("G/a.yml", "1"), ("G/b", "2")], &["G/a.yml = 1 [yaml", "G/b = 2 ["]),
         (&[("G/a.yml", "1"), ("G/deeper/b", "2")], &["G/a.yml = 1 [yaml"]),
     ] {

@@ -226,7 +226,7 @@ fn subscription(address: &str, name: &str) -> UdpSubscription {
 }
 
 proptest::proptest! {
-    /// After any sequence of commands the indexes match the slots, each opened connection is closed once, and only
+    /// After any sequence of commands, the indexes match the subscriptions, each opened connection is closed once, and only
     /// subscribers with an open connection get pushes.
     #[test]
     fn random_udp_events_keep_indexes_consistent(

@@ -1,4 +1,4 @@
-//! Destinations of UDP pushes: only clients that requested them over TCP, at their own address.
+//! Destinations of UDP pushes. A push only goes to a client that requested it over HTTP, and only to that client's address.
 
 use crate::form::Form;
 use std::{
@@ -41,9 +41,10 @@ impl Receiver {
         })
     }
 
-    /// Destination of pushes. It is always the client's own address, so that nobody can direct datagrams at others. A
-    /// client that reports another address is behind a proxy, where a datagram would not reach it; this client only
-    /// polls. Clients on the same machine can report any address, unless a proxy forwarded the request.
+    /// Destination of pushes, or `None` if the client must rely on polling. The destination is always `client`, the source of
+    /// the request, so that nobody can direct datagrams at other hosts. If the client reports a different address, it is
+    /// behind a proxy that datagrams cannot pass, so the result is `None`. A client on this machine may report any address,
+    /// unless a proxy forwarded its request.
     pub(crate) fn address(&self, client: IpAddr, is_forwarded: bool) -> Option<SocketAddr> {
         let is_own_address = self.reported.is_none_or(|reported| reported.to_canonical() == client);
         let is_local = client.is_loopback() && !is_forwarded;

@@ -1,4 +1,4 @@
-//! The cluster bus of a store, shared by the thread of the store and the task that connects it to other stores.
+//! The cluster bus of a store. It is shared by the store's thread and the *bus task*, which runs the connections to other stores.
 
 use super::LinkTraffic;
 use base::{Instant, Now};
@@ -13,13 +13,14 @@ use std::{
     task::Waker,
 };
 
-/// Maximum size of published messages that wait for the task, and of those that wait for the store.
+/// Maximum total size of the Pub/Sub messages that wait for the bus task to send them. The same limit applies to
+/// received messages that wait for the store.
 const PUBLISHED_BYTES_MAX: usize = 64 << 20;
 
 /// Slot map and write lease, which a store checks for each command with keys.
 ///
-/// Each view has a lease of its own, and only the lease of the newest view is extended. So a store can never combine an
-/// old slot map with a new lease.
+/// Each `ClusterView` has its own lease, and only the lease of the newest view is extended. So a store can never
+/// combine an old slot map with a new lease.
 #[derive(Debug)]
 pub(crate) struct ClusterView {
     pub map: SlotMap,
@@ -70,7 +71,7 @@ struct State {
     /// Number of `CLUSTER` commands that have run on the bus.
     commands: u64,
     report: Option<StoreReport>,
-    /// Size of the published messages that the task has not taken yet.
+    /// Total size of this store's Pub/Sub messages that the bus task has not taken yet.
     published_bytes: usize,
 }
 
@@ -78,25 +79,25 @@ struct State {
 pub struct PendingOutputs {
     /// The outputs.
     pub outputs: Vec<Output>,
-    /// Argument for [`ClusterBus::carried_out`] afterwards.
+    /// Number of `CLUSTER` commands that have run so far. Pass it to [`ClusterBus::carried_out`] after carrying out `outputs`.
     pub commands: u64,
 }
 
-/// The cluster bus of a store, for the thread of the store and the task that connects it to other stores.
+/// The cluster bus of a store, shared by the store's thread and the bus task, which runs the connections to other stores.
 pub struct ClusterBus {
     state: Mutex<State>,
     /// Number of `CLUSTER` commands whose bus outputs have been carried out. Replies to later commands must wait.
     carried_out: AtomicU64,
-    /// Wakes the task.
+    /// Wakes the bus task.
     task: Waker,
-    /// Size of the published messages of other stores that this store has not taken yet.
+    /// Total size of the Pub/Sub messages from other stores that this store has not taken yet.
     received_bytes: AtomicUsize,
-    /// Unsent messages, for `CLUSTER LINKS` and `CLUSTER INFO`.
+    /// Sizes of unsent bus messages, for `CLUSTER LINKS` and `CLUSTER INFO`.
     pub traffic: LinkTraffic,
 }
 
 impl ClusterBus {
-    /// Shares a bus. `task` is woken when the store has changed the bus.
+    /// Wraps a bus so that two threads can share it. `task` is woken whenever the store's thread has changed the bus.
     #[must_use]
     pub fn new(bus: Bus, task: Waker) -> Self {
         let view = ClusterView::new(&bus);
@@ -115,9 +116,9 @@ impl ClusterBus {
     }
 }
 
-/// Functions for the task.
+/// Functions for the bus task.
 impl ClusterBus {
-    /// Passes an event to the bus.
+    /// Runs `step` on the bus, typically to pass an event to it. Then updates the write lease of the current view.
     pub fn step<R>(&self, step: impl FnOnce(&mut Bus) -> R) -> R {
         let mut state = self.state();
         let result = step(&mut state.bus);
@@ -136,7 +137,7 @@ impl ClusterBus {
         });
     }
 
-    /// Returns all outputs that are not carried out.
+    /// Takes all pending outputs from the bus. The caller must carry them out.
     #[must_use]
     pub fn take_outputs(&self) -> PendingOutputs {
         let mut state = self.state();
@@ -145,14 +146,14 @@ impl ClusterBus {
         PendingOutputs { outputs, commands: state.commands }
     }
 
-    /// Reports that the outputs of the first `commands` commands are carried out. Returns whether this number has
-    /// grown; then the store can send further replies.
+    /// Records that the outputs of the first `commands` `CLUSTER` commands have been carried out. Returns true if this
+    /// number has grown; the store can then send the replies to these commands.
     pub fn carried_out(&self, commands: u64) -> bool {
         self.carried_out.swap(commands, Ordering::AcqRel) < commands
     }
 
-    /// Counts a published message of another store before it is passed to this store. Returns false if the message must
-    /// be dropped, because the store is too slow.
+    /// Reserves space for a Pub/Sub message from another store before the message is queued for this store. Returns
+    /// false if too many bytes are already queued; the caller must then drop the message.
     #[must_use]
     pub fn admit_publication(&self, publication: &Publication) -> bool {
         let bytes = waiting_bytes(publication);
@@ -164,7 +165,7 @@ impl ClusterBus {
         is_admitted
     }
 
-    /// Makes the present slot map available to the store, for `Output::SlotMapChanged`.
+    /// Makes the current slot map available to the store. Called when the bus emits `Output::SlotMapChanged`.
     pub fn publish_slot_map(&self) {
         let mut state = self.state();
         if state.bus.slot_map_version() != state.view.version {
@@ -179,8 +180,8 @@ impl ClusterBus {
         self.state().view.clone()
     }
 
-    /// Runs a command of a client, and returns its number. Its changes apply to the next command at once, but the reply
-    /// must wait until [`Self::commands_carried_out`] has reached this number.
+    /// Runs a client's `CLUSTER` command, and returns its result and its sequence number. The next command already sees
+    /// the changes, but the reply must wait until [`Self::commands_carried_out`] has reached the sequence number.
     pub(crate) fn run(
         &self,
         now: Now,
@@ -195,7 +196,7 @@ impl ClusterBus {
         (result, state.commands)
     }
 
-    /// Number of commands whose outputs are carried out.
+    /// Number of `CLUSTER` commands whose bus outputs have been carried out.
     pub(crate) fn commands_carried_out(&self) -> u64 {
         self.carried_out.load(Ordering::Acquire)
     }
@@ -217,12 +218,13 @@ impl ClusterBus {
         }
     }
 
-    /// Reports that the store has taken an admitted message.
+    /// Releases the space that `admit_publication` has reserved for a message. Called when the store takes the message.
     pub(crate) fn take_publication(&self, publication: &Publication) {
         self.received_bytes.fetch_sub(waiting_bytes(publication), Ordering::Relaxed);
     }
 
-    /// Changes the bus. Unlike [`Self::run`], it returns no number, so no reply waits until the change is durable.
+    /// Changes the bus. Unlike [`Self::run`], this function returns no sequence number, so replies are sent without
+    /// waiting for the change to become durable.
     pub(crate) fn change(&self, change: impl FnOnce(&mut Bus)) {
         change(&mut self.state().bus);
         self.task.wake_by_ref();
@@ -235,7 +237,7 @@ impl ClusterBus {
     }
 }
 
-/// Memory of a published message that waits for the store.
+/// Bytes of memory that a Pub/Sub message uses while it waits for the store.
 fn waiting_bytes(publication: &Publication) -> usize {
     size_of::<Output>() + publication.channel.len() + publication.message.len()
 }

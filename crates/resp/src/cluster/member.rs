@@ -7,7 +7,8 @@ use cache::{ClientId, KeyLocation, command::Command};
 use slots::{Keys, SLOTS, ShardNode, SlotSet};
 use std::sync::Arc;
 
-/// How redirects and `CLUSTER SLOTS` name other stores. The values are those of `cluster-preferred-endpoint-type`.
+/// Form in which redirects and `CLUSTER SLOTS` give the address of a store. The variants are the values of Redis's
+/// setting `cluster-preferred-endpoint-type`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum PreferredEndpoint {
     /// By IP address.
@@ -15,7 +16,7 @@ pub enum PreferredEndpoint {
     Ip,
     /// By host name.
     Hostname,
-    /// Not at all: clients use the address at which they have reached this store.
+    /// Without a host: clients reuse the host at which they have reached this store.
     Unknown,
 }
 
@@ -30,7 +31,7 @@ impl PreferredEndpoint {
         }
     }
 
-    /// Address of a store for clients. `None` if it is not announced.
+    /// Host under which clients reach `node`. `None` for `Unknown`, which gives clients no host.
     pub(crate) fn host(self, node: &ShardNode) -> Option<String> {
         match self {
             Self::Ip => Some(ip(node)),
@@ -51,23 +52,24 @@ pub(crate) struct Member {
     pub bus: Arc<ClusterBus>,
     pub view: Arc<ClusterView>,
     pub endpoint: PreferredEndpoint,
-    /// Number of the last command that has changed the bus.
+    /// Sequence number of the last `CLUSTER` command that has run on the bus.
     pub last_command: u64,
-    /// Clients that have sent a command that changes the bus in this turn.
+    /// Clients that have run a `CLUSTER` command on the bus in this turn.
     commanders: Vec<ClientId>,
-    /// Role that waits until the store has read its files or its script has ended: the primary to follow, or
-    /// `Some(None)` to become a primary.
+    /// Role change that is deferred until the store has loaded its files or its script has ended. `Some(Some(address))`
+    /// means: follow this primary. `Some(None)` means: become a primary.
     pub next_role: Option<Option<(String, u16)>>,
-    /// Primary that the cluster has assigned last.
+    /// Id of the primary that the cluster bus most recently instructed this store to follow.
     pub primary: Option<slots::StoreId>,
     /// Slots that this store has lost. Their keys must be deleted.
     pub lost_slots: SlotSet,
-    /// Clients that have written. Their replies of this turn need a valid lease.
+    /// Clients whose replies in this turn confirm a write. These replies are sent only if the write lease is still valid.
     writers: Vec<ClientId>,
 }
 
 impl Member {
-    /// Whether this store runs a command without further checks. True for most commands.
+    /// Whether this store can run a command without further cluster checks: the command has one key, and the store
+    /// serves its slot. A write also needs the write lease. True for most commands.
     pub fn serves(
         &mut self,
         client: ClientId,
@@ -102,7 +104,7 @@ impl Member {
         result
     }
 
-    /// Slots whose keys must be deleted. A replica deletes none, because it copies the keys of its new primary.
+    /// Slots whose keys must be deleted. Empty on a replica, because a replica copies the keys of its new primary instead.
     pub fn foreign_slots(&self) -> SlotSet {
         if self.view.map.primary.is_some() || self.lost_slots.is_empty() {
             return SlotSet::default();
@@ -110,8 +112,8 @@ impl Member {
         self.lost_slots.clone()
     }
 
-    /// Marks lost slots, so that their keys are deleted. Skips slots that the store already serves again, because their
-    /// keys are new.
+    /// Marks slots as lost, so that their keys are deleted. Skips slots that the store already owns or imports again,
+    /// because the keys in these slots are new.
     pub fn lose_slots(&mut self, slots: &SlotSet) {
         let lost = slots - &self.served(slots);
         self.lost_slots = &self.lost_slots | &lost;
@@ -123,7 +125,7 @@ impl Member {
         slots.iter().filter(|slot| map.is_mine(*slot) || map.importing.contains(*slot)).collect()
     }
 
-    /// Checks the write lease before a command that writes.
+    /// Returns whether the write lease is valid. If it is, records `client` as a writer of this turn.
     pub fn begin_write(&mut self, client: ClientId, now: Instant) -> bool {
         let has_lease = self.view.has_lease(now);
         if has_lease {
@@ -132,8 +134,8 @@ impl Member {
         has_lease
     }
 
-    /// Records that a reply of this turn confirms a write. It is sent only if the lease is still valid at the end of
-    /// the turn.
+    /// Records that a reply to `client` in this turn confirms a write. The reply is sent only if the write lease is
+    /// still valid at the end of the turn.
     pub fn add_writer(&mut self, client: ClientId) {
         if self.writers.last() != Some(&client) {
             self.writers.push(client);
@@ -142,7 +144,7 @@ impl Member {
 }
 
 impl Server {
-    /// Deletes the former keys of slots that this store serves again. Otherwise, clients could read them.
+    /// If the store has regained a lost slot, deletes the slot's remaining old keys at once, so that clients cannot read them.
     pub fn clear_regained_slots(&mut self) {
         let Some(member) = &mut self.cluster else { return };
         let regained = member.served(&member.lost_slots);
@@ -152,8 +154,8 @@ impl Server {
         }
     }
 
-    /// Reports the slots of all keys that were loaded from files to the cluster bus, because this store may not own
-    /// these slots any more.
+    /// Reports to the cluster bus which slots contain keys after loading, because this store may no longer own some of
+    /// these slots.
     pub fn adopt_slots(&self) {
         let Some(member) = &self.cluster else { return };
         let slots = (0..SLOTS as u16).filter(|slot| self.store.slot_len(*slot) > 0).collect();
@@ -182,12 +184,12 @@ impl Clients {
         self.server.store.is_in_cluster = true;
     }
 
-    /// Checks the write lease at the end of a turn, and returns the clients that have written. If the lease has ended,
-    /// their connections are closed without a reply, because another store may have taken over the slots.
+    /// Checks the write lease at the end of a turn, and returns the clients that have written in this turn. If the lease has
+    /// expired, closes their connections without a reply, because another store may have taken over the slots.
     pub fn confirm_writes(&mut self, now: Instant) -> Vec<ClientId> {
         let Some(member) = &mut self.server.cluster else { return Vec::new() };
         let writers = std::mem::take(&mut member.writers);
-        // The client of a running script stays a writer, because its reply is sent in a later turn.
+        // If a running script has written, its client stays in `writers`, because the script's reply is sent in a later turn.
         member
             .writers
             .extend(self.server.scripts.client().filter(|client| writers.contains(client)));
@@ -209,8 +211,7 @@ impl Clients {
         member.map(|member| std::mem::take(&mut member.commanders)).unwrap_or_default()
     }
 
-    /// Number of the last `CLUSTER` command that has changed the cluster, and the number of these commands whose changes
-    /// are durable.
+    /// Returns two counts of the `CLUSTER` commands that change the cluster: how many have run, and how many are durable.
     #[must_use]
     pub fn cluster_commands(&self) -> (u64, u64) {
         let member = self.server.cluster.as_ref();

@@ -1,8 +1,8 @@
 //! Membership of a store in a Redis Cluster.
 //!
-//! Two threads use the cluster bus of a store. A task of the server connects it to other stores, and the thread of the
-//! store runs `CLUSTER` commands on it. To check the slot and the write lease of other commands, the store's thread
-//! reads a [`ClusterView`], without a lock.
+//! Two threads use the cluster bus of a store. The *bus task* in the `server` crate runs the connections to other
+//! stores, and the store's thread runs `CLUSTER` commands on the bus. For all other commands, the store's thread checks
+//! the slot and the write lease in a [`ClusterView`], which needs no lock.
 
 mod bus;
 mod member;

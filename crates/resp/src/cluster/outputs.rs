@@ -9,7 +9,7 @@ use crate::{
 use cache::{ClientId, CommandError, Reply, Subscription};
 use slots::{Output, Publication, SlotSet, StoreReport};
 
-/// Maximum number of keys of lost slots that one turn deletes.
+/// Maximum number of keys that are deleted from lost slots in one turn.
 const DELETED_KEYS: usize = 1000;
 
 impl Clients {
@@ -32,8 +32,8 @@ impl Clients {
             Output::PauseWrites(until) => {
                 let pause = Pause { until, only_writes: true };
                 self.server.set_pause(PauseSource::Failover, Some(pause));
-                // A `PING` would raise the offset of the stream, and the replica must reach the final offset before it
-                // takes over.
+                // Delays the next `PING` to replicas, because it would raise the replication offset. The replica must
+                // reach the final offset before it takes over.
                 self.server.replication.delay_ping(until);
                 self.report_to_cluster();
             }
@@ -59,8 +59,9 @@ impl Clients {
         self.deliver();
     }
 
-    /// Follows a primary, or becomes one. Waits until the store has read its own files. Also waits for a running script
-    /// and its transaction, because the replication stream must contain all of their changes or none.
+    /// Makes this store a replica of `primary`, or a primary if `primary` is `None`. The change is deferred while the
+    /// store loads its own files. It is also deferred while a script runs, because the replication stream must contain
+    /// all changes of the script and of its transaction, or none.
     fn take_role(&mut self, primary: Option<(String, u16)>) {
         let reads_files =
             self.server.persistence.loading.is_some() && self.server.replication.link.is_none();
@@ -71,7 +72,7 @@ impl Clients {
         }
     }
 
-    /// Takes the role that the cluster has assigned while [`Self::take_role`] had to wait.
+    /// Applies the role change that [`Self::take_role`] has deferred, if there is one.
     pub(crate) fn take_next_role(&mut self) {
         let member = self.server.cluster.as_mut();
         if let Some(primary) = member.and_then(|member| member.next_role.take()) {
@@ -90,7 +91,7 @@ impl Clients {
         // A running script or `MIGRATE` still adds changes to the stream, so the offset is not final.
         let is_final = !self.is_running_script() && self.server.migration.is_none();
         let pause = pause.filter(|pause| pause.until > now && is_final);
-        // During a planned failover, expired keys stay until the new primary deletes them.
+        // During a manual failover, the store behaves like a replica and keeps expired keys. The new primary deletes them.
         self.server.store.is_replica = status.is_replica || pause.is_some();
         let Some(member) = &self.server.cluster else { return };
         member.bus.report(StoreReport {
@@ -100,7 +101,8 @@ impl Clients {
         });
     }
 
-    /// Uses the newest slot map, and redirects waiting clients whose keys have moved.
+    /// Switches to the newest slot map. Redirects blocked clients whose keys have moved, and ends the subscriptions to
+    /// sharded channels whose slots have moved.
     fn follow_slot_map(&mut self) {
         if let Some(member) = &mut self.server.cluster {
             member.view = member.bus.view();

@@ -11,7 +11,7 @@ use slots::{KeyAccess, KeysPresent, Route, ShardNode};
 /// Commands whose first argument is a sharded channel. A replica serves them, too.
 const SHARDED_CHANNELS: [&str; 3] = ["spublish", "ssubscribe", "sunsubscribe"];
 
-/// A refusal to run a command here.
+/// Reason why this store does not run a command. It is sent to the client as a Redis Cluster error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Redirect {
     CrossSlot,
@@ -57,7 +57,7 @@ impl<'a> Request<'a> {
 }
 
 impl Session {
-    /// Checks whether this store runs a command. Returns the slot of its keys.
+    /// Checks whether this store may run a command. Returns the slot of the command's keys, or the error for the client.
     pub fn check_slot(
         &self,
         command: &Command,
@@ -101,8 +101,8 @@ impl Session {
             request.access.several_keys = request.keys.iter().any(|key| *key != request.keys[0]);
             member.route(&request, store)?;
         }
-        // `FLUSHALL` and writes to slots that this store imports need the lease, too. A store without slots needs no
-        // lease, because no other store can replace it.
+        // Every write needs the write lease, including `FLUSHALL` and writes to slots that this store is importing. A
+        // store without slots is exempt, because no failover can replace it.
         let needs_lease = request.access.writes && member.view.map.has_slots();
         if needs_lease && !member.begin_write(self.caller.client, store.now().instant) {
             return Err(Redirect::ClusterDown);
@@ -159,7 +159,7 @@ fn find_keys(keys: &[&[u8]], store: &mut Store) -> KeysPresent {
 }
 
 impl PreferredEndpoint {
-    /// Address in a redirect. With an empty host, clients use the address of this store.
+    /// Formats the address of `node` for a redirect. If the host is empty, clients reuse the host of this store.
     fn address(self, node: &ShardNode) -> String {
         format!("{}:{}", self.host(node).unwrap_or_default(), node.address.port)
     }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 pub(crate) struct ClusterRow {
     name: &'static str,
     get: fn(&Settings) -> String,
-    /// Returns `None` if the value is invalid.
+    /// Parses a value and stores it in the settings. Returns `None` if the value is invalid.
     pub set: fn(&mut Settings, &str) -> Option<()>,
 }
 

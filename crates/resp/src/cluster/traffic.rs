@@ -9,7 +9,7 @@ use std::{
     },
 };
 
-/// Maximum size of the unsent messages of one connection. A connection with more is closed, and opened again.
+/// Maximum total size of the unsent messages of one connection. If the limit is exceeded, the connection is closed and reopened.
 const UNSENT_BYTES_MAX: usize = 64 << 20;
 
 /// Sizes of the messages that connections of the cluster bus have not sent yet.

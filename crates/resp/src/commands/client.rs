@@ -18,7 +18,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("client|kill", kill),
     ("client|unblock", unblock),
     ("client|reply", reply),
-    // Clients are never disconnected to free memory.
+    // `CLIENT NO-EVICT` has no effect, because Trine never disconnects clients to free memory.
     ("client|no-evict", |context| read_switch(context).map(drop)),
     ("client|no-touch", |context| {
         context.session.caller.keeps_access = read_switch(context)?;
@@ -52,7 +52,7 @@ fn set_name(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Checks that a name has no blanks, because `CLIENT LIST` separates its fields by blanks.
+/// Checks that a name contains only printable ASCII and no spaces, because `CLIENT LIST` separates its fields by spaces.
 pub(super) fn check_name(name: &[u8]) -> Result<Box<[u8]>, CommandError> {
     if name.iter().all(|byte| (b'!'..=b'~').contains(byte)) {
         return Ok(name.into());
@@ -137,7 +137,7 @@ fn type_of(session: &Session) -> &'static str {
     }
 }
 
-/// The line of `CLIENT LIST` for a connection. Fields that have no meaning here are left out.
+/// Formats the line of `CLIENT LIST` for a connection. Redis fields that have no meaning in Trine are left out.
 fn describe(session: &Session, context: &Context<'_, '_>) -> String {
     let now = context.server.store.now();
     let seconds = |since: base::Now| now.instant.since(since.instant).as_secs();

@@ -14,8 +14,8 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 pub(super) const COMMANDS: &[(&str, Handler)] =
     &[("config|get", get), ("config|set", set), ("config|resetstat", reset_statistics)];
 
-/// Settings that clients can change and read, but that have no effect. Most of them choose how Redis encodes small
-/// collections; tools and tests set them before they check an encoding. Trine has only one compact encoding.
+/// Redis settings that clients can change and read, but that have no effect in Trine. Most of them choose how Redis encodes small
+/// collections, and Trine has only one compact encoding. They are accepted because tools and tests set them.
 const WITHOUT_EFFECT: [(&str, &str); 19] = [
     ("activerehashing", "yes"),
     ("hash-max-listpack-entries", "512"),
@@ -172,7 +172,7 @@ fn get(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `CONFIG SET NAME VALUE...` changes all or nothing.
+/// `CONFIG SET NAME VALUE...`. If any name or value is refused, no setting is changed.
 fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if !context.args.len().is_multiple_of(2) {
         return Err(CommandError::Arity("config|set"));

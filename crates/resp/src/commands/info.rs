@@ -1,4 +1,4 @@
-//! `INFO`, as monitoring tools read it.
+//! `INFO`, with the sections and fields that monitoring tools read.
 
 use super::{Context, Handler, replication};
 use crate::{
@@ -172,9 +172,10 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
         ("evicted_keys", context.server.store.evicted_keys.to_string()),
         ("total_error_replies", context.server.errors.total.to_string()),
         ("longest_turn_cpu_usec", context.server.timing.longest_turn.as_micros().to_string()),
-        // The store does not fork, but exporters know this field as the pause for a snapshot.
+        // The store does not fork. It reports the time that the last snapshot blocked it, because monitoring tools
+        // expect that here.
         ("latest_fork_usec", context.server.timing.latest_snapshot.as_micros().to_string()),
-        // Each `MIGRATE` has a connection of its own.
+        // Always 0, because each `MIGRATE` opens its own connection.
         ("migrate_cached_sockets", "0".to_owned()),
         ("sync_full", syncs.full.to_string()),
         ("sync_partial_ok", syncs.partial.to_string()),

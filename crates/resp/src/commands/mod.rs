@@ -114,7 +114,7 @@ pub(crate) fn check_built(command: &Command) -> Result<(), CommandError> {
     if is_built(command) { Ok(()) } else { Err(refused::refuse(command)) }
 }
 
-/// Implemented commands of a group, and the refused commands by reason.
+/// Commands of one group: the implemented commands, and the refused commands by the reason for refusing them.
 type Group = (Vec<&'static str>, BTreeMap<&'static str, Vec<&'static str>>);
 
 /// Returns a Markdown table for the manual: the supported commands of each group, and the unsupported ones by reason.
@@ -166,7 +166,7 @@ fn unknown(name: &[u8], args: Arguments<'_>) -> CommandError {
     )
 }
 
-/// Whether a command runs immediately after `MULTI` instead of being queued.
+/// Whether a command runs immediately, instead of being queued, if it is sent between `MULTI` and `EXEC`.
 pub(crate) fn runs_in_transaction(name: &str) -> bool {
     ["exec", "discard", "multi", "watch", "quit", "reset"].contains(&name)
 }
@@ -187,7 +187,7 @@ pub(crate) fn allowed_with_subscriptions(name: &str) -> bool {
     .contains(&name)
 }
 
-/// `HELP`, the subcommand of every command with subcommands.
+/// Answers `HELP` for any command that has subcommands, such as `CLIENT HELP`.
 fn help(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let name = context.text(0).to_lowercase();
     let is_sub =

@@ -4,7 +4,7 @@ use super::{Context, Handler};
 use cache::{CommandError, Subscription, Use};
 use slots::Publication;
 
-/// Maximum size of a message in a cluster. The frame that contains it is a little longer.
+/// Maximum size of a channel name and its message in a cluster. The limit leaves room for the rest of the cluster bus frame.
 const MESSAGE_BYTES_MAX: usize = slots::PUBLISH_BYTES_MAX - (1 << 20);
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
@@ -23,7 +23,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("pubsub|numpat", patterns),
 ];
 
-/// First word of a confirmation, such as `psubscribe`: `word` with the prefix for the kind of subscription.
+/// Returns the first word of a confirmation, such as `psubscribe`. It is `word` with the prefix for the kind of subscription.
 fn prefixed(kind: Subscription, word: &str) -> String {
     let prefix = match kind {
         Subscription::Channel => "",

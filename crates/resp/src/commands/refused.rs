@@ -5,7 +5,8 @@ use cache::{CommandError, command::Command};
 /// Reason to refuse `CLUSTER` commands that need a cluster, if the store is not in one.
 pub(super) const SINGLE_NODE: &str = "the cache has one node, which owns all slots";
 
-/// Reasons for commands and for groups of commands. The reason of a command also applies to its subcommands.
+/// Reasons for refusing commands, each with the commands or command groups that it applies to. The reason for a command
+/// also applies to its subcommands.
 const REASONS: &[(&[&str], &str)] = &[
     (&["stream"], "streams are not available yet"),
     (&["function", "fcall", "fcall_ro"], "functions are not supported"),
@@ -28,7 +29,8 @@ pub(super) fn reason(command: &Command) -> Option<&'static str> {
     find(name).or_else(|| find(command.group)).map(|(_, reason)| *reason)
 }
 
-/// Creates the error for a refused command. Clients recognise an unknown command by the first words of the error.
+/// Creates the error for a refused command. It begins with `ERR unknown command`, because clients detect an unsupported
+/// command by these words.
 pub(super) fn refuse(command: &Command) -> CommandError {
     let reason = reason(command).unwrap_or("it is not supported");
     CommandError::Other(format!("ERR unknown command '{}': {reason}", command.name).into())

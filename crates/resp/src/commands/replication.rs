@@ -1,4 +1,5 @@
-//! Replication: commands of replicas (`REPLCONF`, `PSYNC`, `SYNC`), `REPLICAOF`, `ROLE`, `WAIT`, and the section of `INFO`.
+//! Commands for replication: `REPLCONF`, `PSYNC` and `SYNC`, which replicas send, and `REPLICAOF`, `ROLE` and `WAIT`.
+//! Also contains the replication section of `INFO`.
 
 use super::{Context, Handler};
 use crate::{
@@ -18,7 +19,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("wait", wait),
 ];
 
-/// Checks that the user may read all keys, because a replica receives them.
+/// Checks that the user may read all keys, because a replica receives all keys.
 fn check_rights(context: &Context<'_, '_>) -> Result<(), CommandError> {
     let rights = &context.session.caller.rights;
     let reads_all =
@@ -36,7 +37,7 @@ fn replica<'c>(context: &'c mut Context<'_, '_>) -> &'c mut Replica {
     replicas.entry(session.caller.client).or_insert_with(|| Replica::new(&session.address, now))
 }
 
-/// `REPLCONF NAME VALUE...`: facts about a replica before `PSYNC`, and its offset afterwards.
+/// `REPLCONF NAME VALUE...`. A replica sends it before `PSYNC` to describe itself, and afterwards to report its offset.
 fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     check_rights(context)?;
     if context.args.len().is_multiple_of(2) {
@@ -51,8 +52,8 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             }
             "ip-address" => replica(context).address = format!("{value}:0"),
             "capa" if value.eq_ignore_ascii_case("eof") => replica(context).accepts_mark = true,
-            // Both are ignored: this store needs no other capabilities, and a tool that sends `rdb-only` closes the
-            // connection itself after the file.
+            // Both options are ignored. This store uses no capability other than `eof`. A tool that sends `rdb-only`
+            // closes the connection itself after it has received the RDB file.
             "capa" | "rdb-only" => {}
             // Only Valkey sends its version.
             "version" => {
@@ -86,7 +87,8 @@ fn accept_offset(context: &mut Context<'_, '_>, number: usize) -> Result<(), Com
     Ok(())
 }
 
-/// Begins to record the stream for a replica, if this store can send its keys.
+/// Common first step of `SYNC` and `PSYNC`: checks that this store can serve the replica, and starts recording the
+/// replication stream.
 fn begin_sync(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     check_rights(context)?;
     if context.server.replication.link.as_ref().is_some_and(|link| !link.is_online()) {
@@ -108,7 +110,7 @@ fn copy(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `PSYNC ID OFFSET` continues the stream, or begins it with a file that contains all keys.
+/// `PSYNC ID OFFSET` continues the replication stream at the offset if possible. Otherwise, it starts a full synchronisation.
 fn synchronise(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let next = context.integer(2)?;
     begin_sync(context)?;
@@ -175,7 +177,7 @@ fn role(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `WAIT REPLICAS TIMEOUT` returns the number of replicas that have received all changes until now.
+/// `WAIT REPLICAS TIMEOUT` returns the number of replicas that have applied all changes made before this command.
 fn wait(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let replicas = usize::try_from(context.integer(1)?).unwrap_or(0);
     let timeout = u64::try_from(context.integer(2)?)
@@ -265,7 +267,7 @@ mod tests {
     use cache::{Rights, Use};
     use std::sync::Arc;
 
-    /// Replicas receive all keys, so the right to some keys must not suffice.
+    /// Replicas receive all keys, so a user who may read only some keys must be refused.
     #[test]
     fn replica_needs_right_to_read_all_keys() {
         const READ: Use = Use { reads: true, writes: false };

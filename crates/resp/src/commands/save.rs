@@ -18,7 +18,7 @@ fn check(context: &Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `SAVE`. Only this client waits, unlike in Redis.
+/// `SAVE`. Unlike in Redis, only the calling client waits for the file; other clients are still served.
 fn save(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     check(context)?;
     if context.server.persistence.is_saving(SaveRequest::Dump) {
@@ -55,7 +55,7 @@ fn rewrite_log(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `LASTSAVE`. Before the first dump, it is the time of the start.
+/// `LASTSAVE` returns the Unix time of the last successful dump. Before the first dump, it returns the start time of the store.
 fn last_save(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let dump = context.server.persistence.status.dump;
     let ms = if dump.completed > 0 { dump.completed_ms } else { context.server.started.unix_ms };

@@ -14,8 +14,8 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("script|exists", exists),
     ("script|flush", flush),
     ("script|kill", kill),
-    // Functions are not supported, but clients and tests may list them or delete all of them. `redis-cli` copies them to
-    // new members of a cluster.
+    // Redis functions are not supported. These subcommands behave as on a server without functions, because clients and
+    // tests list or flush functions, and `redis-cli` copies functions to new members of a cluster.
     ("function|dump", |context| {
         context.reply.bulk(&NO_FUNCTIONS);
         Ok(())
@@ -99,7 +99,8 @@ fn run(
     Ok(())
 }
 
-/// Refuses a script in a read-only command such as `EVAL_RO`, if the script declares flags without `no-writes`.
+/// Refuses a script that may write, if it is called by a read-only command such as `EVAL_RO`. This check applies to
+/// scripts that have a `#!` line without the flag `no-writes`.
 fn check_flags(flags: ScriptFlags, only_reads: bool) -> Result<(), CommandError> {
     if only_reads && flags.are_declared && !flags.is_read_only {
         return Err("ERR Can not execute a script with write flag using *_ro command.".into());

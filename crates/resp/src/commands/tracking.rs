@@ -107,8 +107,8 @@ fn choose_mode(
     Ok(modes.first().copied().unwrap_or_default())
 }
 
-/// Adds new prefixes to those that the client already has. In broadcast mode, a client without prefixes receives the
-/// changes of all keys.
+/// Merges the client's existing prefixes into `options`, and refuses overlapping prefixes. If the command gives no
+/// prefix, adds the empty prefix, which matches all keys.
 fn add_prefixes(
     options: &mut TrackingOptions,
     before: Option<&TrackingOptions>,
@@ -126,7 +126,7 @@ fn add_prefixes(
     Ok(())
 }
 
-/// `CLIENT CACHING YES|NO` makes an exception from the tracking mode for the next command.
+/// `CLIENT CACHING YES|NO` turns tracking on (in `OPTIN` mode) or off (in `OPTOUT` mode) for the next command only.
 fn caching(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let (is_yes, is_no) = (context.is_word(2, "yes"), context.is_word(2, "no"));
     let Some(options) = &mut context.session.tracking else {

@@ -4,7 +4,8 @@ use super::{Context, Handler};
 use crate::{server::Server, session::Session};
 use cache::{CommandError, Reply};
 
-/// Maximum size of the replies in a transaction. Beyond it, commands are run, but an error replaces their replies.
+/// Maximum total size of the replies of a transaction. If the limit is exceeded, the remaining commands still run, but
+/// an error replaces each reply that does not fit.
 const REPLIES_BYTES_MAX: usize = 1 << 30;
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
@@ -24,7 +25,7 @@ fn multi(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Runs the queued commands without commands of other clients between them, unless a watched key has changed.
+/// Runs the queued commands; no command of another client runs between them. If a watched key has changed, runs nothing.
 fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let transaction =
         context.session.transaction.take().ok_or(CommandError::from("ERR EXEC without MULTI"))?;
@@ -44,8 +45,8 @@ fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Continues a transaction after one of its scripts. If the store has lost the slot, its write lease or its role
-/// meanwhile, the other commands are refused.
+/// Continues a transaction after a script in it has ended. If the store has meanwhile lost the slot, its write lease or
+/// its role as primary, the remaining commands are refused.
 pub(crate) fn resume_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8>) {
     if !session.is_waiting()
         && !session.executing.is_empty()
@@ -80,7 +81,8 @@ fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8
     if !session.is_waiting()
         && let Some(primary) = server.replication.role_after_exec.take()
     {
-        // Completes the effects of the transaction, which belong to the stream of the former role.
+        // Completes the log records of the transaction before the role changes, because they belong to the replication
+        // stream of the former role.
         server.store.serve_waiting();
         server.follow(primary);
     }

@@ -43,7 +43,7 @@ impl Clients {
         state
     }
 
-    /// Reasons why this store refuses writes to its slots, besides the state of the cluster.
+    /// Local reasons why this store refuses writes to its slots. `slot_in_cluster` checks whether the whole cluster is down.
     fn write_obstacles(&self) -> impl Iterator<Item = WriteObstacle> {
         let (server, status) = (&self.server, self.status());
         let link = server.replication.link.as_ref();
@@ -63,7 +63,8 @@ impl Clients {
 }
 
 impl Server {
-    /// Checks the slot of a request with a key, by the rules for clients.
+    /// Returns a redirect if this store does not serve the key of an operator's request. Uses the same routing as for
+    /// Redis clients.
     pub(super) fn redirect_operator(&mut self, request: &CacheRequest) -> Option<KeyRedirect> {
         let Member { bus, view, .. } = self.cluster.as_ref()?;
         let (key, writes) = match request {
@@ -72,8 +73,8 @@ impl Server {
             _ => return None,
         };
         let (slot, is_here) = (slots::slot(key), self.store.contains(key));
-        // All stores receive the request. A store that imports the slot answers only reads of keys that it has already
-        // received.
+        // An operator's request is sent to all stores. A store that is importing the slot answers only if the request
+        // is a read and the key has already been migrated to this store.
         let access = KeyAccess { slot, writes, asking: is_here && !writes, ..KeyAccess::default() };
         let present = || if is_here { KeysPresent::All } else { KeysPresent::None };
         let other = |id| find(&bus.read(Bus::nodes), id);
@@ -117,7 +118,7 @@ fn slot_in_cluster(bus: &Bus, slot: u16) -> SlotState {
     }
 }
 
-/// Describes a store. If the bus has forgotten it, its id replaces its address.
+/// Describes the store with this id. If the cluster bus no longer knows that store, the id is shown in place of the address.
 fn find(nodes: &[NodeDescription], id: StoreId) -> StoreDescription {
     let forgotten = || {
         let id = id.to_string();

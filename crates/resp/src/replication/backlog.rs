@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-/// Size of the backlog, unless a client sets `repl-backlog-size`. As in Redis.
+/// Default of `repl-backlog-size`, as in Redis.
 const BYTES_MAX: usize = 1 << 20;
 
 #[derive(Debug)]
@@ -22,7 +22,7 @@ impl Default for Backlog {
 }
 
 impl Backlog {
-    /// Offset of the first byte that is still known.
+    /// Offset of the oldest byte in the backlog.
     pub fn start(&self) -> u64 {
         self.end - self.bytes.len() as u64
     }
@@ -35,13 +35,13 @@ impl Backlog {
         self.bytes.extend(kept);
     }
 
-    /// Begins another stream at this offset.
+    /// Discards the backlog, and starts recording a new stream at `offset`.
     pub fn restart(&mut self, offset: u64) {
         self.bytes.clear();
         (self.end, self.is_active) = (offset, true);
     }
 
-    /// Appends the stream from an offset on. Returns false if a part of it is not known any more.
+    /// Appends the stream from `offset` to its end to `output`. Returns false if `offset` is outside the backlog.
     pub fn copy_from(&self, offset: u64, output: &mut Vec<u8>) -> bool {
         if !self.is_active || !(self.start()..=self.end).contains(&offset) {
             return false;

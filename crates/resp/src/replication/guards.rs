@@ -1,15 +1,16 @@
-//! Settings with which a store refuses commands while its replication is impaired.
+//! Settings that make a store refuse commands while it has too few replicas, or no connection to its primary.
 
 use super::{ReplicaState, Replication};
 use base::{Duration, Instant};
 use cache::CommandError;
 
-/// By default, a store refuses nothing.
+/// Conditions under which a store refuses commands. With the default values, it refuses none.
 #[derive(Debug)]
 pub(crate) struct Guards {
-    /// `min-replicas-to-write`: a primary refuses writes while fewer replicas keep up with it.
+    /// `min-replicas-to-write`: a primary refuses writes while fewer than this number of replicas keep up (see `lag_max`).
     pub replicas_min: usize,
-    /// `min-replicas-max-lag`: time since the last message of a replica that keeps up. Zero switches the check off.
+    /// `min-replicas-max-lag`: an online replica keeps up if its last message is at most this old. Zero disables the
+    /// check of `replicas_min`.
     pub lag_max: Duration,
     /// `replica-serve-stale-data`: whether a replica serves reads while it is not connected to its primary.
     pub serves_stale: bool,
@@ -36,7 +37,7 @@ impl Replication {
         Err("NOREPLICAS Not enough good replicas to write.".into())
     }
 
-    /// Refuses a command on a replica that has lost its primary, unless it may serve stale keys.
+    /// Refuses a command if this store is a replica without a connection to its primary, and `serves_stale` is false.
     pub fn check_freshness(&self) -> Result<(), CommandError> {
         if self.guards.serves_stale || self.link.as_ref().is_none_or(|link| link.is_online()) {
             return Ok(());

@@ -1,4 +1,5 @@
-//! The connection to the primary.
+//! The connection from a replica to its primary. Here, "the file" is the RDB file with all keys that the primary sends
+//! in a full synchronisation.
 
 use super::{ReplicationEvent, transfer::Transfer, write_command};
 use crate::{Clients, SaveRequest, server::Server};
@@ -7,25 +8,27 @@ use cache::{ClientId, LogError, LogReader};
 use slots::StoreId;
 use std::mem;
 
-/// Pause before the next attempt to connect.
+/// Delay before the next attempt to connect.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-/// Pause after damaged data, or a file that the store does not support. The next attempt would probably fail, too.
+/// Delay before the next attempt to connect, if the primary has sent damaged or unsupported data. The delay is long,
+/// because the next attempt will probably fail, too.
 const RETRY_UNSUPPORTED: Duration = Duration::from_secs(60);
-/// Time without data from the primary after which the connection is replaced. As in Redis.
+/// If the primary sends nothing for this long, the replica reconnects. As in Redis.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Interval at which the primary learns the offset of its replica. As in Redis.
+/// Interval at which a replica reports its offset to the primary. As in Redis.
 const OFFSET_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum length of a reply during the handshake with the primary.
 const LINE_BYTES_MAX: usize = 64 * 1024;
-/// Version that Valkey 9 requires before it sends hashes whose fields expire.
+/// Version that the replica announces in `REPLCONF version`. A Valkey 9 primary sends hashes with expiring fields only
+/// to replicas that announce at least this version.
 const VALKEY_VERSION: &[u8] = b"9.0.0";
 
-/// Instruction for the owner of the socket.
+/// Instruction for the caller, which owns the socket to the primary.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkRequest {
     /// Close the connection to the primary, if there is one.
     Close,
-    /// Connect to this host and port. The result is [`Clients::open_link`] or [`Clients::end_link`].
+    /// Connect to this host and port. Then call [`Clients::open_link`] on success, or [`Clients::end_link`] on failure.
     Connect(String, u16),
 }
 
@@ -36,8 +39,9 @@ enum Question {
     Ping,
     /// An option of `REPLCONF`. An error reply is ignored, because old servers do not know all options.
     Option,
-    /// `CLUSTER MYID`. Another store can have the address of the primary, for example after the loss of its disk. A
-    /// full synchronisation with that store would delete the last copy of the keys.
+    /// `CLUSTER MYID`, which verifies that the peer is the expected primary. A different store can have the primary's
+    /// address, for example after the primary has lost its disk. A full synchronisation with that store would delete
+    /// the last copy of the keys.
     Id(StoreId),
     Sync,
 }
@@ -46,8 +50,8 @@ enum Question {
 enum State {
     /// Connects again at this time.
     Waiting(Instant),
-    /// Does not connect until [`Clients::follow`] sets the primary again. The store keeps the keys it has: a new file
-    /// would replace them, and probably contain the unsupported data.
+    /// The store has refused a command of the primary, and does not connect until [`Clients::follow`] sets the primary again. So
+    /// the store keeps its keys. A full synchronisation would delete them, and would probably fail on the same unsupported data.
     Stopped,
     Connecting,
     /// Waits for the replies to these commands. The first reply belongs to the last element.
@@ -60,9 +64,10 @@ enum State {
 /// Progress in the stream since this connection began to receive it.
 struct Stream {
     reader: LogReader,
-    /// Bytes at the beginning of the input that were read, but belong to an unfinished transaction.
+    /// Number of bytes at the beginning of `Link::input` that `reader` has parsed but not applied, because their
+    /// transaction is incomplete.
     read: usize,
-    /// Offset of `reader` at the first byte of the input. Earlier bytes were applied and removed.
+    /// Value of `reader.offset()` that corresponds to the first byte of `Link::input`. Earlier bytes were applied and removed.
     applied: u64,
 }
 
@@ -80,18 +85,19 @@ pub(crate) struct Link {
     /// Received bytes that are not handled yet.
     input: Vec<u8>,
     output: Vec<u8>,
-    /// Time of the last data, or of the last attempt to connect.
+    /// Time at which data last arrived from the primary, or at which the last attempt to connect began.
     active_at: Instant,
     offset_sent_at: Instant,
-    /// Time at which the store last received the stream. `None` until it has all keys of the primary.
+    /// Time at which the store last received a part of the replication stream. `None` until the store has all keys of
+    /// the primary.
     pub contact: Option<Instant>,
-    /// Time since which the store does not receive the stream.
+    /// Time at which the replication stream was last interrupted, or at which this link was created.
     pub down_since: Instant,
     /// Whether the store has received all keys of this primary.
     pub has_synced: bool,
-    /// Whether the primary may continue the stream that this store knows.
+    /// Whether the store can request a partial synchronisation, because its keys match a known offset of the stream.
     pub can_continue: bool,
-    /// Reason for the last end of the connection, so that repeated ones are reported only once.
+    /// Reason why the connection last ended. It is kept so that a repeated failure is reported only once.
     last_failure: String,
 }
 
@@ -159,7 +165,7 @@ impl Link {
     }
 }
 
-/// Removes the next line from the input. Primaries send empty lines while they prepare the file.
+/// Removes the next line from the input and returns it. Skips empty lines, which a primary sends while it prepares the RDB file.
 fn take_line(input: &mut Vec<u8>) -> Result<Option<String>, Failure> {
     let blanks = input.iter().take_while(|byte| **byte == b'\n').count();
     input.drain(..blanks);
@@ -193,7 +199,7 @@ impl Failure {
     }
 }
 
-/// Functions for the owner of the socket.
+/// Functions for the caller, which owns the socket to the primary.
 impl Clients {
     /// Next instruction for the connection to the primary.
     pub fn take_link_request(&mut self) -> Option<LinkRequest> {
@@ -207,7 +213,7 @@ impl Clients {
         }
     }
 
-    /// Greets the primary after the connection was opened.
+    /// Starts the replication handshake. Called after the connection to the primary was opened.
     pub fn open_link(&mut self) {
         let Server { replication, facts, store, cluster, .. } = &mut self.server;
         let Some(link) = &mut replication.link else { return };
@@ -287,7 +293,8 @@ impl Clients {
         }
     }
 
-    /// Connects again, reports the offset, or ends a silent connection.
+    /// Does the timed work of the link: reconnects, reports the offset to the primary, or closes the connection after
+    /// `TIMEOUT` without data.
     pub(super) fn check_link(&mut self, now: Instant) {
         let replication = &mut self.server.replication;
         let reads_disk = self.server.store.is_loading && !replication.replaces_files;
@@ -340,9 +347,9 @@ impl Server {
         match question {
             Question::Sync => return self.begin_sync(line),
             Question::Option => {}
-            // The id follows its length in a line of its own.
+            // The reply has two lines. Skips the first line, which contains only the length of the id.
             Question::Id(_) if line.starts_with('$') => return Ok(()),
-            // The user may have the right to replicate, but not to send `CLUSTER MYID`.
+            // `NOPERM` is accepted, because a user who may replicate can still lack the right to send `CLUSTER MYID`.
             Question::Id(id) if line == id.to_string() || line.starts_with("-NOPERM") => {}
             Question::Id(id) => return Err(format!("it is not the store {id}, but {line}").into()),
             Question::Login if line.starts_with('+') => {}
@@ -350,7 +357,7 @@ impl Server {
             Question::Ping if line.starts_with("-NOAUTH") => {
                 return Err("it needs a login: set `primary_user` and `primary_password_file` in the section `cache`".into());
             }
-            // The user may have the right to replicate, but not to send `PING`.
+            // `NOPERM` is accepted, because a user who may replicate can still lack the right to send `PING`.
             Question::Ping if line.starts_with('+') || line.starts_with("-NOPERM") => {}
             Question::Ping => return Err(format!("it is not ready: {line}").into()),
         }
@@ -393,7 +400,7 @@ impl Server {
         Ok(())
     }
 
-    /// Reads the next part of the file. Returns true if it is complete.
+    /// Loads the next part of the primary's RDB file. Returns true if the file is complete.
     fn receive_file(&mut self) -> Result<bool, Failure> {
         let Self { replication, store, persistence, .. } = self;
         let Some(link) = &mut replication.link else { return Ok(false) };
@@ -406,8 +413,7 @@ impl Server {
             store.is_loading = true;
             persistence.loading = Some(transfer.progress());
             replication.replaces_files = true;
-            // A pending `BGREWRITEAOF` is dropped, because the files that replace the present ones begin with a new
-            // base anyway.
+            // Drops a pending `BGREWRITEAOF`, because the store's files are rewritten anyway after the full synchronisation.
             persistence.requests.retain(|request| *request != SaveRequest::Base);
             // This store must not be promoted while it has only a part of the keys.
             (link.has_synced, link.contact) = (false, None);

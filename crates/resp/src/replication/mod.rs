@@ -1,8 +1,9 @@
-//! Replication with other stores, and with servers of Redis and Valkey: as primary and as replica.
+//! Replication. A store can be the primary or the replica of another store, or of a Redis or Valkey server.
 //!
-//! A primary sends its replicas one stream of bytes: the log of the effects of its commands. An offset is a position in
-//! this stream, in bytes. A replica that knows the id of the stream and an offset in the backlog continues there
-//! (`PSYNC`). Any other replica first receives a file with all keys of one moment, and then the later stream.
+//! A primary sends its replicas one stream of bytes. The stream contains the *log*: the changes that commands have made
+//! (their *effects*), encoded as commands. An offset is a position in this stream, in bytes. If a replica knows the id
+//! of the stream and its offset is still in the backlog, it continues at that offset (`PSYNC`). Otherwise, the replica
+//! first receives an RDB file with a snapshot of all keys, and then the stream from the moment of that snapshot.
 //!
 //! A replica passes the received stream on unchanged, so its own replicas have the same offsets. After a promotion, the
 //! old id of the stream stays valid up to the offset of the promotion, and replicas of the old primary can continue.
@@ -39,7 +40,7 @@ pub struct ReplicationStatus {
     pub offset: u64,
     /// Whether this store follows a primary.
     pub is_replica: bool,
-    /// Time at which the store last received the stream of its primary. `None` until it has all keys.
+    /// Time at which the store last received a part of its primary's stream. `None` until the store has all keys of the primary.
     pub primary_contact: Option<Instant>,
     /// Whether the store has the keys of its primary. True for a primary.
     pub has_synced: bool,
@@ -52,7 +53,7 @@ pub enum ReplicationEvent {
     ReplicaOnline(String),
     /// The connection of a replica has ended.
     ReplicaLost(String),
-    /// A replica has not read its stream for too long, or has sent nothing.
+    /// A replica was disconnected, because it reads the stream too slowly or has been silent for too long.
     ReplicaTooSlow(String),
     /// The keys of the primary were received.
     Synced {
@@ -61,7 +62,7 @@ pub enum ReplicationEvent {
         /// Number of keys.
         keys: usize,
     },
-    /// The connection to the primary continues without a new copy of the keys.
+    /// The store has resumed the stream of its primary by a partial synchronisation.
     Continued(String),
     /// The connection to the primary has ended. The store connects again.
     Lost {
@@ -84,9 +85,9 @@ pub enum ReplicationEvent {
 pub(crate) struct SyncCounts {
     pub full: u64,
     pub partial: u64,
-    /// Requests to continue that needed a full synchronisation.
+    /// Requests for a partial synchronisation that were answered with a full synchronisation.
     pub refused: u64,
-    /// Replicas that did not read their stream.
+    /// Replicas that were disconnected because they read too slowly or were silent for too long.
     pub too_slow: u64,
 }
 
@@ -100,22 +101,22 @@ pub(crate) struct Replication {
     pub backlog: Backlog,
     /// Newest bytes of the stream, which are not passed to replicas yet.
     unsent: Vec<u8>,
-    /// Part of the log that was moved to the stream, but not passed to the disk yet.
+    /// Log records that `flush_log` has taken from the store. They wait here until `Clients::take_log` passes them to the disk.
     taken: Vec<u8>,
     /// Published messages that are not in the stream yet.
     messages: Vec<u8>,
     pub replicas: BTreeMap<ClientId, Replica>,
-    /// Connections of replicas that must be closed although they have unread output.
+    /// Connections of replicas that must be closed at once, without sending their remaining output.
     dropped: Vec<ClientId>,
     next_ping: Instant,
     /// Interval of `PING` in the stream, from which replicas conclude that the primary is alive.
     pub ping_interval: Duration,
-    /// Whether the next effect must follow a `SELECT`. Readers of the stream expect one after the file with all keys.
+    /// Whether `SELECT 0` must precede the next command in the stream. Replicas expect a `SELECT` after the RDB file.
     needs_select: bool,
     pub guards: Guards,
     /// Argument of a `REPLICAOF` in the running transaction. The role changes after the last command.
     pub role_after_exec: Option<Option<(String, u16)>>,
-    /// Whether replicas must report their offsets, because a client waits for them.
+    /// Whether the replicas must be asked for their offsets, because a client is blocked in `WAIT`.
     wants_offsets: bool,
     pub waits: Vec<ReplicaWait>,
     /// Whether replicas have sent offsets that are not handled yet.
@@ -123,9 +124,9 @@ pub(crate) struct Replication {
     /// Connection to the primary. `None` if this store is a primary.
     pub link: Option<Link>,
     link_requests: VecDeque<LinkRequest>,
-    /// User and password for the primary.
+    /// User and password with which this store logs in to its primary.
     login: Option<(String, String)>,
-    /// Whether the files still contain the keys from before a full synchronisation.
+    /// Whether a full synchronisation has begun and the store's files on disk still contain the old keys.
     replaces_files: bool,
     pub counts: SyncCounts,
     events: VecDeque<ReplicationEvent>,
@@ -168,7 +169,7 @@ impl Replication {
         self.backlog.is_active && self.link.is_none()
     }
 
-    /// Ends the connection of a replica that does not read or answer.
+    /// Disconnects a replica that reads too slowly or has been silent for too long.
     fn drop_replica(&mut self, client: ClientId) {
         if let Some(replica) = self.replicas.remove(&client) {
             self.counts.too_slow += 1;
@@ -198,8 +199,8 @@ impl Replication {
         self.next_ping = until;
     }
 
-    /// Returns the stream after an offset, without the part that the replicas receive at the end of this turn. Returns
-    /// `None` if the id belongs to another stream, or if the backlog is too short.
+    /// Returns the stream after `offset`. Leaves out `unsent`, because all online replicas receive those bytes at the
+    /// end of this turn. Returns `None` if `id` belongs to another stream, or if the backlog is too short.
     pub fn stream_after(&self, id: &[u8], offset: u64) -> Option<Vec<u8>> {
         let is_former = |(former, end): &(String, u64)| id == former.as_bytes() && offset <= *end;
         if id != self.id.as_bytes() && !self.former.as_ref().is_some_and(is_former) {
@@ -212,7 +213,7 @@ impl Replication {
         Some(stream)
     }
 
-    /// Gives the stream a new id, because this store now writes it. The former id stays valid up to the present offset.
+    /// Gives the stream a new id when this store becomes a primary. The former id stays valid up to the current offset.
     fn change_id(&mut self) {
         let id = new_id(&mut self.rng);
         self.former = Some((mem::replace(&mut self.id, id), self.backlog.end));
@@ -244,13 +245,14 @@ impl Server {
     /// Changes the interval of `PING` in the stream.
     pub(crate) fn set_ping_interval(&mut self, interval: Duration) {
         self.replication.ping_interval = interval;
-        // During a planned failover, the stream must not grow.
+        // During a manual failover, the next `PING` stays delayed, because the stream must not grow.
         if !self.pauses.contains_key(&PauseSource::Failover) {
             self.replication.next_ping = self.store.now().instant.after(interval);
         }
     }
 
-    /// Records effects only if the disk or a replica needs them.
+    /// Switches the store's recording of changes on or off. It is on only if the append-only file or the replication
+    /// stream needs it.
     fn update_recording(&mut self) {
         let is_needed = self.persistence.sync.is_some() || self.replication.writes_stream();
         self.store.record_log(is_needed);
@@ -273,7 +275,7 @@ impl Server {
         }
         self.flush_log();
         self.replication.link_requests.push_back(LinkRequest::Close);
-        // Replicas connect again, and learn the new id of the stream.
+        // Disconnects this store's replicas, so that they reconnect and learn the new id of the stream.
         self.killed.extend(self.replication.replicas.keys());
         let now = self.store.now().instant;
         let has_partial_keys = self.replication.replaces_files && self.store.is_loading;
@@ -305,7 +307,8 @@ impl Server {
         self.update_recording();
     }
 
-    /// Ends the wait of clients for keys or replicas, because a replica cannot serve them.
+    /// Unblocks the clients that wait for a key (as in `BLPOP`) or for replicas (`WAIT`), because a replica cannot
+    /// complete these commands.
     fn end_blocking(&mut self) {
         let waits = |session: &&crate::session::Session| session.waits == Some(Waits::Key);
         let sessions = self.sessions.values().flatten().map(|session| &**session);
@@ -326,13 +329,13 @@ fn write_command<'a>(output: &mut Vec<u8>, args: impl ExactSizeIterator<Item = &
 }
 
 impl Clients {
-    /// Makes the store a replica of the server with this host and port, or a primary if there is none.
+    /// Makes the store a replica of the server at this host and port. If `primary` is `None`, makes the store a primary.
     pub fn follow(&mut self, primary: Option<(String, u16)>) {
         self.server.follow(primary);
         self.deliver();
     }
 
-    /// Follows the primary of a store that this one replaces.
+    /// Takes over the replication role and the login of `former`, the store that this store replaces after a panic.
     pub(crate) fn continue_replication(&mut self, former: &Self) {
         let Server { replication, cluster, .. } = &former.server;
         self.server.replication.login = replication.login.clone();
@@ -364,14 +367,15 @@ impl Clients {
         self.server.replication.events.pop_front()
     }
 
-    /// Whether the keys are being replaced by those of a primary. Until [`Self::begin_replacement`], the log must not be
-    /// written to the present files, because it belongs to the new keys.
+    /// Whether a full synchronisation is replacing the keys. Until [`Self::begin_replacement`] returns true, the caller must not
+    /// append the log to the existing files, because the log applies to the new keys and the files contain the old keys.
     #[must_use]
     pub fn replaces_files(&self) -> bool {
         self.server.replication.replaces_files
     }
 
-    /// Returns true once, after all new keys were received. The caller must then replace the files with these keys.
+    /// Returns true once, after a full synchronisation has delivered all keys. The caller must then rewrite the store's
+    /// files from the new keys.
     pub fn begin_replacement(&mut self) -> bool {
         let is_complete = self.replaces_files() && !self.server.store.is_loading;
         self.server.replication.replaces_files &= !is_complete;
@@ -391,7 +395,7 @@ impl Clients {
         }
     }
 
-    /// Time at which the next turn must begin for the replication.
+    /// Earliest time at which replication has work to do, so that a turn must begin.
     pub(crate) fn replication_deadline(&self) -> Option<Instant> {
         let replication = &self.server.replication;
         let has_listeners = replication.writes_stream() && !replication.replicas.is_empty();

@@ -1,4 +1,4 @@
-//! The replicas of this store.
+//! The replicas of this store. Here, "the file" is the RDB file with all keys that a replica receives in a full synchronisation.
 
 use super::{ReplicationEvent, new_id, write_command};
 use crate::{Clients, pause::PauseSource, server::Server, session::Replies};
@@ -10,23 +10,23 @@ use std::mem;
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum size of the stream that is kept for a replica while it receives the file with all keys.
 const PENDING_BYTES_MAX: usize = 256 << 20;
-/// Assumed maximum growth of a stream, in bytes per millisecond. In a cluster, the first offset of a stream is the Unix
-/// time in milliseconds multiplied by this number. So a restarted store has higher offsets than before. Offsets fit
-/// into 63 bits.
+/// Assumed maximum growth of a replication stream, in bytes per millisecond. In a cluster, a new stream starts at the
+/// Unix time in milliseconds multiplied by this number. So a restarted store has higher offsets than before its
+/// restart. The resulting offsets fit into 63 bits.
 const STREAM_BYTES_PER_MS: u64 = 1 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ReplicaState {
     /// The replica has not requested the stream yet.
     Greeting,
-    /// The file with all keys begins at the end of this turn.
+    /// The replica needs a full synchronisation, which begins at the end of this turn.
     Requested,
     /// The replica receives the file.
     Receiving,
-    /// The replica loads the file; this state ends with its first message. Meanwhile, the stream is held back, because
-    /// a replica finds the end of the file only if no data follows it.
+    /// The file was sent, and the replica is loading it. This state ends with the replica's first `REPLCONF ACK`. Until
+    /// then, the stream is held back, because a replica detects the end of the file only if no data follows the file.
     Loading,
-    /// The replica has loaded the file. The stream follows in this turn.
+    /// The replica is ready for the stream. `accept_offsets` sends the held-back part of the stream next.
     Loaded,
     /// The replica receives the stream.
     Online,
@@ -38,15 +38,17 @@ pub(crate) struct Replica {
     pub address: String,
     pub port: u16,
     pub dialect: Dialect,
-    /// Whether the replica has sent `SYNC`, like tools that copy all keys. Then no `FULLRESYNC` reply precedes the
-    /// file.
+    /// Whether the replica has sent `SYNC` instead of `PSYNC`, as tools like `redis-cli --rdb` do. If so, the file is
+    /// sent without a preceding `FULLRESYNC` reply.
     pub is_tool: bool,
-    /// Whether the replica accepts a file whose length is not known in advance.
+    /// Whether the replica accepts a file that ends with a random mark, instead of beginning with its length
+    /// (`REPLCONF capa eof`).
     pub accepts_mark: bool,
     /// Offset up to which the replica has applied the stream.
     pub offset: u64,
     pub last_message: Instant,
-    /// Part of the stream that was written after the file began. It is sent after the replica has loaded the file.
+    /// Part of the stream that was written after the snapshot for the file was taken. It is sent after the replica has
+    /// loaded the file.
     pending: Vec<u8>,
 }
 
@@ -107,18 +109,19 @@ impl Server {
         replicas.filter(|it| it.state == ReplicaState::Online && it.offset >= offset).count()
     }
 
-    /// Requests the offsets of all replicas at the end of this turn.
+    /// Registers a client that is blocked in `WAIT`. The replicas are asked for their offsets at the end of this turn.
     pub(crate) fn wait_for_replicas(&mut self, wait: ReplicaWait) {
         self.replication.wants_offsets = true;
         self.replication.waits.push(wait);
     }
 
-    /// Begins to record the stream for the first replica.
+    /// Starts recording the replication stream, unless it is already being recorded.
     pub(crate) fn begin_stream(&mut self) {
         self.flush_log();
         if !self.replication.backlog.is_active {
-            // A cluster elects the replica with the highest offset. After a restart of the primary, offsets must not begin
-            // below those of replicas that have missed the latest changes.
+            // In a cluster, the first offset is derived from the clock, so that a restarted primary continues above its
+            // old offsets. Otherwise, a replica that has missed the restart could have the highest offset and win a
+            // failover election.
             let is_member = self.cluster.is_some();
             let start = if is_member { self.store.now().unix_ms * STREAM_BYTES_PER_MS } else { 0 };
             self.replication.backlog.restart(start);
@@ -128,14 +131,14 @@ impl Server {
 }
 
 impl Clients {
-    /// Moves the new part of the log to the end of `log`, for the disk, and passes it to the replicas. Must be called at
-    /// the end of each turn, before its output is sent.
+    /// Appends the new log records to `log`, which the caller writes to disk. Also sends these records to the replicas.
+    /// Must be called at the end of each turn, before the output of the turn is sent.
     pub fn take_log(&mut self, log: &mut Vec<u8>) {
         let Self { server, .. } = self;
         log.append(&mut server.replication.taken);
         let start = log.len();
         server.store.take_log(log);
-        // During a planned failover, the stream must not grow.
+        // During a manual failover, no `REPLCONF GETACK` is sent, because the stream must not grow.
         let may_ask = !server.pauses.contains_key(&PauseSource::Failover);
         let replication = &mut server.replication;
         if replication.writes_stream() {
@@ -154,7 +157,8 @@ impl Clients {
         self.send_stream();
     }
 
-    /// Sends the new part of the stream to all replicas, or keeps it for those that still receive the file.
+    /// Sends the new part of the stream to the online replicas. Buffers that part for replicas that still receive or
+    /// load the file.
     fn send_stream(&mut self) {
         let replication = &mut self.server.replication;
         if replication.unsent.is_empty() {
@@ -178,9 +182,9 @@ impl Clients {
         self.broadcast(&online, &stream);
     }
 
-    /// Begins the next file for a replica that needs a full synchronisation. Must be called after [`Self::take_log`],
-    /// because the file contains the keys at this offset of the stream. Returns `None` while a script runs, because the
-    /// file would contain only a part of its changes.
+    /// Starts the full synchronisation of the next replica that needs one. Must be called after [`Self::take_log`], so
+    /// that the snapshot matches the current offset of the stream. Returns `None` while a script runs, because the
+    /// snapshot would contain only a part of the script's changes.
     pub fn begin_full_sync(&mut self) -> Option<FullSync> {
         let server = &mut self.server;
         if server.replication.replicas.is_empty() || server.scripts.running.is_some() {
@@ -209,7 +213,7 @@ impl Clients {
         Some(FullSync { client, snapshot, mark })
     }
 
-    /// Reports that a replica has read a part of its file.
+    /// Records that a replica has read a part of its file, which restarts the replica's timeout.
     pub fn continue_full_sync(&mut self, client: ClientId) {
         if let Some(replica) = self.server.replication.replicas.get_mut(&client) {
             replica.last_message = self.server.store.now().instant;
@@ -219,7 +223,8 @@ impl Clients {
     /// Reports that the file and its mark were sent.
     pub fn end_full_sync(&mut self, client: ClientId) {
         if let Some(replica) = self.server.replication.replicas.get_mut(&client) {
-            // A replica that knows the length of the file needs no gap before the stream.
+            // If the file ends with a mark, the stream waits until the replica has loaded the file. If the length was
+            // announced, the stream can follow at once.
             replica.state =
                 if replica.accepts_mark { ReplicaState::Loading } else { ReplicaState::Loaded };
             self.server.replication.has_offsets |= !replica.accepts_mark;
@@ -227,7 +232,8 @@ impl Clients {
         }
     }
 
-    /// Reports that a connection is closed because its client has not read its output. Counts only replicas.
+    /// Reports that a connection is being closed because its client has not read its output. If the client is a
+    /// replica, it is removed and counted as too slow. Other clients are ignored.
     pub fn report_slow_client(&mut self, client: ClientId) {
         self.server.replication.drop_replica(client);
     }
@@ -243,7 +249,7 @@ impl Clients {
         self.server.replication.replicas.contains_key(&client)
     }
 
-    /// Closes the connections of replicas that neither read their file nor send anything.
+    /// Closes the connections of replicas that have neither read a part of their file nor sent anything within `TIMEOUT`.
     pub(super) fn check_replicas(&mut self, now: Instant) {
         let Server { replication, sessions, .. } = &mut self.server;
         let is_silent = |client: &ClientId, replica: &Replica| {
@@ -251,7 +257,7 @@ impl Clients {
             // file.
             let session = sessions.get(client).and_then(Option::as_ref);
             let received = session.map_or(now, |session| session.last_active.instant);
-            // `SYNC` is older than the reports of offsets.
+            // A client that uses `SYNC` may stay silent, because the old `SYNC` protocol has no offset reports.
             let may_be_silent = replica.is_tool && replica.state == ReplicaState::Online;
             !matches!(replica.state, ReplicaState::Greeting | ReplicaState::Requested)
                 && !may_be_silent
@@ -263,7 +269,7 @@ impl Clients {
         silent.into_iter().for_each(|client| replication.drop_replica(client));
     }
 
-    /// Answers the clients whose changes have reached enough replicas, or whose time is over.
+    /// Answers the clients in `WAIT` whose changes have reached enough replicas, or whose timeout has expired.
     pub(super) fn end_waits(&mut self, now: Instant) {
         let waits = mem::take(&mut self.server.replication.waits);
         for wait in waits {
@@ -282,8 +288,8 @@ impl Clients {
         }
     }
 
-    /// Handles the offsets that replicas have sent: sends the stream to those that have loaded their file, and answers
-    /// clients that wait.
+    /// Handles the offsets that replicas have reported. Sends the buffered stream to replicas that have loaded their
+    /// file, and answers clients that are blocked in `WAIT`.
     pub(crate) fn accept_offsets(&mut self) {
         if !mem::take(&mut self.server.replication.has_offsets) {
             return;

@@ -1,26 +1,26 @@
-//! The file with all keys of a primary, while it arrives.
+//! Receives and loads the RDB file that the primary sends in a full synchronisation.
 
 use super::link::Failure;
 use crate::persistence::Loading;
 use cache::{Loader, Store};
 use std::fmt;
 
-/// Length of the random text after a file whose length was not announced.
+/// Length of the mark: a random text that follows the file if the primary has not announced the file's length.
 const MARK_BYTES: usize = 40;
 
-/// How the end of the file is found.
+/// Way to detect the end of the file.
 #[derive(Debug)]
 enum End {
-    /// After this number of further bytes.
+    /// The file ends after this number of further bytes.
     Length(u64),
-    /// The file itself has an end, and this text follows.
+    /// The loader detects the end from the RDB format. This mark must follow the file.
     Mark(String),
 }
 
 pub(super) struct Transfer {
     /// Id of the stream that follows the file.
     pub id: String,
-    /// Offset of the stream at the moment of the file.
+    /// Offset of the stream at which the primary took the snapshot for the file.
     pub offset: u64,
     end: Option<End>,
     loader: Loader,
@@ -44,7 +44,7 @@ impl Transfer {
         self.end.is_some()
     }
 
-    /// Reads the line before the file.
+    /// Parses the header line that precedes the file: `$LENGTH` or `$EOF:MARK`.
     pub fn begin(&mut self, line: &str) -> Result<(), Failure> {
         let mark = line.strip_prefix("$EOF:").filter(|mark| mark.len() == MARK_BYTES);
         let length = line.strip_prefix('$').and_then(|length| length.parse().ok());

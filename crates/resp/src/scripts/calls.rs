@@ -114,7 +114,8 @@ fn admit(
     if running.is_read_only && (command.is_write || REPLICATED.contains(&command.name)) {
         return Err("ERR Write commands are not allowed from read-only scripts.".into());
     }
-    // A script that has already written ignores missing replicas and the memory limit, because it must be able to finish.
+    // `min-replicas-to-write` and the memory limit apply only until the script's first write, because a script that has
+    // written must be able to finish.
     if command.is_write && !running.has_written {
         server.replication.check_replicas_min(server.store.now().instant)?;
     }

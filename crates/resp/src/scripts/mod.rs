@@ -1,4 +1,4 @@
-//! Scripts of a store: the compiled scripts and the running one.
+//! Lua scripts of a store: the cache of compiled scripts, and the state of the running script.
 
 mod calls;
 mod flags;
@@ -11,11 +11,10 @@ use cache::{Arguments, ClientId, CommandError, OwnedArguments, command::Command}
 use lua::{Input, Interpreter, Output, ScriptId};
 use std::collections::{BTreeMap, VecDeque};
 
-/// Maximum number of cached scripts that came with `EVAL` instead of `SCRIPT LOAD`. The oldest is removed first.
+/// Maximum number of cached scripts that were sent with `EVAL` instead of `SCRIPT LOAD`. The oldest script is removed first.
 const UNLOADED_SCRIPTS_MAX: usize = 500;
 
-/// Running time of a script after which other clients receive `BUSY` errors, unless a client sets
-/// `busy-reply-threshold`.
+/// Default of `busy-reply-threshold`. If a script runs for this long, other clients receive `BUSY` errors.
 const BUSY_AFTER: Duration = Duration::from_secs(5);
 
 /// Error after a crash of the interpreter.
@@ -34,7 +33,7 @@ struct Known {
 pub(crate) struct Running {
     pub client: ClientId,
     started: Instant,
-    /// Whether other clients receive errors instead of waiting.
+    /// Whether the script has run for at least `busy_after`, so that other clients receive `BUSY` errors instead of waiting.
     pub is_overdue: bool,
     /// Whether the script has called a command that writes. Such a script cannot be killed.
     pub has_written: bool,
@@ -59,12 +58,12 @@ pub(crate) struct Scripts {
     /// `None` until the first script.
     interpreter: Option<Interpreter>,
     known: BTreeMap<ScriptId, Known>,
-    /// Scripts that came with `EVAL`, oldest first.
+    /// Scripts that were sent with `EVAL` instead of `SCRIPT LOAD`, oldest first.
     unloaded: VecDeque<ScriptId>,
     pub running: Option<Running>,
     /// Whether the last script has called a command that reads keys.
     pub has_read: bool,
-    /// Running time after which other clients receive errors. With zero, they always wait.
+    /// If a script runs for this long, other clients receive `BUSY` errors. Zero means that other clients always wait.
     pub busy_after: Duration,
 }
 
@@ -101,7 +100,7 @@ impl Scripts {
         self.known.get(&id).map(|known| known.flags)
     }
 
-    /// Continues the interpreter.
+    /// Passes `input` to the interpreter, and runs it until its next output. Creates the interpreter if there is none.
     pub fn resume(&mut self, input: Input) -> Output {
         let interpreter = self.interpreter.get_or_insert_with(|| {
             self.seed = self.seed.wrapping_add(1);

@@ -1,7 +1,7 @@
-//! Conversations with recorded replies of Redis 7.0.15.
+//! Sends commands to a store, and compares its replies with the recorded replies of Redis 7.0.15.
 //!
-//! A step is a line as people type it into `nc`. `b: get x` sends `get x` from a second client. To record the replies
-//! of a real server, start an empty one and name its address:
+//! Each step of a test script is an inline command, as typed into `nc`. `b: get x` sends `get x` from a second client.
+//! To record the replies of a real server, start an empty Redis server and set `REDIS` to its address:
 //!
 //! ```sh
 //! redis-server --port 7000 --save "" --databases 1 &
@@ -34,7 +34,7 @@ struct Conversation {
     server: Box<dyn Server>,
 }
 
-/// Sends lines, and returns what each client has received.
+/// A server under test. The test sends lines as different clients, and collects the output for each client.
 trait Server {
     fn send(&mut self, client: char, line: &str);
     fn receive(&mut self) -> BTreeMap<char, Vec<u8>>;
@@ -62,7 +62,7 @@ impl Conversation {
                 let shown = match (previous.as_str(), line.as_str()) {
                     ("id", _) => "(number)",
                     (_, "") => "(empty)",
-                    // In the script, a line that begins with `#` would be a comment.
+                    // The RESP3 booleans are renamed, because a line that begins with `#` would be a comment in the test script.
                     (_, "#t") => "(true)",
                     (_, "#f") => "(false)",
                     (_, line) => line,

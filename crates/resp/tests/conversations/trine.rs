@@ -41,7 +41,7 @@ impl Server for Trine {
             .or_insert_with(|| self.clients.connect("127.0.0.1:50000", "127.0.0.1:7010"));
         self.clients.receive(id, format!("{line}\r\n").as_bytes());
         self.collect();
-        // A script of a few milliseconds needs several turns.
+        // Runs further turns, because even a Lua script that takes a few milliseconds needs several turns.
         for _ in 0..10 {
             if self.clients.is_running_script() {
                 self.clients.begin_turn(self.now);

@@ -45,7 +45,8 @@ fn pieces(keys: std::ops::Range<u16>) -> Vec<Bytes> {
     }
 }
 
-/// A disk with an older state: rows 0 to 4, the last of which is not in the tables yet.
+/// Creates a worker whose disk has an older state than the snapshot: rows 0 to 4. Row 4 is still buffered, and not in the
+/// tables yet.
 fn behind(disk: &SimDisk) -> DiskWorker {
     let mut worker = open(disk).worker;
     let entries = (1..4).map(|index| (LogIndex(index), vec![7; 100])).collect();

@@ -80,8 +80,8 @@ fn recovery_is_refused_without_lost_majority() {
     assert!(matches!(open(&nothing), Err(RecoverError::NoMember)));
 }
 
-/// After a power cut at any moment, the node is either one of three or alone in a new cluster. Either state can be
-/// opened again.
+/// After a power cut at any moment of a recovery, the node is either still a member of its old cluster of three, or the
+/// only member of a new cluster. In both cases, the disk can be opened again.
 #[test]
 fn recovery_crash_leaves_old_or_new_cluster() {
     let start = disk(&[1, 2, 3]);

@@ -221,7 +221,7 @@ mod laws {
     }
 
     proptest! {
-        /// The invariants hold after each step, and reports of a node alternate between up and down.
+        /// The invariants hold after each step, and `Output::Up` and `Output::Down` alternate for each node.
         #[test]
         fn link_reports_alternate_between_up_and_down(commands in proptest::collection::vec(command(), 1..60)) {
             let mut script = String::new();

@@ -1,5 +1,6 @@
-//! Slightly corrupted frames. The sender has proved the secret, so it is a node with a bug or of another version. The
-//! receiving node may close the connection or halt with a reason, but must not panic.
+//! Tests with slightly corrupted frames. The sender has authenticated with the cluster secret, so it stands for a node with
+//! a bug or with another program version. The receiving node may close the connection or halt with a reason, but must not
+//! panic.
 
 use super::net::Net;
 use crate::{Host, InboundId, Lane, links::frame};

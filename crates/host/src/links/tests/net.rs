@@ -42,7 +42,7 @@ pub(crate) struct Net {
     pub(crate) stalled: BTreeSet<(usize, usize)>,
     /// Maximum number of frames per lane and step.
     pub(crate) step_frames_max: usize,
-    /// Transported frames, if they are recorded.
+    /// All frames that were transported. `None` turns the recording off.
     pub(crate) kept: Option<Vec<Bytes>>,
     calls: u64,
 }
@@ -80,7 +80,7 @@ fn settings(machine: usize, count: usize, log_bytes_max: usize) -> Settings {
 }
 
 impl Net {
-    /// Creates this many machines whose disks contain a common cluster.
+    /// Creates and starts `count` machines that are already members of one cluster.
     pub(crate) fn new(count: usize, log_bytes_max: usize) -> Self {
         let founders: Vec<Founder> = (0..count)
             .map(|machine| Founder { node: node(machine), address: Some(address(machine)) })
@@ -101,7 +101,7 @@ impl Net {
         net
     }
 
-    /// Creates this many new machines, which expect each other to form a cluster.
+    /// Creates and starts `count` machines with empty disks. They bootstrap a cluster together.
     pub(crate) fn fresh(count: usize) -> Self {
         let disks = (0..count).map(|machine| SimDisk::new(Rng::from_seed([machine as u8; 32])));
         let mut net = Self::of_disks(disks.collect(), crate::LOG_BYTES_MAX);
@@ -112,7 +112,8 @@ impl Net {
         net
     }
 
-    /// Adds a machine with an empty disk. It has no secret, only this token, and the first machine as seed.
+    /// Adds a machine with an empty disk. It has this join token instead of the cluster secret, and uses the first machine
+    /// as its seed.
     pub(crate) fn add(&mut self, token: JoinToken) -> usize {
         let machine = self.machines.len();
         let disk = SimDisk::new(Rng::from_seed([machine as u8; 32]));
@@ -190,8 +191,8 @@ impl Net {
         }
     }
 
-    /// Closes a link and notifies both hosts, if they are running. The dialing host is notified only if `tell` is set,
-    /// that is, if it did not close the link itself.
+    /// Closes a link and notifies both hosts, if they are running. The dialing host is notified only if `tell` is set.
+    /// `tell` is `false` if that host has closed the link itself.
     fn close(&mut self, from: usize, link: LinkId, tell: bool) {
         let Some(pipe) = self.pipes.remove(&(from, link)) else { return };
         if let Some((host, _)) = &self.machines[pipe.to].running {

@@ -12,8 +12,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Maximum length of a seed's frame. It leaves room in an input of the fuzz target for the frame's header and further
-/// records.
+/// Maximum length of the frame in a seed. The limit leaves room in a fuzz input for the header of the frame and for further
+/// frames.
 const FRAME_BYTES_MAX: usize = 2048;
 const PREFIX: &str = "message-";
 
@@ -76,7 +76,7 @@ fn write() {
         let plain = frame::of_message(&message);
         let of_kind =
             seeds.entry(kind(&message.payload)).or_insert((message.lane(), plain.clone()));
-        // The longest frame that fits covers most of the format.
+        // Keeps the longest frame within `FRAME_BYTES_MAX`, because it covers the most of the format.
         if (of_kind.1.len()..=FRAME_BYTES_MAX).contains(&plain.len()) {
             of_kind.1 = plain;
         }

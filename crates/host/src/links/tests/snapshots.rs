@@ -11,8 +11,7 @@ const AWAY: usize = 2;
 const LOG_BYTES_MAX: usize = 1 << 20;
 const CONFIGS: usize = 60;
 
-/// Three nodes with a short log. The last one was stopped while more was written than the log holds, and is still
-/// stopped.
+/// Creates three nodes with a short log. The third node is stopped, and has missed more writes than the log holds.
 fn far_behind() -> (Net, usize) {
     static DISKS: OnceLock<Vec<SimDisk>> = OnceLock::new();
     let disks = DISKS.get_or_init(|| {

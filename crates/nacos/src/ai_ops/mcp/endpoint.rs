@@ -1,5 +1,5 @@
-//! Registers or deregisters an endpoint of an MCP server: gRPC `McpServerEndpointRequest`. The endpoint is an
-//! ephemeral instance of the service that the server refers to, and ends with the connection.
+//! Registers or deregisters an endpoint of an MCP server: gRPC `McpServerEndpointRequest`. The endpoint is an ephemeral
+//! instance of the service that the MCP server refers to, and is removed when the connection closes.
 
 use super::{model::ServiceRef, server::Target};
 use crate::{
@@ -26,7 +26,7 @@ pub(crate) struct ChangeMcpEndpoint {
     kind: &'static str,
     version: Option<String>,
     instance: Instance,
-    /// Services that are not changed yet.
+    /// Services in which the endpoint still has to be registered or deregistered.
     remaining: BTreeSet<ServiceKey>,
 }
 
@@ -87,7 +87,8 @@ impl ChangeMcpEndpoint {
         };
         let mut services = BTreeSet::new();
         if self.kind == DEREGISTER && self.version.is_none() {
-            // SDKs send no version here, and the endpoint need not belong to the latest one.
+            // Searches the services of all versions, because SDKs send no version to deregister, and the endpoint may belong
+            // to an older version.
             for detail in &server.index.version_details {
                 services.extend(service_of(&detail.version)?.filter(|it| self.is_in(context, it)));
             }
@@ -124,7 +125,8 @@ impl ChangeMcpEndpoint {
 }
 
 impl Operate for ChangeMcpEndpoint {
-    /// The service is not known before the server is read. `services` checks the permission to write it.
+    /// Requires only the permission to read the MCP server, because its service is not known yet. `services` later checks the
+    /// permission to write that service.
     fn requirement(&self) -> Requirement {
         self.target.requirement(Action::Read)
     }

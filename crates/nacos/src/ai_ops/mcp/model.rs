@@ -36,7 +36,7 @@ impl Specification {
     }
 }
 
-/// Nacos spells these fields with underscores.
+/// Version entry of an MCP server. Unlike most other fields, these have snake_case names in Nacos's JSON.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(super) struct Version {
@@ -82,7 +82,7 @@ impl ServiceRef {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct FrontEndpoint {
-    /// `HOST[:PORT]`, or a `ServiceRef`. Without it, the backend endpoints apply.
+    /// `HOST[:PORT]`, or a `ServiceRef`. If it is absent, the backend endpoints are used.
     #[serde(skip_serializing_if = "Value::is_null")]
     pub(super) endpoint_data: Value,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -127,7 +127,7 @@ const SUMMARY: [&str; 7] =
     ["protocol", "frontProtocol", "description", "repository", "capabilities", "enabled", "status"];
 
 impl Index {
-    /// The version with this name, or else the latest one.
+    /// Returns the version called `name`. If `name` is `None`, returns the latest version.
     pub(super) fn version(&self, name: Option<&str>) -> Option<&Version> {
         match name.or(self.latest_published_version.as_deref()) {
             Some(name) => self.version_details.iter().find(|detail| detail.version == name),

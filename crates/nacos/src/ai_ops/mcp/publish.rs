@@ -38,9 +38,9 @@ const PROTOCOLS: [&str; 6] = [STDIO, "mcp-sse", "mcp-streamable", "http", "https
 enum Mode {
     /// The server must not exist.
     Create,
-    /// The server must exist. `overrides` removes the earlier direct endpoints of the version.
+    /// The server must exist. If `overrides` is true, the version's previous direct endpoints are deregistered.
     Update { is_latest: bool, overrides: bool },
-    /// The version must not exist. Without an endpoint, the instances of the server register themselves later.
+    /// The version must not exist. If the request has no endpoint, the server's instances register themselves later.
     Release,
 }
 
@@ -131,7 +131,7 @@ impl PublishMcpServer {
         Ok(Self { mode, target, version, specification, body, commit }.into())
     }
 
-    /// The stored server or a new one, if the mode allows the change.
+    /// Returns the stored server, or a new server if none is stored. Fails if `mode` does not allow the change.
     fn server(&self, context: &Context<'_>) -> Result<Server, ApiError> {
         let (name, version) = (&self.specification.name, &self.version);
         let exists = |text| Err(store::conflict(text).with_code(ErrorCode::McpServerExists));
@@ -157,7 +157,8 @@ impl PublishMcpServer {
         }
     }
 
-    /// Service of the endpoints, and the direct endpoint to register in it. `None` for a server without endpoints.
+    /// Returns the service that holds the endpoints. If the request gives an address (type `DIRECT`), also returns the
+    /// instance to register in that service. Returns `None` for a server without endpoints.
     fn backend(&self, server: &Server) -> Result<Option<(ServiceRef, Option<Instance>)>, ApiError> {
         if self.specification.protocol.as_deref().unwrap_or(STDIO) == STDIO {
             return Ok(None);
@@ -195,7 +196,7 @@ impl PublishMcpServer {
         }
     }
 
-    /// Changes of the tools and resources. Adds their references to the specification.
+    /// Returns the config changes for the tools and resources, and adds references to these configs to `specification`.
     fn parts(
         &self,
         context: &Context<'_>,
@@ -221,7 +222,7 @@ impl PublishMcpServer {
         changes
     }
 
-    /// Completes the specification, and enters its version into the index.
+    /// Fills in the id, version and defaults of `specification`, and adds the version to the index.
     fn enter(&self, server: &mut Server, specification: &mut Specification, unix_ms: u64) {
         let index = &mut server.index;
         let requested = specification.version_detail.as_ref().and_then(|detail| detail.is_latest);

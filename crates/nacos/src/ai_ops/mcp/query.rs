@@ -20,7 +20,7 @@ use serde_json::json;
 #[derive(Debug)]
 pub(crate) struct QueryMcpServer {
     target: Target,
-    /// `None` means the latest one.
+    /// Requested version; `None` means the latest version.
     version: Option<String>,
 }
 

@@ -24,7 +24,8 @@ const SCHEMA: &str = "https://static.modelcontextprotocol.io/schemas/2025-09-29/
 const LIMIT_DEFAULT: usize = 30;
 /// Larger pages are reduced to this size.
 const LIMIT_MAX: usize = 100;
-/// A page ends after the entry that exceeds this size. A longer list of versions is refused.
+/// Size limit of a response. A page of servers ends with the entry that takes it over this size. A list of versions that is
+/// over this size before its last entry is refused.
 const PAGE_BYTES_MAX: usize = 8 << 20;
 
 #[derive(Debug)]
@@ -58,7 +59,8 @@ impl ServerFilter {
         let matching: Vec<_> =
             servers.iter().filter_map(|it| Some((it, self.version(it)?))).collect();
         for (count, (server, version)) in (1..).zip(&matching) {
-            // A damaged server, or one whose service the caller may not read, must not hide the others.
+            // Skips a server that is damaged or whose service the caller may not read, so that the others are still
+            // listed.
             page.push(entry(context, server, version).unwrap_or(None));
             if count == self.limit || page.bytes > PAGE_BYTES_MAX {
                 return Ok(page.into_response((count < matching.len()).then_some(&server.index.id)));
@@ -103,7 +105,8 @@ impl ReadMcpRegistry {
         Ok(Self(Selection::Servers(filter)).into())
     }
 
-    /// Reads the path from its end, because names contain slashes. A name alone means its latest version.
+    /// Parses the server name and version from `path`. Parsing starts at the end, because server names contain slashes. A
+    /// name without a version selects the latest version.
     pub(crate) fn of_server(path: &str, form: &Form) -> Result<Operation, ApiError> {
         let target = |name| Target::named(form.get("namespaceId"), Some(name));
         let selection = match path.strip_suffix("/versions") {
@@ -140,7 +143,7 @@ impl ReadMcpRegistry {
     }
 }
 
-/// Entries are kept as text, which needs much less memory than parsed values.
+/// Page of a response. Its entries are kept as JSON text, which needs much less memory than parsed values.
 #[derive(Default)]
 struct Page {
     entries: Vec<Box<RawValue>>,

@@ -1,5 +1,5 @@
-//! Removes one version of an MCP server, or all, with their direct endpoints: `DELETE ai/mcp` of the admin and console
-//! APIs.
+//! Removes one version or all versions of an MCP server, with their direct endpoints: `DELETE ai/mcp` of the admin and
+//! console APIs.
 
 use super::server::{RESOURCES, SPECIFICATION, TOOLS, Target, deregistrations};
 use crate::{
@@ -36,7 +36,7 @@ impl RemoveMcpServer {
         };
         let versions = &mut server.index.version_details;
         versions.retain(|kept| removed.iter().all(|it| it.version != kept.version));
-        // The newest remaining version replaces a removed latest one.
+        // If the latest version was removed, the newest remaining version becomes the latest.
         if server.index.version(None).is_none()
             && let Some(newest) = server.index.version_details.last().cloned()
         {
@@ -50,7 +50,8 @@ impl RemoveMcpServer {
             plan.changes.extend(stored.map(store::remove));
             let service = server.own_service(version).key();
             let direct = deregistrations(context, &service, None)?;
-            // An empty persistent service would refuse the ephemeral endpoints of a later server with this name.
+            // Also removes the service, because an empty persistent service would refuse the ephemeral endpoints of a later
+            // server with the same name.
             let removal =
                 (!direct.is_empty()).then_some(naming::Request::RemoveService { service });
             plan.instances.extend(direct.into_iter().chain(removal));

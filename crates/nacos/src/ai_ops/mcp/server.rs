@@ -17,12 +17,13 @@ use serde::Deserialize;
 use serde_json::Value;
 use std::sync::Arc;
 
-/// Maximum size of the index of a server. Every list reads all indexes of its namespace.
+/// Maximum size of a server's index config. It is limited because listing servers reads all indexes of the namespace.
 const INDEX_BYTES_MAX: usize = 128 << 10;
-/// Maximum number of versions in a stored index. It is above the limit for new versions, because a server that was migrated
-/// from Nacos can have more.
+/// Maximum number of versions in a stored index. It is higher than the limit for adding versions, because a server that was
+/// migrated from Nacos can have more versions.
 const STORED_VERSIONS_MAX: usize = 1_000;
-/// Maximum size of all endpoints of a version. Each frontend repeats its texts for every instance.
+/// Maximum total size of the endpoints of a version. It is limited because the path, protocol and headers of each frontend
+/// are copied for every instance.
 const ENDPOINTS_BYTES_MAX: usize = 4 << 20;
 /// Size of an endpoint without its path, protocol and headers.
 const ENDPOINT_BYTES: usize = 256;
@@ -31,13 +32,13 @@ const INDEX_GROUP: &str = "mcp-server-versions";
 const ENDPOINT_GROUP: &str = "mcp-endpoints";
 const TAG: &str = "nacos.internal.config=mcp";
 
-/// Groups of the configs of a version. Their data ids end with the group.
+/// Config groups for the specification, tools and resources of a version. Each data id ends with `GROUP.json`.
 pub(super) const SPECIFICATION: &str = "mcp-server";
 pub(super) const TOOLS: &str = "mcp-tools";
 pub(super) const RESOURCES: &str = "mcp-resources";
 
-/// Id of a new server, in the format of a UUID. It depends only on the name, so that concurrent creations of one name
-/// compete for the same index config.
+/// Id of a new server, in the format of a UUID. The id depends only on the name, so that concurrent requests to create the
+/// same name conflict on the same index config.
 fn id_of(name: &str) -> String {
     let hex = format!("{:032x}", u128::from_be_bytes(Md5::digest(name).into()));
     format!("{}-{}-3{}-8{}-{}", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
@@ -51,7 +52,7 @@ pub(super) fn put(key: ConfigKey, content: &impl serde::Serialize) -> Change {
     store::put(key, store::to_text(content), "json", TAG)
 }
 
-/// Server that a request names.
+/// The MCP server that a request refers to.
 #[derive(Debug)]
 pub(super) struct Target {
     pub(super) namespace: Arc<str>,
@@ -91,11 +92,11 @@ impl Target {
         if found.as_ref().is_some_and(is_named) {
             return Ok(found);
         }
-        // Servers that were migrated from Nacos have random ids.
+        // Searches all servers by name, because servers that were migrated from Nacos have random ids.
         Ok(Server::all(context, &self.namespace)?.into_iter().find(is_named))
     }
 
-    /// Like `find`, for a server that must exist, and that the caller may read.
+    /// Like `find`, but fails if the server does not exist or the caller may not read it.
     pub(super) fn read(&self, context: &Context<'_>) -> Result<Server, ApiError> {
         let server = self.find(context)?.ok_or_else(|| self.not_found())?;
         let key = index_key(&self.namespace, &server.index.id);
@@ -126,7 +127,7 @@ pub(super) struct Server {
 
 impl Server {
     fn of(entry: &Entry) -> Result<Self, ApiError> {
-        // The config API can write any content, so the limits are checked here, too.
+        // Checks the limits on every read, because the config API can store any content in an index.
         if entry.content.len() > INDEX_BYTES_MAX {
             return Err(store::damaged(&entry.key, "it is too large"));
         }
@@ -134,7 +135,8 @@ impl Server {
         if index.version_details.len() > STORED_VERSIONS_MAX {
             return Err(store::damaged(&entry.key, "it has too many versions"));
         }
-        // Permissions are checked by keys, so the content must not lead to the configs of another server.
+        // Rejects an `id` that does not match the key. Permissions are checked on the key, so such an `id` would give access
+        // to the configs of another server.
         if index_key(&entry.key.namespace, &index.id) != entry.key {
             return Err(store::damaged(&entry.key, "its `id` differs from its data id"));
         }
@@ -158,7 +160,8 @@ impl Server {
         store::key(&self.namespace, group, &format!("{}-{version}-{group}.json", self.index.id))
     }
 
-    /// Refuses a version that could not be read afterwards.
+    /// Refuses a version if the index and `remoteServerConfig` together are too large. This keeps the stored server within
+    /// the limits that apply when it is read.
     pub(super) fn check_size(&self, specification: &Specification) -> Result<(), ApiError> {
         let remote = &specification.remote_server_config;
         if store::to_text(&self.index).len() + store::to_text(remote).len() <= INDEX_BYTES_MAX / 2 {
@@ -170,7 +173,8 @@ impl Server {
         )))
     }
 
-    /// Stores the index, or removes it if it has no versions. Fails if the stored index has changed meanwhile.
+    /// Returns the change that stores the index, or removes the index if it has no versions. The change fails with a conflict
+    /// if the stored index was modified since it was read.
     pub(super) fn index_change(&mut self) -> Change {
         self.index.mark_latest();
         let key = index_key(&self.namespace, &self.index.id);
@@ -179,7 +183,7 @@ impl Server {
         Change { cas_md5: Some(self.md5.clone()), ..change }
     }
 
-    /// The version with this name, or else the latest one.
+    /// Returns the version called `name`. If `name` is absent, empty or `latest`, returns the latest version.
     pub(super) fn version(&self, name: Option<&str>) -> Result<&Version, ApiError> {
         let name = name.filter(|name| !name.is_empty() && *name != store::LATEST);
         self.index.version(name).ok_or_else(|| {
@@ -199,7 +203,7 @@ impl Server {
         store::parse(entry.as_deref().ok_or_else(|| store::damaged(&key, "it is missing"))?)
     }
 
-    /// Service for the endpoints of a version that refers to no other service.
+    /// Default service for the endpoints of a version. It is used unless the version refers to another service.
     pub(super) fn own_service(&self, version: &str) -> ServiceRef {
         ServiceRef {
             namespace_id: self.namespace.to_string(),
@@ -228,11 +232,12 @@ pub(super) fn deregistrations(
         .collect()
 }
 
-/// Remaining bytes for the endpoints of a version.
+/// Number of bytes that the endpoints of a version may still use.
 struct Budget(usize);
 
 impl Budget {
-    /// Must be called before `count` endpoints with these texts are created.
+    /// Subtracts the size of `count` endpoints that each contain `texts`, and fails if the budget is exceeded. Call this
+    /// before creating the endpoints.
     fn spend(&mut self, count: usize, texts: &impl serde::Serialize) -> Result<(), ApiError> {
         let bytes = count.max(1).saturating_mul(ENDPOINT_BYTES + store::to_text(texts).len());
         self.0 = self.0.checked_sub(bytes).ok_or_else(|| {

@@ -17,10 +17,11 @@ use http::StatusCode;
 #[derive(Debug)]
 pub(crate) struct DownloadSkill {
     key: ConfigKey,
-    /// Has priority over the label.
+    /// Requested version. If it is set, `label` is ignored.
     version: Option<String>,
     label: String,
-    /// MD5 from an earlier response. It is that of the stored config, so a 304 needs no decoding.
+    /// MD5 that the client got in an earlier response. It is the MD5 of the stored Base64 config, so a 304 can be answered
+    /// without decoding the archive.
     md5: Option<String>,
 }
 

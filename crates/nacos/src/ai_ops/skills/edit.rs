@@ -31,7 +31,7 @@ pub(crate) struct EditSkill {
 enum Edit {
     /// Removes one version with its labels, or all versions.
     Remove(Option<String>),
-    /// Replaces all labels. `latest` stays unless it is among the new ones.
+    /// Replaces all labels. The label `latest` keeps its version unless the new labels contain `latest`.
     Labels(BTreeMap<String, String>),
 }
 

@@ -57,7 +57,7 @@ pub(super) fn check_name(name: &str) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// Key of the index of the skill that this parameter names.
+/// Key of the index of the skill whose name is in `parameter`.
 pub(super) fn key_of_form(form: &Form, parameter: &str) -> Result<ConfigKey, ApiError> {
     key(&form::canonical(form.get("namespaceId")), form.required(parameter)?)
 }
@@ -96,7 +96,8 @@ impl Index {
         })?)
     }
 
-    /// Stores the index, or removes it if it has no versions. Fails if the stored index has changed meanwhile.
+    /// Returns the change that stores the index, or removes the index if it has no versions. The change fails with a conflict
+    /// if the stored index was modified since it was read.
     pub(super) fn change(&mut self, key: ConfigKey) -> Change {
         let change = match self.versions.last() {
             Some(newest) => {

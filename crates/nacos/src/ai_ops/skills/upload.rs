@@ -26,7 +26,7 @@ use bytes::Bytes;
 use edge::Archive;
 use std::sync::Arc;
 
-/// Maximum size of the zip file. In Base64 it must fit into a config.
+/// Maximum size of the zip file, chosen so that its Base64 encoding fits into a config.
 const SKILL_BYTES_MAX: usize = 7 << 20;
 
 #[derive(Debug)]
@@ -38,12 +38,12 @@ pub(crate) struct UploadSkill {
     message: String,
     /// Whether an existing version may be replaced.
     overwrites: bool,
-    /// Known after the inspection.
+    /// Front matter of `SKILL.md`; `None` until the archive is inspected.
     manifest: Option<Manifest>,
     commit: Commit,
 }
 
-/// Version for an upload that names none: `0.0.N`, above all such versions.
+/// Version for an upload that specifies no version: `0.0.N`, where `N` is one more than the highest existing `N`.
 fn next_version(index: &Index) -> String {
     let number = |known: &Version| known.version.strip_prefix("0.0.")?.parse::<u32>().ok();
     format!("0.0.{}", u64::from(index.versions.iter().filter_map(number).max().unwrap_or(0)) + 1)
@@ -110,7 +110,7 @@ impl UploadSkill {
 }
 
 impl Operate for UploadSkill {
-    /// The name is not known before the archive is read, so this only requires a login. `plan` checks the permission.
+    /// Requires only a login, because the skill's name is not known before the archive is read. `plan` checks the permission.
     fn requirement(&self) -> Requirement {
         let consistency = Consistency::Linearizable;
         Requirement::Permission { action: Action::Write, resources: Vec::new(), consistency }

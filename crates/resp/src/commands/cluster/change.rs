@@ -6,10 +6,10 @@ use cache::{Arguments, CommandError};
 use slots::{Command, FailoverMode, Keys, SlotChange, SlotSet};
 use std::net::IpAddr;
 
-/// Distance between the port for clients and the port of the cluster bus, if none is given.
+/// If `CLUSTER MEET` gives no bus port, the bus port is the client port plus this offset.
 const BUS_PORT_OFFSET: u16 = 10_000;
 
-/// Runs a command on the cluster bus. Returns `false` if it has changed nothing.
+/// Runs a command on the cluster bus. Returns `false` only if the command is `BumpEpoch` and has left the epoch unchanged.
 fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandError> {
     let store = &context.server.store;
     let in_slot = if let Command::SetSlot(slot, _) = command { store.slot_len(slot) } else { 0 };
@@ -18,8 +18,8 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
     let is_reset = matches!(command, Command::Reset { .. });
     let changed = member(context)?.run(client, now, command, keys).map_err(refuse)?;
     if is_reset {
-        // A reset replica loses its keys. They are deleted at once, because the next commands may already write new
-        // keys.
+        // `CLUSTER RESET` deletes the keys of a replica. They are deleted at once, because the next commands may
+        // already write new keys.
         context.server.run_internally(&[b"flushall"]);
     }
     context.server.clear_regained_slots();

@@ -123,7 +123,7 @@ pub(super) fn slots(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Writes the preferred address of a store, and its other ones as metadata.
+/// Writes one store for `CLUSTER SLOTS`: its preferred address, its port, its id, and its other addresses as metadata.
 fn show_endpoint(node: &ShardNode, preferred: PreferredEndpoint, reply: &mut Reply<'_>) {
     reply.array(4);
     reply.optional(preferred.host(node).as_deref().map(str::as_bytes));

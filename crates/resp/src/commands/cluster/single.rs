@@ -10,7 +10,7 @@ pub(super) fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Host by which the client has reached this store. The same host works for its next connections.
+/// Local IP address at which the client has reached this store. The client can use the same address for further connections.
 fn host(context: &Context<'_, '_>) -> String {
     let address = &context.session.local_address;
     address

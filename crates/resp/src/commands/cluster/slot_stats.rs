@@ -1,6 +1,7 @@
 //! `CLUSTER SLOT-STATS` of Valkey 8 and Redis 8.2.
 //!
-//! The only statistic is `key-count`, as in their default settings: the others would slow down every command.
+//! The only statistic is `key-count`, as in the default settings of Valkey and Redis. Collecting the other statistics
+//! would slow down every command.
 
 use super::{Context, parse_slot};
 use cache::{CommandError, SLOTS};

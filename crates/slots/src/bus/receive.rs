@@ -161,6 +161,8 @@ impl Bus {
         if is_newest && !moved.is_empty() {
             self.promote(successor);
             self.members[successor].config_epoch = epoch;
+            // The new epoch must not count for slots that the successor has given away.
+            self.unclaimed = &self.unclaimed | &(&self.members[successor].slots - &header.slots);
             self.transfer_slots(&moved, successor, header.slots.len());
         }
         let rest = self.members[sender].slots.clone();

@@ -3,7 +3,7 @@
 use crate::world::World;
 use base::Duration;
 use journal::OwnerCause;
-use slots::{Command, FailoverMode};
+use slots::{Command, FailoverMode, SlotChange};
 
 /// A slot of host 1, whose replica is host 4.
 const SLOT: u16 = 6000;
@@ -63,4 +63,35 @@ fn new_primary_delays_writes_until_it_has_a_lease() {
     assert!(world.hosts[4].lease.is_none() && world.hosts[4].pause_request.is_some());
     world.pass_until(Duration::from_millis(100), |world| world.hosts[4].pause_request.is_none());
     assert!(world.hosts[4].lease.is_some());
+}
+
+/// Host 1 gives a slot to host 3, and then receives the last slot of host 0. Host 2 learns only of the second change, from
+/// host 0. If host 2 defended the first slot with the new epoch of host 1, host 3 would delete the keys of this slot.
+#[test]
+fn successor_does_not_regain_a_slot_that_it_gave_away() {
+    let mut world = World::new(23, 4);
+    world.form_cluster(4);
+    // Host 0 keeps only slot 0.
+    (0..4)
+        .for_each(|host| assert!(world.run(host, Command::DelSlots((1..4096).collect())).is_ok()));
+    world.run(2, Command::AddSlots((1..4096).collect())).unwrap();
+    world.pass_until(Duration::from_secs(5), World::is_settled);
+    world.cuts.cut(2, [0, 1, 3]);
+    let migrate = |world: &mut World, slot, from, to| {
+        let (source, target) = (world.id(from), world.id(to));
+        world.run(to, Command::SetSlot(slot, SlotChange::Importing(source))).unwrap();
+        world.run(from, Command::SetSlot(slot, SlotChange::Migrating(target))).unwrap();
+        world.run(to, Command::SetSlot(slot, SlotChange::Node(target))).unwrap();
+    };
+    migrate(&mut world, SLOT, 1, 3);
+    world.pass_until(Duration::from_secs(1), |world| owns(world, 0, 3) && owns(world, 1, 3));
+    world.cuts.cut(3, [0, 1]);
+    migrate(&mut world, 0, 0, 1);
+    world.pass_until(Duration::from_secs(5), |world| world.hosts[0].following.is_some());
+    world.cuts.split(4, |host| host == 1 || host == 3);
+    world.cuts.cut(1, [3]);
+    world.pass(Duration::from_secs(2));
+    world.cuts.split(4, |host| host < 2);
+    world.pass_until(Duration::from_secs(5), |world| owns(world, 2, 3));
+    assert!(owns(&world, 3, 3));
 }

@@ -1,4 +1,5 @@
-//! `serviceInfo`: selects the instances that a caller sees, and encodes them in the JSON format of all Nacos clients.
+//! Builds `serviceInfo`, the JSON format in which Nacos clients receive a service list. Also selects the instances that the
+//! list shows to a client.
 
 use crate::form;
 use bytes::Bytes;
@@ -31,7 +32,7 @@ impl Selection {
         self.clusters.is_empty() || self.clusters.contains(&instance.cluster_name)
     }
 
-    /// Selects the instances that an operator sees: also disabled ones, and without protection.
+    /// Selects the instances that an operator sees. Disabled instances are included, and the protect threshold is ignored.
     pub(crate) fn for_operators<'a>(
         &self,
         view: &'a ServiceView,
@@ -136,8 +137,8 @@ pub(crate) fn instance_id<'a>(grouped_name: &str, instance: &'a Instance) -> Cow
     }
 }
 
-/// Selects the instances that a caller sees, each with the health to report. Also returns whether protection is
-/// active.
+/// Selects the instances that a client sees, each with the `healthy` flag to report. Also returns whether the protection
+/// described below is active.
 ///
 /// Protection: if the share of healthy instances is at most `protect_threshold`, all instances are reported as
 /// healthy. This spreads the traffic, which would otherwise overload the few healthy ones. A threshold of zero
@@ -174,12 +175,12 @@ fn encode_view(view: &ServiceView, format: Format, selection: &Selection) -> Byt
     let (name, host): (_, fn(_, _, _) -> _) = match format {
         Format::Grpc => (Some(&*view.key.name), Host::new),
         Format::Http => (Some(&*grouped_name), Host::new),
-        // The lists of v3 have no `serviceInfo` around them.
+        // v3 returns a plain array of instances, without the enclosing `serviceInfo` object.
         Format::V3Client | Format::V3Admin => (None, Host::with_client_id),
     };
     let mut json = Vec::with_capacity(HEAD_BYTES + selected.len() * HOST_BYTES);
     let hosts =
-        selected.into_iter().map(|(instance, healthy)| host(&*grouped_name, instance, healthy));
+        selected.into_iter().map(|(instance, healthy)| host(&grouped_name, instance, healthy));
     let hosts: Vec<Host<'_>> = hosts.collect();
     let written = match name {
         None => serde_json::to_writer(&mut json, &hosts),
@@ -219,8 +220,8 @@ pub(crate) fn encode_cached(
     views.rendered(view, format, &selection.clusters, &mut encode)
 }
 
-/// Encodes the current list of a service. An unknown service gets an empty list with the highest version used so far, because
-/// SDKs ignore a list that is older than the list they already have.
+/// Encodes the current list of a service. For an unknown service, the result is an empty list. That list carries the highest
+/// view version used so far, because SDKs ignore a list that is older than the list they already have.
 pub(crate) fn encode_current(
     views: &dyn Views,
     service: &ServiceKey,

@@ -351,7 +351,6 @@ fn mcp_registry_api_pages_servers_and_versions() {
     assert_eq!(get("?version=2").1["metadata"]["count"], 1);
     assert_eq!(get("?updated_since=1970-01-01T00:00:00Z").1["metadata"]["count"], 2);
     assert_eq!(get("?updated_since=2999-01-01T00:00:00Z").1["metadata"]["count"], 0);
-    assert_eq!(get("?updated_since=yesterday").0, 400);
     assert_eq!(get("/a%2Fb/versions").1["metadata"]["count"], 2);
     let (_, latest) = get("/a%2Fb/versions/latest");
     assert_eq!(latest["server"]["version"], "2");
@@ -360,6 +359,7 @@ fn mcp_registry_api_pages_servers_and_versions() {
         json!([{"type": "sse", "url": "http://10.0.0.5:80/sse"}])
     );
     assert_eq!(get("/c/versions/2"), (404, json!({"error": "Server not found"})));
+    assert_eq!(driver.send(request("GET /nacos/v0/servers?updated_since=yesterday")).status(), 400);
 }
 
 #[test]
@@ -373,7 +373,7 @@ fn mcp_registry_api_omits_disabled_servers() {
     assert_eq!(driver.http("GET /nacos/v0/servers/a/versions/1").0, 404);
 }
 
-// Clients build URLs from the address.
+// The address must be a plain host, because clients build URLs from it.
 #[test]
 fn mcp_endpoint_must_be_a_host() {
     let mut driver = Driver::new(Login::Open);
@@ -434,7 +434,7 @@ fn skill_versions_are_downloaded_by_label() {
     assert_eq!(driver.configs(), [""; 0]);
 }
 
-// The official command line unpacks a download into the directory of all skills.
+// Each skill needs its own folder, because the official command-line tool unpacks all downloads into the same directory.
 #[test]
 fn downloaded_skill_is_in_folder_of_its_name() {
     let mut driver = Driver::new(Login::Open);
@@ -464,6 +464,10 @@ fn unsafe_skill_is_refused() {
         (&[("SKILL.md", MANIFEST), ("SKILL.md/x", "x")], "also a folder"),
         (&[("SKILL.md", MANIFEST), (".. /x", "x")], "a space or a dot"),
         (&[("SKILL.md", MANIFEST), (".Git/hooks/post-checkout", "x")], "belongs to `.git`"),
+        (&[("SKILL.md", MANIFEST), ("git~1/hooks/x", "x")], "belongs to `.git`"),
+        (&[("SKILL.md", MANIFEST), (".git::$INDEX_ALLOCATION/x", "x")], "has a colon"),
+        (&[("SKILL.md", "---\nname: pdf.\n---")], "a space or a dot"),
+        (&[("__MACOSX/SKILL.md", MANIFEST)], "no SKILL.md"),
         (&[("a/b/SKILL.md", MANIFEST)], "no SKILL.md"),
         (&[("SKILL.md", &long)], "more than 1 MiB"),
         (&[("SKILL.md", "---\nname: ..\n---")], "name of the skill is illegal"),

@@ -8,9 +8,10 @@ use std::{collections::BTreeSet, sync::Arc};
 
 /// Maximum number of files in a skill, as in Nacos.
 const SKILL_FILES_MAX: usize = 500;
-/// Maximum size of `SKILL.md`. It is read before the permission is checked, because it contains the name.
+/// Maximum size of `SKILL.md`. The file is read before the permission for the skill is checked, because the check needs the
+/// skill's name from this file.
 const MANIFEST_BYTES_MAX: u64 = 1 << 20;
-/// Lists show at most this part of a description or a commit message.
+/// Maximum number of characters of a description or a commit message that a list shows.
 const TEXT_CHARS_MAX: usize = 1024;
 /// Folder with file attributes that macOS adds to the archives it creates.
 const MACOS_FOLDER: &str = "__MACOSX/";
@@ -33,7 +34,9 @@ impl Manifest {
             )));
         }
         let at_top = archive.names().position(|name| &**name == "SKILL.md");
-        let is_in_folder = |name: &Arc<str>| matches!(name.split_once('/'), Some((_, "SKILL.md")));
+        let is_in_folder = |name: &Arc<str>| {
+            !name.starts_with(MACOS_FOLDER) && matches!(name.split_once('/'), Some((_, "SKILL.md")))
+        };
         let position = at_top.or_else(|| archive.names().position(is_in_folder));
         if position.and_then(|position| archive.size(position)) > Some(MANIFEST_BYTES_MAX) {
             return Err(ApiError::plain("SKILL.md has more than 1 MiB: move text to other files"));
@@ -54,7 +57,7 @@ impl Manifest {
         Ok(Self { name, description, version: field(&text, "version"), folder: folder.to_owned() })
     }
 
-    /// The archive with all files in the folder `NAME/`.
+    /// Returns a copy of the archive in which all files are in the folder `NAME/`, where `NAME` is the name of the skill.
     pub(super) fn repack(&self, archive: &Archive) -> Result<Bytes, ApiError> {
         let Self { name, folder, .. } = self;
         index::check_name(name)?;
@@ -65,17 +68,17 @@ impl Manifest {
                 shortened(path)
             )));
         }
-        check_portable(archive.names().map(|name| &**name).filter(|path| is_kept(path)))?;
         let rename = |path: &str| {
             let rest = path.strip_prefix(folder).filter(|_| is_kept(path))?;
             Some(format!("{name}/{rest}"))
         };
+        check_portable(archive.names().filter_map(|path| rename(path)))?;
         archive.renamed(rename).map_err(|error| ApiError::plain(error.to_string()))
     }
 }
 
-/// Checks that each path stays a separate, ordinary file on Linux, macOS and Windows.
-fn check_portable<'a>(paths: impl Iterator<Item = &'a str>) -> Result<(), ApiError> {
+/// Checks that each path can be unpacked as a separate, ordinary file on Linux, macOS and Windows.
+fn check_portable(paths: impl Iterator<Item = String>) -> Result<(), ApiError> {
     let refuse = |path: &str, why: &str| {
         Err(ApiError::plain(format!("the file {:?} {why}: rename or remove it", shortened(path))))
     };
@@ -83,14 +86,17 @@ fn check_portable<'a>(paths: impl Iterator<Item = &'a str>) -> Result<(), ApiErr
     for path in paths {
         let folded = path.to_lowercase();
         if folded.split('/').any(|part| part.is_empty() || part.ends_with([' ', '.'])) {
-            return refuse(path, "has a part that is empty, or ends with a space or a dot");
+            return refuse(&path, "has a part that is empty, or ends with a space or a dot");
         }
-        // Git would run the hooks in such a folder.
-        if folded.split('/').any(|part| part == ".git") {
-            return refuse(path, "belongs to `.git`");
+        if folded.contains(':') {
+            return refuse(&path, "has a colon");
+        }
+        // Git would run the hooks in such a folder. `git~1` is its short name on Windows.
+        if folded.split('/').any(|part| part == ".git" || part == "git~1") {
+            return refuse(&path, "belongs to `.git`");
         }
         if !seen.insert(folded) {
-            return refuse(path, "differs from another file only in letter case");
+            return refuse(&path, "differs from another file only in letter case");
         }
     }
     let has_files_below = |path: &&String| {
@@ -100,7 +106,7 @@ fn check_portable<'a>(paths: impl Iterator<Item = &'a str>) -> Result<(), ApiErr
     seen.iter().find(has_files_below).map_or(Ok(()), |path| refuse(path, "is also a folder"))
 }
 
-/// Text of a top-level field in the YAML front matter. Indented lines continue it.
+/// Returns the value of a top-level field in the YAML front matter. The value can continue on indented lines.
 fn field(text: &str, name: &str) -> Option<String> {
     let mut lines = text.trim_start_matches('\u{feff}').lines();
     lines.next().filter(|first| first.trim_end() == "---")?;
@@ -118,11 +124,11 @@ fn field(text: &str, name: &str) -> Option<String> {
 /// Value of a quoted or plain scalar, without the comment after it (YAML 1.2 §7.3).
 fn flow_scalar(text: &str) -> String {
     if let Some(quoted) = text.strip_prefix('\'') {
-        // Two quotes stand for one. A single quote ends the value.
+        // Inside single quotes, `''` stands for one quote character, and a lone `'` ends the value.
         let value = quoted.replace("''", "\0");
         return value.split('\'').next().unwrap_or_default().replace('\0', "'");
     }
-    // The common escapes of YAML are those of JSON.
+    // Parses a double-quoted value as a JSON string, because the common escapes of YAML are the same as in JSON.
     let mut values = serde_json::Deserializer::from_str(text).into_iter::<String>();
     values.next().and_then(Result::ok).unwrap_or_else(|| {
         let plain = format!(" {text}");

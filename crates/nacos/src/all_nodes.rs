@@ -1,7 +1,7 @@
-//! Lists of clients from all nodes. Each node only knows its own connections, subscribers and listeners.
+//! Collects lists of clients from all nodes, because each node only knows its own connections, subscribers and listeners.
 //!
-//! A list that Trine's own API has is requested there, because members of all releases answer such a read. Other reads
-//! are passed to the Nacos edge of each node, which then answers for its own clients only.
+//! If Trine's own API offers the list, the nodes are queried through that API, because nodes of every Trine release support
+//! such a read. Otherwise the read is sent to the Nacos edge of each node, which answers for its own clients only.
 
 use crate::{
     operation::{Context, Step},
@@ -12,18 +12,19 @@ use edge::{NodeRead, NodeResponse};
 use form_urlencoded::{Serializer, byte_serialize};
 use serde::{Deserialize, de::DeserializeOwned};
 
-/// Response header that lists the nodes that sent no list, so their clients are missing. Nacos's response formats have no
-/// field for this information.
+/// Response header that names the nodes that returned no valid list. The clients of these nodes are missing from the
+/// response. A header is used because Nacos's response formats have no field for this information.
 const SILENT_HEADER: &str = "x-trine-silent";
 
-/// Part of one node: the envelope of Nacos, or a list of Trine's own API.
+/// Response body of one node. The content is in the field `data` (Nacos API) or `items` (Trine's own API).
 #[derive(Deserialize)]
 struct Part<T> {
     #[serde(alias = "items")]
     data: T,
 }
 
-/// Whether the response needs the parts of other nodes. False for a read that is itself such a part.
+/// Whether other nodes must be queried to answer the request. False if the cluster has only one member, or if the request is
+/// itself such a query from a node.
 pub(crate) fn is_needed(context: &Context<'_>) -> bool {
     !context.is_node_read
         && context.views.cluster().is_some_and(|cluster| cluster.members.len() > 1)
@@ -41,7 +42,7 @@ pub(crate) fn request_list(
     request(context, None, &path, &[("namespace", namespace), ("group", group)])
 }
 
-/// Requests a path from one node, or (`None`) from all nodes, including this one.
+/// Requests `path` from the node `from`. If `from` is `None`, requests it from all nodes, including this one.
 pub(crate) fn request(
     context: &Context<'_>,
     from: Option<NodeId>,

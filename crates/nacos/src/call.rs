@@ -18,8 +18,8 @@ use edge::{
 use http::StatusCode;
 use std::{net::IpAddr, sync::Arc};
 
-/// Maximum number of instances that are reported for a denied batch registration. There is a limit because clients retry
-/// denied batches.
+/// Maximum number of instances that `Metric::Denied` lists for a denied batch registration. The number is limited because
+/// clients retry a denied batch, and each retry is reported again.
 const DENIED_PER_BATCH: usize = 10;
 
 /// Request that is not answered yet.
@@ -39,10 +39,10 @@ pub(crate) struct Call {
     pub(crate) agent: Arc<str>,
     /// Set if the call was admitted only because the login mode is `Login::Warn`. The session reports it as a `Metric`.
     pub(crate) admitted: Option<AdmittedRequest>,
-    /// Tag of the client, for gray versions of configs.
+    /// Value of the request's `Vipserver-Tag` header. It selects gray versions of configs.
     tag: Option<Arc<str>>,
     read_options: ReadOptions,
-    /// Freshness of the views that a read used; part of the response.
+    /// For a read, the freshness of the views that it used. The response reports this freshness in its headers.
     pub(crate) freshness: Option<Freshness>,
     /// Deadline for the response. Only set while the operation holds back its response, as a long poll does.
     pub(crate) due: Option<Instant>,
@@ -53,7 +53,8 @@ pub(crate) struct Call {
 pub(crate) struct ReadOptions {
     /// Requested consistency level; `None` means the default of the operation.
     pub(crate) consistency: Option<Consistency>,
-    /// Highest log index that the client has seen, either in responses on this connection or as sent in `x-trine-index`.
+    /// Highest log index that the client has seen. It comes from earlier responses on this connection, or from the request
+    /// header `x-trine-index`.
     pub(crate) seen: LogIndex,
 }
 
@@ -111,13 +112,13 @@ impl Call {
         self.due.is_some()
     }
 
-    /// Whether this call is a running long poll, which must be notified of config changes. This is true as soon as the listen
-    /// request is sent, because a change can arrive before the config plane confirms that request.
+    /// Whether this call is a running long poll, which must be notified of config changes. This is true as soon as the call
+    /// has sent its listen request to the config plane, because a change can arrive before the plane replies.
     pub(crate) fn accepts_config_changes(&self) -> bool {
         self.state == CallState::Running && matches!(self.operation, Operation::LongPoll(_))
     }
 
-    /// Address of a client that waits for config changes over HTTP.
+    /// Address of the client if this call is a running long poll; otherwise `None`.
     pub(crate) fn polling_client(&self, facts: &Facts) -> Option<IpAddr> {
         self.accepts_config_changes().then(|| client_ip(facts, self.forwarded))
     }
@@ -165,8 +166,8 @@ impl Call {
         self.ensure_freshness(session)
     }
 
-    /// Describes the call for the warning about its missing login, such as `read configs`. Returns `None` if the operation
-    /// has already started, or if [`Principal::Guest`] may not make the call.
+    /// Returns the purpose of the call, such as `read configs`, for the warning about a call without a valid login. Returns
+    /// `None` if the operation has already started, or if [`Principal::Guest`] may not make the call.
     fn purpose_of_guest(&self, session: &SessionContext<'_>) -> Option<&'static str> {
         let Requirement::Permission { action, resources, .. } = &self.requirement else {
             return None;
@@ -258,7 +259,8 @@ impl Call {
         }
     }
 
-    /// Adds the envelope to a response. A response to another node must fit into one message between nodes.
+    /// Adds the JSON envelope of v2 and v3 to a response, if the route has one. If the response is for another node and
+    /// exceeds `NODE_RESPONSE_BYTES_MAX`, an error response is returned instead.
     pub(crate) fn wrap(&self, response: Response, now: Now) -> Response {
         match self.transport.wrap(response) {
             Response::Http(response)
@@ -324,7 +326,7 @@ impl Call {
         }
     }
 
-    /// Whether a read used views that are less fresh than the default of its operation.
+    /// Whether a read used a weaker consistency level than the default level of its operation.
     pub(crate) fn is_staler_than_default(&self) -> bool {
         match (&self.requirement, &self.freshness) {
             (Requirement::Permission { consistency, .. }, Some(fresh)) => {
@@ -352,7 +354,7 @@ impl Call {
         self.run(session)
     }
 
-    /// Whether the call may have appended to the Raft log. Writes to the registry do not count.
+    /// Whether the call may have appended to the Raft log. Always false for writes to the registry.
     pub(crate) fn may_have_written(&self) -> bool {
         match &self.requirement {
             Requirement::Permission { action: Action::Write, resources, .. } => {

@@ -1,6 +1,6 @@
-//! The parameter filter: checks the length and characters of names, and answers with Nacos's texts.
+//! The parameter filter. It checks the length and characters of names, and returns the same error texts as Nacos.
 //!
-//! The filter runs before all other checks, on every parameter that is present. Absent parameters pass.
+//! The filter runs before authentication and before the operation. It only checks parameters that are present in the request.
 
 use crate::error::{ApiError, ErrorCode};
 use base::Limit;

@@ -23,9 +23,9 @@ pub(crate) struct Client {
     pub(crate) application: Arc<str>,
     /// Address that the client reported in its setup; can be empty.
     pub(crate) address: Arc<str>,
-    /// Tag from the labels of the setup.
+    /// Value of the `Vipserver-Tag` label in the setup. It selects gray versions of configs.
     pub(crate) tag: Option<Arc<str>>,
-    /// Labels of the application from the setup, for gray versions of configs.
+    /// Labels that the application sent in the setup. They select gray versions of configs.
     pub(crate) labels: config::Labels,
     pub(crate) subscriptions: Subscriptions,
     pub(crate) listening: ConfigListeners,

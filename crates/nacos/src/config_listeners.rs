@@ -1,8 +1,9 @@
 //! Config change notifications over gRPC. A client can spell the tenant (namespace) of a key in several ways, such as empty
 //! or `public`. Each spelling has its own listener.
 //!
-//! A notification has no content; the client queries the config when it receives one. So a lost notification is simply
-//! repeated, and several changes during an unconfirmed notification cause only one further notification.
+//! A notification does not contain the config's content; the client queries the config after it receives the notification. So
+//! a lost notification can simply be repeated. If a config changes several times while a notification is unconfirmed, only
+//! one further notification is sent.
 
 use crate::{Payload, response};
 use base::{Duration, Instant, Now};
@@ -25,8 +26,8 @@ pub(crate) const NOTIFY_ATTEMPTS_MAX: u32 = 5;
 /// Config key, and its tenant as the client wrote it. The tenant is empty if the client sent none.
 type ClientKey = (ConfigKey, Arc<str>);
 
-/// All configs that a connection listens to. Three indexes over the listeners `l` make the cost of a step depend on the
-/// number of changes, not on the number of keys:
+/// All configs that a connection listens to. Three indexes make the cost of a step depend on the number of changes, not on
+/// the number of keys. In their definitions, `l` is a listener:
 ///
 /// * `ready` = { l | l is pending ∧ nothing in flight ∧ no delay }
 /// * `in_flight` = { request → l | l.sent has this request id }
@@ -112,7 +113,7 @@ impl ConfigListeners {
         self.in_flight.len()
     }
 
-    /// Prepares for a new stream: notifications in flight on the old one are sent again.
+    /// Prepares for a new gRPC stream. Notifications that were in flight on the old stream will be sent again.
     pub(crate) fn restart(&mut self) {
         let sent: Vec<ClientKey> = self.in_flight.values().cloned().collect();
         let delayed = self.timers.iter().map(|(_, key)| key.clone());

@@ -1,4 +1,5 @@
-//! Reads the credential of a request, a token or a password, from any of the places where Nacos clients put it.
+//! Reads the credential of a request, which is a token or a password. Looks in every header and parameter that Nacos clients
+//! use for credentials.
 
 use crate::{Payload, form::Form};
 use access::Principal;
@@ -15,7 +16,7 @@ pub(crate) enum Credential {
         user: String,
         password: String,
     },
-    /// Client that another node has authenticated, before it passed on the read.
+    /// Identity of the client of a forwarded read. The forwarding node has already authenticated the client.
     OfNode(Principal),
 }
 

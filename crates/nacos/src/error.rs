@@ -21,7 +21,7 @@ pub(crate) struct ApiError {
     pub(crate) code: Option<ErrorCode>,
     /// Name and Java type of a missing parameter.
     pub(crate) missing: Option<(String, String)>,
-    /// Limit of this edge that was exceeded, for the metrics. The planes count their own limits.
+    /// The exceeded limit, for the metrics. Only set for limits of this edge, because the planes report their own rejections.
     pub(crate) limit: Option<Limit>,
     pub(crate) denial: Option<Denial>,
 }
@@ -92,7 +92,8 @@ impl ErrorCode {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorFormat {
-    /// Parameter filter: plain text over HTTP, with the prefix `Param check invalid:` over gRPC.
+    /// Error from the parameter checks in `check`. Over HTTP it is plain text; over gRPC the text gets the prefix
+    /// `Param check invalid:`.
     Filter,
     Plain,
     /// `caused: …;`, the format of the config center.
@@ -134,7 +135,7 @@ impl ApiError {
         Self { limit: Some(limit), ..self }
     }
 
-    /// A parameter violates the rules for its type.
+    /// Error for a parameter that fails the checks in `check`, for example because it is too long.
     pub(crate) fn filter(text: String) -> Self {
         Self::new(ErrorFormat::Filter, StatusCode::BAD_REQUEST, 400, text)
     }
@@ -144,7 +145,7 @@ impl ApiError {
         Self::new(ErrorFormat::Plain, StatusCode::BAD_REQUEST, 400, text)
     }
 
-    /// The request is invalid, in the format of the config center.
+    /// Error for an invalid request, in the `caused: …;` format of the config center.
     pub(crate) fn caused(text: impl Into<Cow<'static, str>>) -> Self {
         Self::new(ErrorFormat::Caused, StatusCode::BAD_REQUEST, 400, text)
     }

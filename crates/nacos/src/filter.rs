@@ -20,7 +20,7 @@ impl Filter {
         Self { pattern: pattern.to_owned(), blurred: false }
     }
 
-    /// Matches texts that contain the pattern. `*` matches any characters.
+    /// Creates a filter that matches every text that contains `pattern`. In the pattern, `*` matches any characters.
     pub(crate) fn containing(pattern: &str) -> Self {
         Self::blurred(&format!("*{pattern}*"))
     }
@@ -35,8 +35,9 @@ impl Filter {
         if !blurred {
             return pattern == text;
         }
-        // A pattern has no consecutive `*`, so one that is more than about twice as long as the text cannot match. Checking
-        // this first bounds the work by the length of the text.
+        // `blurred` has removed consecutive `*`, so about half of the pattern or more is literal text. A pattern that is more
+        // than about twice as long as the text therefore cannot match. Checking the length first limits the work for very
+        // long patterns.
         pattern.len() <= 2 * text.len() + 1 && base::matches_pattern(pattern, text)
     }
 }

@@ -127,8 +127,9 @@ impl Form {
         if let Some(port) = self.non_blank("port") {
             check::port(port.parse().ok())?;
         }
-        // Each value is checked as a list, because some operations accept several clusters, even in `clusterName`. Operations
-        // on a single cluster check the whole value again in `cluster_name`.
+        // Each value is checked as a comma-separated list, because some operations accept several cluster names, even in
+        // `clusterName`. Operations that accept only one name call `cluster_name`, which checks the value again without
+        // splitting it.
         for name in ["clusterName", "cluster", "clusters"] {
             self.joined(name).split(',').map(str::trim).try_for_each(check::cluster)?;
         }
@@ -175,7 +176,8 @@ impl Form {
         Ok(name.into())
     }
 
-    /// Reads the page from `pageNo` and `pageSize`. `size_default` is the default page size of v1 and v2; v3 has its own.
+    /// Reads the paging parameters `pageNo` and `pageSize`. The default page size is `size_default` in v1 and v2, and
+    /// `V3_PAGE_SIZE_DEFAULT` in v3.
     pub(crate) fn paging(&self, size_default: usize, size_max: usize) -> Result<Paging, ApiError> {
         let size_default = if self.api.is_v3() { V3_PAGE_SIZE_DEFAULT } else { size_default };
         let number = |name, default| match self.non_blank(name).map(str::parse::<i64>) {
@@ -292,7 +294,8 @@ pub(crate) fn metadata(text: &str) -> Result<Metadata, ApiError> {
     #[serde(transparent)]
     struct Texts(#[serde(deserialize_with = "json::texts")] Metadata);
     if text.chars().count() > check::METADATA_CHARS_MAX * 8 {
-        // Rejects the text before parsing: it exceeds the limit even if every character is written as a JSON escape.
+        // Rejects a very long text without parsing it. The metadata would exceed the limit even if each of its characters
+        // were written as a JSON escape such as `\u0041`.
         return Err(check::metadata_too_long(check::METADATA_CHARS_MAX));
     }
     let map = if text.trim_start().starts_with('{') {

@@ -1,9 +1,9 @@
 //! Fuzzy watches: keep a client informed of the configs or services whose names match a pattern.
 //!
 //! Each watch compares the existing names with the names that the client holds, and sends the difference. The client "holds"
-//! a name if it listed the name in its watch request or has confirmed a message that added it. So a lost message is repeated,
-//! a name that exists only briefly may never be sent, and a returning client only receives the changes since its last
-//! connection.
+//! a name if it listed the name in its watch request or has confirmed a message that added the name. This has three
+//! consequences. The changes in a lost message are sent again. A name that exists only briefly may never be sent. A client
+//! that reconnects only receives the changes since its last connection.
 //!
 //! New names are sent in batches, as in Nacos. Each removed name has its own message, because the official client
 //! only accepts additions in batches.
@@ -50,7 +50,7 @@ pub(crate) trait Watchable: Clone + Debug + Ord {
 
 pub(crate) struct Batch<'a, N> {
     sync_type: &'static str,
-    /// `None` marks the end of the initial names.
+    /// Names in the batch. `None` in the final message, which reports that all initial names were sent.
     names: Option<&'a [N]>,
     total: usize,
     /// Number of the batch, starting at 1.
@@ -72,14 +72,16 @@ impl<N: Watchable> Default for Watches<N> {
 #[derive(Debug)]
 struct Watch<N: Watchable> {
     pattern: N::Pattern,
-    /// Existing names that match the pattern. Once there are `WATCHED_NAMES_MAX`, a further name is only added if the client
-    /// already holds it.
+    /// Existing names that match the pattern. If the set already has `WATCHED_NAMES_MAX` names, a further name is only added
+    /// if it is in `held`.
     existing: BTreeSet<N>,
     /// Names that the client knows: it listed them in its watch request, or confirmed a message that added them.
     held: BTreeSet<N>,
-    /// Names that are in only one of `existing` and `held`, and not in a message in flight.
+    /// Names that the client must still be notified of. Each is in exactly one of `existing` and `held`, and is not part of a
+    /// message in flight.
     pending: BTreeSet<N>,
-    /// Whether the initial sync is unfinished. It ends when the client confirms the message that all initial names were sent.
+    /// Whether the client is still receiving the initial names. This phase ends when the client confirms the final message,
+    /// `FINISH_FUZZY_WATCH_INIT_NOTIFY`.
     is_initial: bool,
     sent: BTreeMap<u64, InFlightMessage<N>>,
     /// Number of batches sent since the watch began. Clients use the batch number only in their logs.
@@ -122,8 +124,8 @@ impl<N: Watchable> Watches<N> {
         self.watches.remove(text).map(|watch| watch.pattern)
     }
 
-    /// Whether any watch has this pattern. Several texts can mean one pattern, for example with an empty namespace and
-    /// with `public`.
+    /// Whether any watch has this pattern. Several watches can have the same pattern, because a client can spell it in
+    /// different ways, such as with an empty namespace or with `public`.
     pub(crate) fn watches(&self, pattern: &N::Pattern) -> bool {
         self.watches.values().any(|watch| watch.pattern == *pattern)
     }
@@ -153,7 +155,7 @@ impl<N: Watchable> Watches<N> {
         }
     }
 
-    /// Prepares for a new stream: messages in flight on the old one are sent again.
+    /// Prepares for a new gRPC stream. Messages that were in flight on the old stream will be sent again.
     pub(crate) fn restart(&mut self) {
         for watch in self.watches.values_mut() {
             watch.attempts = 0;

@@ -1,4 +1,4 @@
-//! Request types of Nacos's gRPC API, with the operations that serve them and their response types.
+//! Request types of Nacos's gRPC API. Maps each request type to its operation and its response type.
 
 use crate::{
     Payload,
@@ -67,7 +67,7 @@ const TYPES: &[(&str, Handler)] = &[
     ("ServerReloadRequest", ServersOnly),
 ];
 
-/// All gRPC request types that this edge serves. Source of the compatibility table.
+/// All gRPC request types that this edge serves. Tests compare this list with `apis.txt`, and the request metrics use it.
 pub fn grpc_api() -> impl Iterator<Item = &'static str> {
     let served = TYPES.iter().filter(|(_, handler)| matches!(handler, Served(..)));
     served.map(|(name, _)| *name).chain(["ServerCheckRequest", "ConnectionSetupRequest"])
@@ -113,7 +113,8 @@ pub(crate) struct Route {
 /// Finds the operation of a request. `readable` is an error if the body was not valid JSON.
 ///
 /// # Errors
-/// In this order, as in Nacos: the type is unknown, the type is only for servers, or the connection has no setup yet.
+/// If the type is unknown, if only servers may send the type, or if the client has not completed its connection setup. These
+/// conditions are checked in this order, as in Nacos.
 pub(crate) fn route(
     payload: &Payload,
     readable: Result<(), JsonError>,

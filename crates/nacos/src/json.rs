@@ -33,9 +33,9 @@ pub(crate) fn read_polymorphic<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, J
     read(&serde_json::to_vec(&fields).expect("the keys are strings"))
 }
 
-/// Nesting depth of valid JSON. If there are at most `JSON_DEPTH_MAX` opening brackets, returns their number instead, which
-/// is an upper bound and faster to compute. For invalid JSON the result has no meaning, but the parser rejects such input
-/// anyway.
+/// Returns the nesting depth of valid JSON. If the text has at most `JSON_DEPTH_MAX` opening brackets, the number of these
+/// brackets is returned instead. That number is an upper bound of the depth and is faster to compute. For invalid JSON the
+/// result has no meaning, but the parser rejects such input anyway.
 fn depth(bytes: &[u8]) -> usize {
     let opening = bytes.iter().filter(|byte| matches!(byte, b'{' | b'[')).count();
     if opening <= JSON_DEPTH_MAX {
@@ -108,8 +108,8 @@ pub(crate) fn texts<'de, D: Deserializer<'de>>(
     Ok(texts)
 }
 
-/// Converts a value to a string; `None` for null. Numbers keep their spelling, because the version `1.10` is not
-/// `1.1`.
+/// Converts a value to a string; `None` for null. A number keeps its original text, so that a version number such as `1.10`
+/// does not become `1.1`.
 fn scalar(value: &RawValue) -> Result<Option<String>, JsonError> {
     match value.get().as_bytes().first() {
         Some(b'"') => serde_json::from_str(value.get())

@@ -24,9 +24,10 @@
 //!           ⇅ Attempt, Verify, Attempted   ⇅ Fresh           ⇅ Naming, Config, Access, Lock, …
 //! ```
 //!
-//! Each operation has its own file, which parses, runs and answers it for both protocols. `routes` maps verbs and paths to
-//! operations, `grpc` maps message types. Access rights depend on the parsed operation, never on the path; a route can
-//! restrict its operation further, to writers or to administrators (`restricted`).
+//! Each operation has its own file, which parses, runs and answers the request for both protocols. `routes` maps HTTP methods
+//! and paths to operations, and `grpc` maps message types to operations. The required permission depends on the parsed
+//! operation, never on the path. As the only exception, a route can restrict its operation to users with write permission or
+//! to administrators (`restricted`).
 //!
 //! # Lost messages
 //!
@@ -34,14 +35,15 @@
 //!   dropped.
 //! * Push of a service list: if the client does not confirm the push within 5 s, the newest view is sent 1 s later. This
 //!   repeats as long as the connection exists.
-//! * Notification of a config change: repeated after 3 s plus 2 s per attempt, at most five attempts. Then the client
-//!   finds the change in its own periodic comparison.
-//! * Message of a fuzzy watch: after 3 s times the number of the attempt, the unconfirmed changes are sent again, in at most
-//!   five attempts. Then the client finds the changes in its own periodic comparison.
-//! * UDP push ([`UdpSession`]) or its confirmation: repeated once after 10 s. Then the client finds the change at its
-//!   next poll.
-//! * A client that lost power never closes its connection: after 20 s of silence it gets a detection request, and 5 s
-//!   later its connection is closed.
+//! * Notification of a config change: if the client does not confirm it within 3 s, it is repeated after a delay of 2 s per
+//!   attempt made. After five attempts, the client is left to find the change in its own periodic comparison.
+//! * Message of a fuzzy watch: if the client does not confirm it in time, the changes are sent again. The timeout is 3 s and
+//!   grows by 3 s with each attempt. After five attempts, the client is left to find the changes in its own periodic
+//!   comparison.
+//! * UDP push ([`UdpSession`]): if no confirmation arrives within 10 s, the push is repeated once. If the second push is also
+//!   lost, the client finds the change at its next poll.
+//! * A client that lost power never closes its connection. So a client that is silent for 20 s gets a detection request. If
+//!   it does not answer within 5 s, the session closes the connection.
 //! * A request that arrives before the setup of its connection waits up to 300 ms for the setup.
 //!
 //! # Invariants
@@ -56,8 +58,8 @@
 //!
 //! # Left out
 //!
-//! MySQL health checks, and calls for parts of Nacos that Trine does not have, such as JRaft, SQL and AI agents. They
-//! return typed errors with the reason; `apis.txt` lists them.
+//! Trine does not support MySQL health checks, or calls for parts of Nacos that it does not have, such as JRaft, SQL and AI
+//! agents. These requests return an error that states the reason; `apis.txt` lists them.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]

@@ -4,7 +4,7 @@ use base::{Duration, Instant};
 
 /// Time without activity after which the client gets a detection request.
 pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(20);
-/// Time to answer a detection request.
+/// Time that the client has to answer a detection request.
 pub(crate) const DETECTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// Minimum interval between two reports of activity to the node.
 pub(crate) const REPORT_INTERVAL: Duration = Duration::from_secs(1);
@@ -35,7 +35,8 @@ impl Liveness {
         Self { last_seen: now, last_report: None, detection_sent: None, drain_started: None }
     }
 
-    /// Records activity. Returns `true` if the activity should be reported to the node, at most once per `REPORT_INTERVAL`.
+    /// Records activity of the client. Returns `true` if the activity should be reported to the node; this happens at most
+    /// once per `REPORT_INTERVAL`.
     pub(crate) fn record_activity(&mut self, now: Instant) -> bool {
         self.last_seen = now;
         self.detection_sent = None;

@@ -1,5 +1,5 @@
-//! Locks: gRPC `LockOperationRequest`. They are the same locks as in Trine's own API, with the same keys, leases and
-//! fencing tokens.
+//! Serves the gRPC request `LockOperationRequest`. It operates on the same locks as Trine's own API, with the same keys,
+//! leases and fencing tokens.
 //!
 //! Since Nacos 3.3, clients send an owner name. An owner can reenter a lock, renew it and [wait](crate::lock_waits) for it.
 //! If a lock was acquired without an owner name, any client can release it, and its holder cannot reenter it.
@@ -99,7 +99,8 @@ struct Fields<'a> {
 #[serde(rename_all = "camelCase")]
 struct LockResult<'a> {
     success: bool,
-    /// Number of times that the owner holds the lock. The Java SDK renews a lock only if this is 1 after its first `ACQUIRE`.
+    /// Number of times that the owner has acquired the lock without releasing it. The Java SDK renews a lock only if this
+    /// number is 1 in the response to its first `ACQUIRE`.
     reentrant_count: u32,
     /// Position of the owner in the wait queue; -1 if the owner is not queued.
     wait_position: i64,
@@ -219,8 +220,9 @@ impl LockOperation {
         }
     }
 
-    /// Answers `ACQUIRE` for a held lock, and queues the owner if it wants to wait. A client that sent no owner is not
-    /// queued, because a notification must contain the owner. Such clients repeat their request every 2 s.
+    /// Answers `ACQUIRE` for a lock that is already held, and queues the requesting owner if it wants to wait. A client that
+    /// sent no owner name is not queued, because the later `LockNotificationRequest` must contain that name. Such clients
+    /// repeat their request every 2 s.
     fn wait_for(&self, context: &mut Context<'_>, holder: &str) -> Step {
         const HELD: &str = "the lock is held by another owner";
         let (Ok(command), Some(wait_key)) = (&self.command, self.wait_key()) else {
@@ -255,7 +257,7 @@ fn succeed(context: &Context<'_>, reentrant_count: u32, token: Option<lock::Toke
     Step::Respond(context.transport.ok(Fields { result: true, lock_result, fencing_token }))
 }
 
-/// Response to a valid request that the state of the lock does not allow.
+/// Response to a valid request that fails because of the lock's state, for example because another owner holds the lock.
 fn deny(context: &Context<'_>, reason: &str, position: Option<usize>) -> Step {
     let lock_result = Some(LockResult {
         success: false,

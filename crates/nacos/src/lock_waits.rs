@@ -1,4 +1,4 @@
-//! Lock owners on one connection that wait for a lock.
+//! Tracks the pending waits for locks on one connection. Each wait belongs to one owner name.
 //!
 //! A client of Nacos 3.3 does not block in `ACQUIRE` if the lock is held. The client receives a refusal at once, waits for a
 //! `LockNotificationRequest`, and then repeats `ACQUIRE`. Meanwhile, the session waits in the queue of the lock plane on the
@@ -13,10 +13,11 @@ use std::{collections::BTreeMap, sync::Arc};
 
 /// Maximum number of lock owners that can wait on one connection. Further requests to wait are refused.
 pub const LOCK_WAITS_MAX: usize = 1_024;
-/// Interval at which a notification is repeated until the client reacts. Repeating is needed because the Java SDK confirms
-/// but ignores a notification that arrives before its thread waits. That thread would then wait for a minute.
+/// Interval at which a notification is repeated until the client reacts. Repeating is needed because a notification can
+/// arrive before the thread in the Java SDK has started to wait. The SDK then confirms the notification but ignores it, and
+/// the thread would block for a minute.
 const REPEAT_INTERVAL: Duration = Duration::from_millis(500);
-/// Number of times that a notification is sent.
+/// Maximum number of times that a notification is sent.
 const ATTEMPTS: u32 = 20;
 
 /// Key of a lock, and its waiting owner.
@@ -51,7 +52,7 @@ struct Wait {
 #[derive(Debug, Default)]
 pub(crate) struct LockWaits {
     waits: BTreeMap<WaitKey, Wait>,
-    /// Requests for the plane, oldest first.
+    /// Requests that the session has not yet sent to the lock plane, oldest first.
     unsent: Vec<Request>,
 }
 

@@ -7,7 +7,8 @@ use crate::{
 use access::Denial;
 use edge::PasswordVerdict;
 
-/// Error text for every failed authentication, so that it does not reveal which users exist.
+/// Error text for an unknown user, a wrong password and a missing credential. All three use the same text, so that the error
+/// does not reveal which users exist.
 const WRONG_CREDENTIAL: &str = "user not found!";
 
 /// Converts the result of a failed password check to an error.

@@ -37,8 +37,8 @@ impl Requirement {
         Self::Permission { action: Action::Read, resources: vec![resource], consistency }
     }
 
-    /// Requires the permission to write. Stale views suffice, because they are read only for the permission check.
-    /// The write itself is ordered by the plane.
+    /// Requires the permission to write. Stale views suffice, because they are read only for the permission check. The plane
+    /// that executes the write decides its order relative to other writes.
     pub(crate) fn write(resource: Resource) -> Self {
         Self::Permission {
             action: Action::Write,
@@ -56,11 +56,11 @@ pub(crate) struct Context<'a> {
     pub(crate) transport: &'a Transport,
     pub(crate) call: CallId,
     pub(crate) principal: &'a Principal,
-    /// Whether another node has sent the request, to merge the responses of all nodes.
+    /// Whether the request comes from a node that is collecting the responses of all nodes to merge them.
     pub(crate) is_node_read: bool,
     /// Client address reported by a proxy.
     pub(crate) forwarded: Option<IpAddr>,
-    /// Tag sent with this request.
+    /// Value of the request's `Vipserver-Tag` header. It selects gray versions of configs.
     pub(crate) tag: Option<&'a Arc<str>>,
     pub(crate) client: &'a mut Client,
 }
@@ -79,8 +79,9 @@ impl Context<'_> {
         self.client_ip().to_string()
     }
 
-    /// Properties of the client that select which version of a config it receives. Besides the address seen by the server,
-    /// they include the address that the client reports, because all clients behind a gateway connect from the same address.
+    /// Properties of the client that select which version of a config it receives. They include both the address that the
+    /// server sees and the address that the client reports. The reported address is needed because all clients behind a
+    /// gateway connect from the same address.
     pub(crate) fn audience(&self) -> Audience {
         let reported = Some(&self.client.address).filter(|address| !address.is_empty()).cloned();
         let addresses = [Arc::from(self.address())].into_iter().chain(reported).collect();

@@ -48,8 +48,8 @@ pub(crate) enum Envelope {
     Bare,
     /// `{"code":0,"message":"success","data":…}`: v2 and v3.
     Result {
-        /// Whether Nacos binds the parameters of this route to a form object. If so, the error for a missing parameter has a
-        /// different text.
+        /// Whether official Nacos reads the parameters of this route into a Java form object. Such routes use a different
+        /// error text for a missing parameter.
         form: bool,
     },
     /// Only errors get the envelope. The operation builds the whole body of a successful response itself.
@@ -90,7 +90,7 @@ impl Envelope {
         if !wrapped || path.starts_with("/nacos/v2/core/loader/") {
             return Self::Bare;
         }
-        // The client API of v3 reads all parameters as a form, even those of a `GET`.
+        // In v3, Nacos reads all parameters into a form object, even for a `GET`.
         let v3 = path.starts_with("/nacos/v3/");
         let form = v3 || [http::Method::POST, http::Method::PUT].contains(method);
         let bare = OWN_FORMAT_PATHS.contains(&path)
@@ -113,7 +113,7 @@ impl<T> RestResult<T> {
         Self { code: 200, message: None, data }
     }
 
-    /// Envelope of v3, for operations that create it themselves.
+    /// Creates the success envelope of v3, for operations that add the envelope themselves.
     pub(crate) fn success(data: T) -> Self {
         Self { code: 0, message: Some("success"), data }
     }
@@ -191,7 +191,7 @@ pub(crate) fn add_freshness(response: &mut http::Response<Bytes>, freshness: &Fr
 }
 
 /// Adds this node's id and its applied log index to the headers. If a client sends the index with a later read, that read
-/// never returns older data.
+/// returns data that is at least as new as the index.
 pub(crate) fn add_log_index(response: &mut http::Response<Bytes>, freshness: &Freshness) {
     add_header(response, INDEX_HEADER, &freshness.applied.to_string());
     add_header(response, "x-trine-served-by", &freshness.served_by.to_string());
@@ -354,7 +354,7 @@ impl Transport {
     }
 }
 
-/// Result of `envelope_head` for a success. Most responses need it, so it is not formatted each time.
+/// Precomputed result of `envelope_head` for a successful response. It is a constant because most responses need it.
 const SUCCESS_HEAD: &str = r#"{"code":0,"message":"success","data":"#;
 
 /// Start of an envelope, up to its data.

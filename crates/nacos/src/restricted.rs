@@ -1,4 +1,5 @@
-//! Operations with a stricter requirement. The admin API of v3 shows some data to fewer users than v1 and v2 do.
+//! Wrapper that makes an operation require more permissions. It is needed because the admin API of v3 shows some data to
+//! fewer users than v1 and v2 do.
 
 use crate::operation::{Context, Event, Operate, Operation, Requirement, Step};
 use access::{Action, Resource};
@@ -14,7 +15,7 @@ pub(crate) struct Restricted {
 
 impl Restricted {
     pub(crate) fn to_administrators(operation: Operation) -> Operation {
-        // Only administrators have access to the accounts.
+        // Requiring `Resource::Accounts` excludes all other users, because only administrators have access to the accounts.
         Self::tighten(operation, |_, resources| resources.push(Resource::Accounts))
     }
 

@@ -35,7 +35,7 @@ pub fn serves(path: &str) -> bool {
     path == "/nacos" || path.starts_with("/nacos/")
 }
 
-/// Whether request bodies for this path can contain configs. They have a higher size limit.
+/// Whether request bodies for this path can contain configs. Such bodies have a higher size limit.
 #[must_use]
 pub fn accepts_configs(path: &str) -> bool {
     const PATHS: [&str; 9] = [
@@ -60,16 +60,16 @@ enum Handler {
     Served(Parse),
     /// Like `Served`, for a `GET` that has side effects.
     SideEffect(Parse),
-    /// Like `Served`, but skips the parameter filter. The function checks the names itself, for example because they can be
-    /// patterns.
+    /// Like `Served`, but skips the parameter checks of `Form::filter`. The parse function checks the names in the request
+    /// itself, for example because they can be patterns.
     Unfiltered(Parse),
     /// Like `Served`, and the caller must also be an administrator.
     ForAdministrators(Parse),
-    /// Like `Served`, but a read needs the permission to write.
+    /// Like `Served`, but the caller needs write permission even if the operation only reads.
     ForWriters(Parse),
     /// The last part of the path is a value, which this function parses.
     PathValue(fn(&str) -> Result<Operation, ApiError>),
-    /// Like `PathValue`, with parameters.
+    /// Like `PathValue`, but the function also receives the request's parameters.
     PathValueAndForm(fn(&str, &Form) -> Result<Operation, ApiError>),
     /// Nacos has this route, but Trine refuses it with the given reason.
     Refused(&'static str),
@@ -78,7 +78,7 @@ enum Handler {
 /// HTTP method, path without the `/nacos` prefix, and handler.
 type Route = (&'static str, &'static str, Handler);
 
-/// Routes by the start of their paths. The first matching prefix decides.
+/// Route tables, each with the prefix of its paths. The first table whose prefix matches is used.
 const TABLES: [(&str, &[Route]); 9] = [
     ("/v1/", v1::ROUTES),
     ("/v2/", v2::ROUTES),
@@ -97,7 +97,8 @@ fn table_of(below: &str) -> &'static [Route] {
     table.expect("the last prefix is empty").1
 }
 
-/// All verbs and paths that this edge knows, and whether they are served. Source of the compatibility table.
+/// All HTTP methods and paths that this edge knows, and whether they are served. Tests compare this list with `apis.txt`, and
+/// the request metrics use it.
 pub fn http_api() -> impl Iterator<Item = (&'static str, String, bool)> {
     TABLES.into_iter().flat_map(|(_, routes)| routes).map(|(verb, path, handler)| {
         (*verb, format!("/nacos{path}"), !matches!(handler, Handler::Refused(_)))
@@ -119,7 +120,7 @@ fn below_nacos(path: &str) -> &str {
     below.strip_suffix('/').unwrap_or(below)
 }
 
-/// Rejects a body over the limit of its path, in case the server has not checked it.
+/// Rejects a body that exceeds the size limit for its path. This is a safeguard in case the server has not checked the size.
 pub(crate) fn check_size(request: &http::Request<Bytes>, limits: &Limits) -> Result<(), ApiError> {
     let path = request.uri().path();
     let (bytes, bytes_max) = (request.body().len(), limits.of_body(path));
@@ -196,8 +197,8 @@ fn decode_path_value(part: &str) -> String {
     value.unwrap_or_default()
 }
 
-/// Refuses HTTP requests to the registry that the server status set by an operator forbids, such as writes under `READ_ONLY`.
-/// Operator and health paths remain available.
+/// Refuses an HTTP request to the registry if the server status forbids it. An operator sets this status; for example,
+/// `READ_ONLY` forbids writes. The operator and server health endpoints always remain available.
 pub(crate) fn check_status(
     status: Option<ServerStatus>,
     method: &Method,
@@ -231,8 +232,9 @@ pub(crate) fn check_status(
     }
 }
 
-/// Error for a request without a route. Paths under `/v2/` and `/v3/` return 501, because Nacos may support them. Other
-/// paths return the same as in Nacos: 501 under `/v1/ns/`, else 405 for a known path and 404 for an unknown one.
+/// Error for a request without a route. Paths under `/v2/` and `/v3/` return 501, because Nacos may support them. Other paths
+/// get the same status as in Nacos. That is 501 under `/v1/ns/`. Elsewhere it is 405 for a known path with the wrong method,
+/// and 404 for an unknown path.
 fn unknown_route(method: &Method, path: &str, below: &str, known: bool) -> ApiError {
     if below.starts_with("/v2/") || below.starts_with("/v3/") {
         return ApiError::unsupported(format!("not served yet: {method} {path}"));

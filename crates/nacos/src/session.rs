@@ -124,7 +124,8 @@ impl edge::Session for Session {
                 }
             }
             Input::StreamClosed => {
-                // Closes the connection only when its last stream ends, because the stream that ended may have been replaced.
+                // Closes the connection only if no stream remains, because the client may have replaced the ended stream with
+                // a new one.
                 self.client.streams = self.client.streams.saturating_sub(1);
                 if self.client.registered && !self.client.is_streaming() {
                     self.close("the client ended its stream");
@@ -172,7 +173,7 @@ impl edge::Session for Session {
 }
 
 impl Session {
-    /// Takes the events for the metrics that were recorded since the last call. Call this after each step.
+    /// Removes and returns the `Metric` events recorded so far. Call this after each step.
     pub fn noted(&mut self) -> impl Iterator<Item = Metric> + '_ {
         self.noted.drain(..)
     }
@@ -304,7 +305,8 @@ impl Session {
         if grpc::kind(payload) == "ServerCheckRequest" {
             let transport = Transport::Grpc { request_id, response: "ServerCheckResponse" };
             let rendered = match views.state() {
-                // Error 300 makes the SDK try another node or retry later, which is right in both states.
+                // A draining node also answers with the "starting" error (code 300), because this code makes the SDK try
+                // another node or retry later.
                 NodeState::Starting | NodeState::Draining => {
                     transport.error_response(&ApiError::starting(), now.unix_ms)
                 }
@@ -477,7 +479,8 @@ impl Session {
         self.release(id, &call);
     }
 
-    /// Adds response headers. A read gets its freshness; a write gets a log index at which the write is visible.
+    /// Adds Trine's headers to a response. For a read, they report its freshness. For a write, they report a log index at
+    /// which the write is visible.
     fn stamp(
         &mut self,
         now: Now,
@@ -555,7 +558,8 @@ impl Session {
         self.outputs.push_back(Output::Moving);
     }
 
-    /// Addresses of the clients that wait for config changes over HTTP. There can be several behind a proxy.
+    /// Addresses of the clients that have a long poll running on this connection. If the connection comes from a proxy, there
+    /// can be several clients.
     pub fn polling_clients(&self) -> impl Iterator<Item = IpAddr> + '_ {
         self.calls.values().filter_map(|call| call.polling_client(&self.facts))
     }

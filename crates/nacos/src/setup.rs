@@ -11,7 +11,7 @@ use edge::HostPort;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Header and label that contain the tag of a client.
+/// Name of the request header, and of the setup label, in which a client sends its tag.
 pub(crate) const TAG_LABEL: &str = "Vipserver-Tag";
 const APPLICATION_LABEL: &str = "AppName";
 /// Prefix that SDKs add to the labels of the application.
@@ -140,7 +140,7 @@ pub(crate) fn abilities(request: u64) -> Payload {
     internal_request("SetupAckRequest", request, Abilities { ability_table })
 }
 
-/// Request that every working client answers, to detect clients that have disappeared.
+/// Creates the request that checks whether a client is still alive. Every working client answers it.
 pub(crate) fn detection(request: u64) -> Payload {
     internal_request("ClientDetectionRequest", request, Empty {})
 }

@@ -21,8 +21,8 @@ pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Delay between a lost push and the next attempt.
 pub(crate) const RESEND_DELAY: Duration = Duration::from_secs(1);
 
-/// All subscriptions of a connection. Three indexes over the subscriptions `s` make the cost of a step depend on the number
-/// of changes, not on the number of subscriptions:
+/// All subscriptions of a connection. Three indexes make the cost of a step depend on the number of changes, not on the
+/// number of subscriptions. In their definitions, `s` is a subscription:
 ///
 /// * `ready` = { s | s has an unsent view ∧ nothing in flight ∧ no delay }
 /// * `in_flight` = { request → s | s.sent has this request id }
@@ -92,7 +92,8 @@ impl Subscriptions {
         self.in_flight.len()
     }
 
-    /// Processes a confirmation. Returns the notification for the node, and the time since the push was sent.
+    /// Processes a confirmation. Returns the `Output::Acknowledged` for the node, and the time since the push was sent.
+    /// Returns `None` if `request` is not in flight.
     pub(crate) fn acknowledge(&mut self, now: Instant, request: u64) -> Option<(Output, Duration)> {
         let service = self.in_flight.get(&request)?.clone();
         let mut subscription =
@@ -106,7 +107,7 @@ impl Subscriptions {
         Some((Output::Acknowledged { service, version: sent.view.version }, waited))
     }
 
-    /// Prepares for a new stream: pushes in flight on the old one are sent again.
+    /// Prepares for a new gRPC stream. Pushes that were in flight on the old stream will be sent again.
     pub(crate) fn restart(&mut self) {
         self.in_flight.clear();
         self.timers.clear();

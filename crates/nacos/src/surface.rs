@@ -32,7 +32,7 @@ pub enum Input {
         forwarded: Option<IpAddr>,
         request: http::Request<Bytes>,
     },
-    /// A read that a node has sent for its client; exactly one `Output::Http` answers it.
+    /// A read that a node has forwarded on behalf of its client; exactly one `Output::Http` answers it.
     NodeRead { call: CallId, read: NodeRead },
     Unary {
         /// Id for the response; exactly one `Output::Unary` answers it.
@@ -51,7 +51,7 @@ pub enum Input {
     /// Ask the client to reconnect to the node at this address, or to any other node if the address is `None`. The client may
     /// ignore the request.
     Move(Option<HostPort>),
-    /// An event that every edge understands.
+    /// An event that is common to the sessions of all edges.
     Event(SessionEvent),
 }
 
@@ -85,7 +85,7 @@ pub enum Output {
         /// Name and version of the SDK, for lists and metrics, e.g. `Nacos-Rust-Client:0.8.0`.
         agent: Arc<str>,
     },
-    /// The client was active. Sent at most once per second.
+    /// The session received something from the client. This output occurs at most once per second.
     Activity,
     /// The client was asked to connect to another node.
     Moving,

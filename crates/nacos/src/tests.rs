@@ -4,10 +4,14 @@
 //! without a known address for clients.
 //!
 //! Commands: `http METHOD TARGET [header=value …] [| body]`, `unary TYPE JSON`, `stream TYPE JSON`, `open`, `closed`,
-//! `drop CALL`, `answer ID WHAT`, `push …`, `notify …`, `exists KEY`, `gone KEY`, `wait MS` (followed by a wake),
-//! `drain`. Further commands set the content of the views: `service …`, `config …`, `gray RULE …` (`beta:ADDRESSES`,
-//! `tag:TAG` or `labels:NAME/PRIORITY/EXPRESSION`, then as `config`), `state …`, `user …`, `namespace ID`.
-//! `node-read USER TARGET` is a read that another node passes on. A `#` starts a comment.
+//! `drop CALL`, `answer ID WHAT`, `push …`, `notify …`, `exists KEY`, `gone KEY`, `wait MS` (advances the clock and wakes the
+//! session), `drain`.
+//!
+//! Further commands set the content of the views: `service …`, `config …`, `gray RULE …`, `state …`, `user …`,
+//! `namespace ID`. `RULE` is `beta:ADDRESSES`, `tag:TAG` or `labels:NAME/PRIORITY/EXPRESSION`; the arguments after it are the
+//! same as for `config`.
+//!
+//! `node-read USER TARGET` is a read that another node has forwarded. A line that starts with `#` is a comment.
 
 mod ai;
 mod apis;

@@ -1,10 +1,12 @@
 //! Pushes to 1.x clients by UDP. Each node has one `UdpSession`.
 //!
-//! Such a client polls its service lists over HTTP every 10 s, and each poll contains the UDP port on which the
-//! client listens. Each pair of IP address and port is one subscriber, with its own connection to the registry.
-//! Datagrams can get lost. The poll guarantees delivery; the push only makes it faster:
+//! Such a client polls its service lists over HTTP every 10 s, and each poll contains the UDP port on which the client
+//! listens. Each pair of IP address and port is one subscriber. UDP has no connections, so this session opens a virtual
+//! connection to the registry for each subscriber. Datagrams can get lost. The poll guarantees that a change is delivered;
+//! the push only makes the delivery faster:
 //!
-//! * An unconfirmed push is repeated once after 10 s. If there is a newer view, that view is sent instead, already after 1 s.
+//! * An unconfirmed push is repeated once after 10 s. If a newer view is waiting, the timeout is only 1 s, and the newer view
+//!   is sent instead.
 //! * A subscription ends if no poll renews it for 30 s. The end of the last subscription also ends the subscriber's
 //!   connection.
 //! * A confirmation only counts if it comes from the address that the push was sent to, and contains the timestamp of that
@@ -40,7 +42,7 @@ pub const SUBSCRIPTIONS_PER_SUBSCRIBER_MAX: usize = 1_000;
 const SUBSCRIPTION_TTL: Duration = Duration::from_secs(30);
 /// Time after which an unconfirmed push is repeated.
 const ACK_TIMEOUT: Duration = Duration::from_secs(10);
-/// Time that a newer view waits for the confirmation of the previous push. After this time, the newer view is sent anyway.
+/// Maximum time that an unconfirmed push holds back a newer view. After this time, the newer view is sent anyway.
 const REPLACE_DELAY: Duration = Duration::from_secs(1);
 /// Maximum number of times that the same view is sent.
 const SENDS_MAX: u32 = 2;
@@ -83,7 +85,7 @@ pub enum UdpInput {
 
 #[derive(Debug)]
 pub enum UdpOutput {
-    /// The connection of a new subscriber begins.
+    /// Opens the virtual connection that represents a new subscriber in the registry.
     Open(ConnectionId),
     /// Request to the registry; exactly one `UdpInput::Answer` follows.
     Ask {
@@ -99,7 +101,7 @@ pub enum UdpOutput {
         /// Version of the view that the subscriber has.
         version: u64,
     },
-    /// The connection of a subscriber ended.
+    /// Closes the virtual connection of a subscriber, because its last subscription has ended.
     Close { connection: ConnectionId, reason: &'static str },
     /// Send this datagram.
     Datagram { to: SocketAddr, bytes: Bytes },
@@ -118,7 +120,8 @@ pub struct UdpSession {
     pending_requests: BTreeMap<(ConnectionId, RequestId), ServiceKey>,
     last_request_id: RequestId,
     last_stamp_ms: u64,
-    /// Most recently encoded push. Subscribers of the same service are processed one after another, so they can reuse it.
+    /// Most recently encoded push. Subscribers of the same service are processed one after another, so the encoded bytes can
+    /// be reused for the next subscriber.
     last_encoded: Option<EncodedPush>,
     outputs: VecDeque<UdpOutput>,
 }
@@ -173,7 +176,7 @@ impl UdpSession {
         self.subscribers.keys().map(|address| address.ip().to_canonical())
     }
 
-    /// Creates a session for at most this many subscribers.
+    /// Creates a session that accepts at most `subscribers_max` subscribers.
     #[must_use]
     pub fn new(subscribers_max: usize) -> Self {
         Self {
@@ -192,7 +195,8 @@ impl UdpSession {
         }
     }
 
-    /// Number of subscriptions rejected at a limit since the start. Their clients only poll.
+    /// Number of subscriptions that were rejected because a limit was reached. The affected clients get no pushes for these
+    /// subscriptions and must rely on polling.
     #[must_use]
     pub fn refused_count(&self) -> u64 {
         self.refused_count
@@ -416,8 +420,8 @@ impl UdpSession {
             push.clusters == key.2 && push.view.key == view.key && push.view.version == view.version
         });
         let push = cached.unwrap_or_else(|| {
-            // The stamp is in nanoseconds, but always a whole number of milliseconds. JavaScript clients would round other
-            // values and so confirm a different stamp.
+            // The timestamp is in nanoseconds, but is always a whole number of milliseconds. A JavaScript client would round
+            // a more precise value, and its confirmation would then contain a different timestamp.
             self.last_stamp_ms = now.unix_ms.max(self.last_stamp_ms + 1);
             let stamp = self.last_stamp_ms.saturating_mul(1_000_000);
             let bytes = datagram::push(views, &view, &key.2, stamp);

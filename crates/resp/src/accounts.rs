@@ -1,7 +1,7 @@
 //! Logins and rights of Redis clients.
 //!
-//! The store's thread never hashes a password. It sends an [`AccountRequest`] to the node, where a session of this edge
-//! checks the password. Another session sends users and permissions to the store whenever they change.
+//! The store's thread never hashes a password. It sends an [`AccountRequest`] to the node, where a `LoginSession` checks
+//! the password. A second `LoginSession` sends users and permissions to the store whenever they change.
 
 use access::Denied;
 use base::{Instant, Now, RequestId};
@@ -41,7 +41,8 @@ pub enum AccountReply {
     Right(Arc<str>),
     /// The user is unknown or the password is wrong.
     Wrong,
-    /// The node is starting and has not loaded the users yet. The client receives `LOADING`, after which Redis libraries retry.
+    /// The node is starting and has not loaded the users yet. The client receives the error `LOADING`, which makes Redis
+    /// client libraries retry.
     Starting,
     /// The node cannot check the password now.
     Unavailable(String),
@@ -64,7 +65,7 @@ pub(crate) fn rights(view: &access::View, user: &str) -> Option<Arc<Rights>> {
 /// Input of a [`LoginSession`].
 #[derive(Clone, Debug)]
 pub enum LoginInput {
-    /// An event that every edge understands.
+    /// An event that the node can send to any session, whatever its client protocol.
     Event(SessionEvent),
     /// Check a password. Each session checks only one password.
     Check(AccountRequest),
@@ -88,7 +89,7 @@ pub enum LoginOutput {
         /// The request.
         request: Box<Request>,
     },
-    /// Result of the check.
+    /// Result of the password check, with the connection that wants to log in.
     Reply(ClientId, AccountReply),
     /// Subscribes this session to `SessionEvent::AccessChanged`. The event is sent once immediately, and then after
     /// each change of users or permissions.

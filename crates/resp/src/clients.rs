@@ -34,7 +34,7 @@ pub struct Clients {
     output: Vec<u8>,
     /// Ranges of `output`, each with the client that receives these bytes. An empty range means: close the connection.
     replies: VecDeque<(ClientId, Range<usize>)>,
-    /// Connections whose next commands wait until earlier replies are sent.
+    /// Connections whose next commands are delayed until their earlier replies are sent.
     paused: BTreeSet<ClientId>,
 }
 
@@ -53,8 +53,8 @@ impl Clients {
         }
     }
 
-    /// Creates an empty store that replaces this store after a panic. The new store reuses no client id, so a late
-    /// reply to a login of an old connection cannot reach a new connection.
+    /// Creates an empty store that replaces this store after a panic. The new store reuses no client id. So a late login
+    /// reply for an old connection cannot reach a new connection.
     #[must_use]
     pub fn successor(&self, now: Now, rng: Rng, facts: Facts) -> Self {
         let mut next = Self::new(now, rng, facts);
@@ -93,7 +93,7 @@ impl Clients {
         self.paused.remove(&client);
         let runs_script = self.server.scripts.client() == Some(client);
         if runs_script && let Some(Some(session)) = self.server.sessions.get_mut(&client) {
-            // The session is kept until its script ends, because stopping the script could leave its changes half done.
+            // Keeps the session until its script ends, because stopping the script could leave the script's changes half done.
             return session.is_disconnected = true;
         }
         if let Some(mut session) = self.server.sessions.remove(&client).flatten() {
@@ -207,7 +207,7 @@ impl Clients {
         self.server.timing.clock = Some(Box::new(clock));
     }
 
-    /// Sets the function that `INFO` calls to show the usage of resources.
+    /// Sets the function that `INFO` calls to read the resource usage, such as CPU time and memory.
     pub fn measure_usage(&mut self, read: impl Fn() -> ResourceUsage + 'static) {
         self.server.read_usage = Box::new(read);
     }
@@ -228,12 +228,12 @@ impl Clients {
         self.server.timing.longest_turn = self.longest_turn().max(cpu);
     }
 
-    /// Next line that a script has written to the log.
+    /// Takes the next line that a script has logged with `redis.log`.
     pub fn take_log_line(&mut self) -> Option<(LogLevel, String)> {
         self.server.log.pop_front()
     }
 
-    /// Whether the thread should leave new input in the sockets, because a script must end first.
+    /// Whether the thread should stop reading from client sockets, because the running script must end first.
     #[must_use]
     pub fn must_not_receive(&self) -> bool {
         self.server.scripts.blocks_silently()
@@ -312,8 +312,8 @@ impl Clients {
         }
     }
 
-    /// Connections whose next commands wait until [`Self::resume`]. A connection is paused by [`Self::pause`], or
-    /// automatically if its requests or replies in one turn are too large.
+    /// Connections whose next commands are delayed until [`Self::resume`] is called. [`Self::pause`] pauses a connection. A
+    /// connection is also paused automatically if its requests or replies in one turn are too large.
     pub fn paused(&self) -> impl Iterator<Item = ClientId> {
         self.paused.iter().copied()
     }
@@ -328,8 +328,8 @@ impl Clients {
     pub fn resume(&mut self, client: ClientId) {
         if self.paused.remove(&client) {
             self.step(client, |session, server, scratch, output| {
-                // Clears only `Waits::Output`. A partial request may have been completed during the pause, and its
-                // command may now be waiting for a different event.
+                // Clears `waits` only if it is `Waits::Output`. During the pause, the rest of a partial request may have
+                // arrived. That command may have started and may now be waiting for a different event.
                 if session.waits == Some(Waits::Output) {
                     session.waits = None;
                 }
@@ -405,8 +405,7 @@ impl Clients {
         self.replies.extend(clients.iter().map(|client| (*client, 0..0)));
     }
 
-    /// Runs a function on a session. Until the function returns, the entry of the session in `server.sessions` is
-    /// `None`.
+    /// Calls `step` with the session of `client`. During the call, the session's entry in `server.sessions` is `None`.
     pub(crate) fn step(
         &mut self,
         client: ClientId,
@@ -454,7 +453,8 @@ impl Clients {
         }
         while let Some((client, reply)) = self.server.store.take_reply() {
             self.step(client, |session, server, scratch, output| {
-                // The reply of a blocking command such as `BLPOP` can confirm a write, so it needs the write lease.
+                // Records the client as a writer, so that the reply is sent only if the write lease is still valid.
+                // The reply to a blocking command such as `BLPOP` can confirm a write.
                 if let Some(member) = &mut server.cluster
                     && member.view.map.has_slots()
                     && !reply.starts_with(b"-")
@@ -468,8 +468,8 @@ impl Clients {
             });
         }
         for client in mem::take(&mut self.server.killed) {
-            // Ends the session now, because a killed subscriber or blocked client must receive nothing until its socket
-            // is closed.
+            // Ends the session now instead of when its socket is closed. Otherwise, a killed subscriber or blocked client
+            // could still receive data in between.
             self.step(client, |session, server, _, _| {
                 if session.is_closing() {
                     session.end(server);
@@ -539,7 +539,7 @@ fn write_invalidation(
     session: &Session,
     output: &mut Vec<u8>,
 ) {
-    // Leaves out keys that the user may not read, because a tracked prefix can match such keys, too.
+    // Leaves out keys that the user may not read. A prefix that the client tracks can match such keys.
     let is_readable = |key: &&[u8]| session.caller.rights.allow(key, Use::READ);
     let keys: Option<Vec<&[u8]>> =
         keys.as_ref().map(|keys| keys.iter().map(|key| &**key).filter(is_readable).collect());
@@ -620,7 +620,7 @@ mod tests {
         assert_eq!((hot.0, &*hot.1[0].key), (1, &b"a"[..]), "the first command is sampled");
     }
 
-    /// The node may still be checking a password for a connection of the store that has panicked.
+    /// After a panic of the store, the node may still be checking a password for one of the store's old connections.
     #[test]
     fn late_login_does_not_reach_the_next_store() {
         let mut clients = clients(true);

@@ -11,7 +11,7 @@ const CODE_BYTES_MAX: usize = 32;
 pub(crate) struct ErrorCounts {
     pub total: u64,
     pub by_code: BTreeMap<String, u64>,
-    /// The last error reply to a call of the running script, or empty. It is not counted yet.
+    /// The latest error reply to a command that the running script has called, or empty. This error is not counted yet.
     script_error: Vec<u8>,
 }
 
@@ -24,7 +24,8 @@ impl ErrorCounts {
         }
     }
 
-    /// Counts the reply to a call of a script if it is an error. The last error is counted only when the script ends.
+    /// Counts the reply to a command that a script has called, if the reply is an error. The latest error is held back in
+    /// `script_error` until the next error or the end of the script.
     pub fn observe_script_call(&mut self, reply: &[u8]) {
         if reply.first() == Some(&b'-') {
             let earlier = std::mem::replace(&mut self.script_error, reply.to_vec());
@@ -32,7 +33,8 @@ impl ErrorCounts {
         }
     }
 
-    /// Counts the last error of a script's calls, unless `result` passes it on to the client, where it is counted.
+    /// Counts the error in `script_error` when a script ends. Skips the error if the script's `result` passes it on to the
+    /// client, because the reply to the client is counted anyway.
     pub fn end_script(&mut self, result: &[u8]) {
         let error = std::mem::take(&mut self.script_error);
         if !result.starts_with(error.trim_ascii_end()) {

@@ -15,12 +15,13 @@ use cache::{
 /// requests can be prefetched into the CPU cache together.
 const BATCH_MAX: usize = 32;
 
-/// Maximum bytes of requests that one client can run in a turn. The same limit applies to its replies. If a limit is
-/// exceeded, the client's next commands wait until its replies are sent. So a long pipeline needs little memory and
-/// does not delay other clients.
+/// Maximum total size of the requests that one client can run in a turn. The same limit applies to the client's replies. If
+/// either limit is exceeded, the client's next commands are delayed until its replies are sent. So a long pipeline needs
+/// little memory and does not delay other clients.
 const TURN_BYTES: usize = 1024 * 1024;
 
-/// Maximum size of the input that is kept while a command waits. A client that sends more is disconnected.
+/// Maximum size of the input that is buffered for a client while one of its commands is blocked. A client that sends more
+/// is disconnected.
 const HELD_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Like `HELD_BYTES_MAX`, for clients that have not logged in.
 const HELD_BYTES_ANONYMOUS_MAX: usize = 1024 * 1024;
@@ -31,7 +32,7 @@ struct Pending {
     command: Option<&'static Command>,
     /// Index in `Scratch::spans` just after the last argument of this request.
     end: usize,
-    /// Offset in the input of the batch at which this request ends.
+    /// Byte offset of the end of this request, from the start of the batch's input.
     bytes: usize,
     at: KeyLocation,
 }
@@ -49,7 +50,7 @@ pub(crate) struct Scratch {
 pub(crate) enum Unhandled {
     /// The beginning of a request whose remaining bytes have not arrived yet.
     Partial { bytes: Vec<u8>, spans: Vec<Span>, progress: Progress },
-    /// Requests that must wait for an earlier command. The first `handled` bytes are not needed any more.
+    /// Requests that must wait for an earlier command. The first `handled` bytes belong to requests that have already run.
     Held { bytes: Vec<u8>, handled: usize },
 }
 
@@ -81,7 +82,7 @@ impl Session {
                 self.hold(bytes, handled);
             }
             Some(Unhandled::Partial { mut bytes, spans, progress }) => {
-                // The buffer grows with the received bytes, not with the announced length.
+                // Grows the buffer only by the received bytes. The length that the request announces is not allocated in advance.
                 bytes.extend_from_slice(input);
                 self.receive_rest(bytes, spans, progress, server, scratch, output);
             }
@@ -113,7 +114,7 @@ impl Session {
             Ok(Parsed::Request(end)) => {
                 let args = Arguments::new(&bytes, &spans);
                 if self.must_wait(server) || self.begins_pause(args, server) {
-                    // The limit `HELD_BYTES_MAX` does not apply here, because a single request may be longer.
+                    // Holds the request back without checking `HELD_BYTES_MAX`, because a single request may exceed that limit.
                     self.unhandled = Some(Box::new(Unhandled::Held { bytes, handled: 0 }));
                     return;
                 }
@@ -138,7 +139,7 @@ impl Session {
             return;
         }
         // Drops the handled bytes only if they are more than half of the buffer, because dropping them copies the rest.
-        // So the total cost of copying stays proportional to the input.
+        // This rule keeps the total cost of copying proportional to the size of the input.
         if handled > bytes.len() / 2 {
             bytes = bytes[handled..].to_vec();
             handled = 0;

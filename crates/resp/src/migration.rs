@@ -40,7 +40,7 @@ pub struct MigrationRequest {
 /// Replies of the other store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MigrationResult {
-    /// The text of each reply in order, `Err` for an error.
+    /// The text of each reply, in the order of the commands. An error reply is an `Err`.
     pub replies: Vec<Result<String, String>>,
     /// Reason why some replies are missing, such as a timeout. `None` if all replies have arrived.
     pub failure: Option<String>,
@@ -205,8 +205,8 @@ impl Clients {
     /// Ends `MIGRATE`: deletes the keys that the other store has confirmed, and answers the client.
     pub fn end_migration(&mut self, result: MigrationResult) {
         if self.is_running_script() {
-            // The deletion waits for the running script, because a script that only reads must see the same keys until
-            // its end.
+            // Defers the deletion until the running script has ended. A read-only script can run during `MIGRATE`, and it
+            // must see the same keys from start to end.
             self.server.migration_result = Some(result);
             return;
         }
@@ -219,9 +219,9 @@ impl Clients {
             for (key, _) in keys.iter().zip(confirmed).filter(|(_, reply)| reply.is_ok()) {
                 self.server.run_internally(&[b"unlink", key]);
             }
-            // `serve_waiting` is called because it also marks the log records of the deletions as complete. Only
-            // complete records are passed to the append-only file and the replicas, so the deletions would otherwise
-            // not be passed on in this turn.
+            // Calls `serve_waiting` because it also marks the log records of the deletions as complete. Only complete
+            // records are passed to the append-only file and the replicas. Without this call, the deletions would not be
+            // passed on in this turn.
             self.server.store.serve_waiting();
         }
         self.server.set_pause(PauseSource::Migration, None);

@@ -36,7 +36,7 @@ pub(crate) enum PauseSource {
     Client,
     /// A manual failover in the cluster, during which the primary pauses writes.
     Failover,
-    /// `MIGRATE`, until the other store has the keys.
+    /// A running `MIGRATE`, which pauses writes until the target store has the keys.
     Migration,
 }
 

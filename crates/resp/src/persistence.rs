@@ -12,7 +12,8 @@ use std::{collections::VecDeque, sync::Arc};
 pub enum SaveRequest {
     /// All keys in one file, for `SAVE` and `BGSAVE`.
     Dump,
-    /// A new base file of the append-only log, for `BGREWRITEAOF`. It contains all keys; the log then adds later changes.
+    /// A new base file of the append-only log, for `BGREWRITEAOF`. The base file contains all keys, and the log contains
+    /// the changes made after it.
     Base,
 }
 
@@ -50,7 +51,7 @@ pub struct FilesStatus {
     pub base: SaveStatus,
 }
 
-/// The last task that writes a file with all keys.
+/// The most recently started save task of one `SaveRequest` type.
 #[derive(Clone, Copy, Debug, Default)]
 struct SaveTask {
     /// Number of the task, counted from 1 for each `SaveRequest` type. Only one task of a type runs at a time, so this
@@ -96,7 +97,7 @@ impl Persistence {
         (task.number > status.ended).then_some(task.started)
     }
 
-    /// Whether a file is being written, or will be after this turn.
+    /// Whether a file of this type is being written, or has been requested and will be started after this turn.
     pub fn is_saving(&self, request: SaveRequest) -> bool {
         self.started(request).is_some() || self.requests.contains(&request)
     }
@@ -106,7 +107,7 @@ impl Persistence {
         self.loading.is_some() || self.status.error.is_some()
     }
 
-    /// State for operators.
+    /// Summarizes the state of the store's files for operators.
     pub fn disk(&self) -> CacheDisk {
         match self.sync {
             None => CacheDisk::Off,

@@ -22,7 +22,7 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum number of lines that scripts can write to the log in one turn. Further lines are dropped.
+/// Maximum number of lines that scripts can log with `redis.log` in one turn. Further lines are dropped.
 const LOG_LINES_MAX: usize = 100;
 /// Time within which a client must log in. If the time runs out during the check of the client's password, the timer restarts.
 pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -105,7 +105,7 @@ pub(crate) struct Server {
     pub has_pause_ended: bool,
     /// The running `MIGRATE`.
     pub migration: Option<Migration>,
-    /// Request with the keys of the running `MIGRATE`, until `Clients::take_migration` takes it for sending.
+    /// Request with the keys of the running `MIGRATE`. It stays here until `Clients::take_migration` takes it for sending.
     pub migration_request: Option<MigrationRequest>,
     /// Result of a migration that has ended while a script was running.
     pub migration_result: Option<MigrationResult>,
@@ -151,7 +151,7 @@ impl Server {
         (self.read_usage)()
     }
 
-    /// Whether some commands are refused. Checked for every command.
+    /// Whether the store is in a state in which it may refuse commands. This quick check runs for every command.
     pub fn refuses_commands(&self) -> bool {
         self.persistence.refuses_commands()
             || self.replication.link.is_some()

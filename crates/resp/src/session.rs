@@ -77,7 +77,7 @@ pub(crate) enum Asking {
     #[default]
     No,
     Next,
-    /// The current command, including all commands that its script calls.
+    /// `ASKING` applies to the current command, including all commands that its script calls.
     Present,
 }
 
@@ -295,7 +295,7 @@ impl Session {
         Ok(())
     }
 
-    /// Marks the transaction as failed because of a refused command, and returns the error for the client.
+    /// Handles a refused command: marks the open transaction as failed, if there is one, and returns the error for the client.
     fn reject(
         &mut self,
         args: Arguments<'_>,
@@ -324,7 +324,8 @@ impl Session {
         }
     }
 
-    /// Runs a command of the connection or of the store, measures it, and appends its reply or error to `output`.
+    /// Runs a command, whether this crate or the store implements it. Measures its duration, and appends its reply or error
+    /// to `output`.
     pub fn execute(
         &mut self,
         command: &'static Command,
@@ -454,7 +455,7 @@ impl Session {
         Ok(())
     }
 
-    /// Removes the reply that begins at `start`, if the client has switched it off with `CLIENT REPLY`.
+    /// Removes the reply that begins at `start`, if the client has switched replies off with `CLIENT REPLY`.
     fn suppress(&mut self, start: usize, output: &mut Vec<u8>) {
         match self.replies {
             Replies::On => return,
@@ -468,7 +469,7 @@ impl Session {
         }
     }
 
-    /// Whether the connection has held-back requests and no longer waits, so that they can be handled now.
+    /// Whether the connection has held-back requests that can run now, because the connection is no longer blocked.
     pub fn holds_input(&self) -> bool {
         !self.is_waiting() && matches!(self.unhandled.as_deref(), Some(Unhandled::Held { .. }))
     }

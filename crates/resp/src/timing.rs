@@ -148,7 +148,7 @@ impl Timing {
         self.commands[command.number].rejected += 1;
     }
 
-    /// Counts a call that has begun, if its encoded reply is an error.
+    /// If `reply` is an error, counts the call as failed or rejected. `begin` must already have counted the call.
     #[inline]
     pub fn observe(&mut self, command: &Command, arguments: usize, reply: &[u8]) {
         if reply.first() == Some(&b'-') {
@@ -158,7 +158,8 @@ impl Timing {
 
     #[cold]
     fn count_error(&mut self, command: &Command, arguments: usize, reply: &[u8]) {
-        // The store checks arity, rights and memory within the call. Redis checks them before it, and counts no call.
+        // Moves a call from `calls` to `rejected` if it failed the check of arity, rights or memory, to match Redis. Redis
+        // runs these checks before it counts a call, but the store runs them after `begin` has counted the call.
         let is_refused = reply.starts_with(b"-NOPERM") || reply.starts_with(b"-OOM");
         let statistics = &mut self.commands[command.number];
         if command.is_built() && (is_refused || !command.accepts(arguments)) {
@@ -248,7 +249,7 @@ impl Timing {
     }
 }
 
-/// Shortens a command for the slow log. Notes in the entry say how much was left out.
+/// Shortens a command for the slow log. Adds notes to the result that say how many arguments or bytes were left out.
 fn shorten(args: Arguments<'_>) -> Vec<Vec<u8>> {
     let more = args.len().saturating_sub(SHOWN_ARGUMENTS);
     let shown = args.len().min(SHOWN_ARGUMENTS - usize::from(more > 0));

@@ -12,7 +12,7 @@ use std::{
 
 /// Maximum number of remembered keys, unless a client sets `tracking-table-max-keys`.
 const KEYS_MAX: usize = 1_000_000;
-/// Limits the table to `keys_max` times this number of pairs of key and client.
+/// The tracking table holds at most `keys_max * CLIENTS_PER_KEY` (key, client) pairs.
 const CLIENTS_PER_KEY: usize = 8;
 /// Maximum number of keys that one call of `enforce_limit` removes from the tracking table.
 const FORGOTTEN_MAX: usize = 1000;
@@ -37,12 +37,13 @@ pub(crate) struct TrackingOptions {
     pub mode: Mode,
     /// Whether invalidations for the client's own changes are skipped (`NOLOOP`).
     pub skips_own: bool,
-    /// Client that receives the messages instead of this client.
+    /// Client that receives the invalidations instead of this client (`REDIRECT`).
     pub redirect: Option<ClientId>,
     /// Whether the client in `redirect` has disconnected.
     pub is_redirect_broken: bool,
     pub prefixes: BTreeSet<Box<[u8]>>,
-    /// Whether the client has sent `CLIENT CACHING`, which reverses the default of its mode for the next command.
+    /// Whether the client has sent `CLIENT CACHING`. If so, the reads of the next command are remembered in `OptIn` mode,
+    /// and are not remembered in `OptOut` mode.
     pub has_exception: bool,
 }
 
@@ -72,7 +73,8 @@ pub(crate) struct Invalidation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Receiver {
     skips_own: bool,
-    /// Whether the client is in broadcast mode. Keys that the client read before it chose this mode cause no messages.
+    /// Whether the client is in broadcast mode. If so, its entries in `Tracking::readers` from an earlier mode cause no
+    /// invalidations.
     is_broadcast: bool,
 }
 
@@ -106,7 +108,7 @@ impl Default for Tracking {
 }
 
 impl Tracking {
-    /// Numbers for `INFO`: clients, keys, pairs of key and client, and prefixes.
+    /// Returns the numbers of clients, keys, (key, client) pairs and prefixes, in this order, for `INFO`.
     pub fn counts(&self) -> [usize; 4] {
         [self.clients.len(), self.readers.len(), self.items, self.prefixes.len()]
     }

@@ -22,7 +22,7 @@ struct Store {
 
 impl Store {
     fn start(number: usize) -> Self {
-        // The first store owns the slots 0 to 9999, the second one those up to 16000, and nobody owns the rest.
+        // The first store owns the slots 0 to 9999, and the second store the slots 10000 to 16000. The other slots have no owner.
         let line = |other: usize, slots: &str| {
             let myself = if other == number { "myself," } else { "" };
             let port = other + 1;
@@ -49,7 +49,7 @@ impl Store {
 /// The two stores, and the connections between them.
 struct Cluster {
     stores: [Store; 2],
-    /// The other end of each connection, by store and connection.
+    /// Maps a store's index and its id for a connection to the id that the other store uses for the same connection.
     links: BTreeMap<(usize, LinkId), LinkId>,
     now: Now,
 }
@@ -61,7 +61,7 @@ impl Cluster {
             links: BTreeMap::new(),
             now: Now::START,
         };
-        // Skips the delay for which a store refuses commands after a restart.
+        // Advances the time past the period in which a store refuses commands after a restart.
         cluster.advance(Duration::from_secs(20));
         cluster
     }

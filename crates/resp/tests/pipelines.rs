@@ -7,7 +7,7 @@ use resp::{Clients, Facts};
 
 const VALUE_BYTES: usize = 100_000;
 
-/// Connects a client that has stored a value under the key `a`.
+/// Creates a store, connects a client, and stores a value of `VALUE_BYTES` bytes under the key `a`.
 fn connected() -> (Clients, ClientId) {
     let facts = Facts::default();
     let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), facts);
@@ -57,7 +57,7 @@ fn paused_client_runs_no_commands() {
     assert!(clients.paused().next().is_none());
 }
 
-/// A short command can request the same value many times.
+/// A short command such as `MGET a a a` can request the same value many times, so the size of its reply must be limited.
 #[test]
 fn reply_with_repeated_value_is_limited() {
     let (mut clients, client) = connected();

@@ -6,7 +6,7 @@ use cache::{ClientId, SnapshotWriter};
 use edge::{CacheReply, CacheRequest};
 use resp::{Clients, Facts, FullSync, LinkRequest, ReplicationEvent};
 
-/// Maximum number of turns until the replica has the changes of the primary.
+/// Maximum number of turns that a test waits for the replica to catch up with the primary.
 const TURNS_MAX: usize = 1000;
 
 struct Store {
@@ -303,8 +303,8 @@ fn wait_returns_when_replica_has_the_change() {
     panic!("no reply");
 }
 
-/// If the replica skipped the command, its keys would differ from the primary's keys. A full synchronisation would
-/// deliver the same unsupported data type. So the replica stops and keeps the keys that it has.
+/// The replica stops at an unsupported command and keeps its keys. If it skipped the command, its keys would differ from
+/// the primary's keys. A full synchronisation would not help, because it would deliver the same unsupported data type.
 #[test]
 fn unsupported_command_stops_replication() {
     let mut pair = Pair::new(1);
@@ -330,7 +330,7 @@ fn unsupported_command_stops_replication() {
     assert_eq!(pair.primary.info("sync_full"), "2");
 }
 
-/// The first bytes that arrive contain a key, and then a type that the store lacks.
+/// The first bytes of the RDB file contain a valid key, followed by a key of a type that the store does not support.
 #[test]
 fn keys_of_refused_file_are_never_served() {
     let mut store = Store::new(1);

@@ -198,8 +198,8 @@ impl Config {
         self.retire_rollout(&entry.key, end, &Publication { revision, at_ms, author }, rows);
     }
 
-    /// Ends the running rollout of a config, if there is one. Writes no history row for the removed gray version, because
-    /// the history allows one row per config and revision. That row records the publish or removal that ended the rollout.
+    /// Ends the running rollout of a config, if there is one. Writes no history row for the removed gray version. The history
+    /// allows only one row per config and revision, and the publish or removal that ends the rollout already uses that row.
     ///
     /// Must be called after the formal version was published. Otherwise clients of the rollout would briefly see the
     /// former content.

@@ -55,8 +55,8 @@ impl HostedSession for Session {
                 }
                 Output::WatchAccess(true) => {
                     lock(&host.access_watchers).insert(slot.id());
-                    // Notifies the session once, because the access tables may have changed just before it was added to the
-                    // set.
+                    // Notifies the session once, because the access tables may have changed just before the session was
+                    // added to `access_watchers`.
                     slot.post(SessionEvent::AccessChanged);
                 }
                 Output::WatchAccess(false) => {

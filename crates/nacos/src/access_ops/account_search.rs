@@ -1,5 +1,5 @@
-//! Lookups for the input forms of the consoles: user and role names for autocompletion (`GET /v1/auth/users/search`,
-//! `roles/search`, `/v3/auth/user/search`, `role/search`), and whether a role has a permission (`GET /v3/auth/permission`).
+//! Lookups for the input forms of the consoles. Completes user and role names: `GET /v1/auth/users/search`, `roles/search`,
+//! `/v3/auth/user/search`, `role/search`. Also checks whether a role has a permission: `GET /v3/auth/permission`.
 
 use super::accounts::permission;
 use crate::{

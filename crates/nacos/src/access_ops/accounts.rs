@@ -30,7 +30,7 @@ pub(crate) struct ChangeAccount {
 
 #[derive(Debug)]
 enum PendingChange {
-    /// Needs no password hash.
+    /// A change that needs no password hash, and so can be requested at once.
     Direct(Change),
     /// Creates a user, after the password was hashed.
     Create {

@@ -20,7 +20,7 @@ pub(crate) struct CreateAdministrator {
     password: Password,
 }
 
-/// Password in a parameter; empty if there is none.
+/// Returns the password in the parameter `name`. If the parameter is absent, the password is empty.
 pub(super) fn password(form: &Form, name: &str) -> Password {
     Password(form.get(name).unwrap_or_default().to_owned())
 }

@@ -28,7 +28,7 @@ pub(crate) enum ListNamespaces {
     One(Arc<str>),
     /// Whether there is a namespace with this id.
     Exists(Arc<str>),
-    /// Like `Exists`, as 0 or 1.
+    /// Like `Exists`, but the response is the number 0 or 1.
     Count(Arc<str>),
 }
 
@@ -55,8 +55,8 @@ impl ListNamespaces {
         Self::all(form)
     }
 
-    /// Parses a request that checks whether a namespace id exists. A blank id counts as not existing, because the consoles
-    /// send it when the server should generate the id.
+    /// Parses a request that checks whether a namespace id exists. A blank id is reported as not existing. The consoles send a
+    /// blank id when the server should generate the id.
     pub(crate) fn exists(form: &Form) -> Result<Operation, ApiError> {
         let id =
             form.get("customNamespaceId").ok_or_else(|| ApiError::required("customNamespaceId"))?;
@@ -126,7 +126,7 @@ impl Operate for ListNamespaces {
 
 #[derive(Debug)]
 pub(crate) struct ChangeNamespace {
-    /// If a new namespace has no id, the server generates the id before it requests this change.
+    /// The change to request. If it creates a namespace without an id, the server first generates the id.
     change: Change,
 }
 
@@ -143,7 +143,8 @@ impl ChangeNamespace {
         Self::create_with_id(form, form.non_blank("namespaceId"), name)
     }
 
-    /// Request of the admin API. The id must be present; if it is blank, the server generates one.
+    /// Parses a request of the admin API to create a namespace. The parameter `namespaceId` must be present. If it is blank,
+    /// the server generates an id.
     pub(crate) fn create_v3(form: &Form) -> Result<Operation, ApiError> {
         if form.get("namespaceId").is_none() {
             let error = ApiError::plain("required parameter 'namespaceId' is missing");

@@ -1,5 +1,5 @@
-//! Lists the resource types that the AI registry supports: `GET /v3/client/ai/capabilities`. SDKs use the answer to refuse
-//! calls for other types without sending them.
+//! Lists the resource types that the AI registry supports: `GET /v3/client/ai/capabilities`. If a type is not listed, SDKs
+//! refuse calls for that type locally, without sending a request.
 
 use crate::{
     error::ApiError,

@@ -1,8 +1,8 @@
 //! Executes a change of the AI registry: first publishes the configs atomically, then sends the requests to the service
 //! registry.
 //!
-//! Each MCP server and skill has an index config, and each change is a compare-and-set on the md5 of that index. If a
-//! concurrent change wins, the operation is planned again from the new state.
+//! Each MCP server and skill has an index config, which lists its versions. Each change is a compare-and-set on the md5 of that
+//! index. If a concurrent change wins, the operation reads the new state and computes a new `Plan`.
 
 use super::store;
 use crate::{
@@ -62,7 +62,7 @@ impl Commit {
         Step::Request(edge::Request::Config(Request::PublishMany { changes, author }))
     }
 
-    /// Continues after a reply. `None` means that the operation must begin again with a new plan.
+    /// Continues after a reply. Returns `None` if the operation must begin again with a new plan.
     pub(super) fn resume(&mut self, context: &Context<'_>, event: Event) -> Option<Step> {
         if self.is_published {
             return Some(match outcome(event) {

@@ -1,4 +1,5 @@
-//! MCP servers, stored as Nacos stores them, because gateways such as Higress read these configs and services.
+//! MCP servers. Trine stores them in the same configs and services as Nacos, because gateways such as Higress read these
+//! configs and services directly.
 //!
 //! | group | data id or service | content |
 //! |---|---|---|

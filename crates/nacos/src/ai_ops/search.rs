@@ -10,7 +10,7 @@ use crate::{
 use serde::Serialize;
 use std::sync::Arc;
 
-/// Larger pages are reduced to this size.
+/// Maximum number of entries per page. A larger page size in a request is reduced to this number.
 const PAGE_SIZE_MAX: usize = 500;
 
 #[derive(Debug)]
@@ -21,7 +21,8 @@ pub(super) struct Search {
 }
 
 impl Search {
-    /// `name` is the parameter with the pattern. `default` applies if the parameter `search` is absent.
+    /// Parses a search request. `name` is the name of the parameter that contains the pattern. If the parameter `search` is
+    /// absent, `default` builds the filter from the pattern.
     pub(super) fn from_http(
         form: &Form,
         name: &str,

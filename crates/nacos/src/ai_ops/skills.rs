@@ -1,11 +1,11 @@
-//! Skills: zip files with a `SKILL.md`, in versions that labels can name.
+//! Skills. A skill is a zip file that contains a `SKILL.md`. It has versions, and a label such as `latest` points to a version.
 //!
 //! | group | data id | content |
 //! |---|---|---|
 //! | `skill-versions` | `NAME` | index: description, versions, labels |
 //! | `skill-archives` | `NAME:VERSION` | zip file with the folder `NAME/`, in Base64 |
 //!
-//! This layout differs from that of Nacos, whose clients read skills only through the API.
+//! This layout differs from that of Nacos. Clients are not affected, because they read skills only through the API.
 
 mod download;
 mod edit;

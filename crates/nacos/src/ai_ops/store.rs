@@ -1,4 +1,4 @@
-//! Reads the configs of the AI registry with the permissions of the caller, and builds changes of them.
+//! Reads the configs of the AI registry with the permissions of the caller, and builds changes to these configs.
 
 use crate::{
     config_ops::fields::resource, error::ApiError, error::ErrorFormat, json, operation::Context,
@@ -67,7 +67,8 @@ pub(super) fn parse<T: DeserializeOwned>(entry: &Entry) -> Result<T, ApiError> {
     json::read(entry.content.as_bytes()).map_err(|error| damaged(&entry.key, &error.to_string()))
 }
 
-/// Error for a config of the AI registry that is invalid or missing, because it was edited or removed through the config API.
+/// Error for a config of the AI registry that is invalid or missing. This happens if someone edits or removes the config
+/// through the config API.
 pub(super) fn damaged(key: &ConfigKey, problem: &str) -> ApiError {
     let text = format!("the config {key} is invalid: {problem}; restore it from its history");
     ApiError::new(ErrorFormat::Plain, StatusCode::INTERNAL_SERVER_ERROR, 500, text)
@@ -92,7 +93,7 @@ pub(super) fn check_version(version: &str) -> Result<(), ApiError> {
     )))
 }
 
-/// Checks that there is room for another version.
+/// Fails if `count` versions already reach `VERSIONS_MAX`, so that no version can be added.
 pub(super) fn check_version_count(count: usize) -> Result<(), ApiError> {
     if count < VERSIONS_MAX {
         return Ok(());

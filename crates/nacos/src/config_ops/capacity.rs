@@ -65,7 +65,8 @@ impl ShowCapacity {
 }
 
 impl Operate for ShowCapacity {
-    /// Requires the permission to read all counted configs. For a group, this means all namespaces, because the count spans them.
+    /// Requires the permission to read all counted configs. The configs of a group are counted in all namespaces, so the caller
+    /// needs the permission for this group in every namespace.
     fn requirement(&self) -> Requirement {
         let all = || "*".into();
         let (namespace, group) = match self {

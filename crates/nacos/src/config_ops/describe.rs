@@ -35,7 +35,8 @@ impl DescribeConfig {
 }
 
 impl Operate for DescribeConfig {
-    /// Requires linearizable views, because the content and the other details are copied from the views.
+    /// Requires linearizable views, because the operation reads the current content and details from the views and publishes
+    /// them again.
     fn requirement(&self) -> Requirement {
         Requirement::Permission {
             action: Action::Write,

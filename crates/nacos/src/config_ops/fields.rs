@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// Nacos's text for a config that does not exist.
 pub(crate) const NOT_FOUND: &str = "config data not exist";
 pub(crate) const NOT_FOUND_V3: &str = "Config not exist, please publish Config first.";
-/// Nacos's text for a compare-and-set that found another md5.
+/// Nacos's text for a compare-and-set that failed because the stored md5 differs from the expected md5.
 pub(crate) const CAS_CONFLICT: &str = "Cas publish fail, server md5 may have changed.";
 
 /// Fields that identify a config in a gRPC request.
@@ -25,8 +25,8 @@ pub(crate) struct ConfigFields {
     pub(crate) tenant: Option<String>,
 }
 
-/// Defines the struct of a gRPC request: the fields that identify a config, plus the given fields. Like `request_of_service`,
-/// this macro avoids serde's `flatten`.
+/// Defines the struct of a gRPC request: the fields that identify a config, plus the given fields. The macro is used instead of
+/// serde's `flatten`, which would first buffer the whole request.
 macro_rules! request_of_config {
     ($(#[$about:meta])* struct $name:ident { $($(#[$how:meta])* $field:ident: $kind:ty,)* }) => {
         $(#[$about])*
@@ -103,13 +103,15 @@ pub(crate) fn key_of_form(form: &Form) -> Result<ConfigKey, ApiError> {
     key(data_id.trim(), group.trim(), tenant_of_form(form))
 }
 
-/// Namespace parameter: `tenant` in v1, `namespaceId` from v2 on. Some clients send both, and one of them is blank.
+/// Returns the namespace parameter: `tenant` in v1, `namespaceId` from v2 on. If both are present, a non-blank `tenant` takes
+/// precedence. Some clients send both and leave one blank.
 pub(crate) fn tenant_of_form(form: &Form) -> Option<&str> {
     let [tenant, namespace] = ["tenant", "namespaceId"].map(|name| form.get(name));
     tenant.filter(|text| !text.trim().is_empty()).or(namespace).or(tenant)
 }
 
-/// Namespace filter for a request that selects configs by id. Older clients send no namespace; `None` matches all namespaces.
+/// Namespace filter for a request that selects configs by id. If `name` is absent or blank, as with older clients, returns
+/// `None`, which matches all namespaces.
 pub(crate) fn namespace_of_ids(name: Option<&str>) -> Option<Arc<str>> {
     name.filter(|name| !name.trim().is_empty()).map(|name| form::canonical(Some(name)))
 }

@@ -1,7 +1,7 @@
 //! Starts or stops watching the configs whose names match a pattern: gRPC `ConfigFuzzyWatchRequest`.
 //!
-//! The plane registers the watch before the views are read, so no name is missed in between. `crate::fuzzy_watch`
-//! sends the names.
+//! The config plane first registers the watch. Only then are the matching names read from the views, so a config that is
+//! created between the two steps is not missed. `crate::fuzzy_watch` sends the names to the client.
 
 use crate::{
     check,
@@ -95,7 +95,7 @@ fn pattern(text: &str) -> Result<Pattern, ApiError> {
 }
 
 impl Operate for WatchConfigs {
-    /// Requires the permission to read the pattern itself, which covers all names that match it.
+    /// Requires a read permission for the pattern as a whole. That permission covers all matching names.
     fn requirement(&self) -> Requirement {
         let Pattern { namespace, group, data_id } = self.pattern.clone();
         Requirement::Permission {

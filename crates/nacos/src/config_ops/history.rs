@@ -1,9 +1,9 @@
 //! History of a config: `GET /v1/cs/history` with `search=accurate` or with `nid=`, and `/v1/cs/history/previous`.
 //! In v2 and v3 the list has a path of its own.
 //!
-//! In Nacos, a history row shows the state before the change. So the row of an update has the previous content, and
-//! publishing this content reverts the change. Trine instead stores the content after the change in each row. Therefore the
-//! response takes the previous content from the preceding row of the same version (formal or gray).
+//! In Nacos, the history row of an update shows the content before the update, so publishing that content reverts the update.
+//! Trine's rows store the content after the change. To respond like Nacos, this module takes the content from the preceding row
+//! of the same version (formal or gray).
 
 use super::{
     fields::{key_of_form, resource, tenant_of_form},
@@ -76,7 +76,7 @@ pub(crate) struct ShowHistoryRow {
     selector: RowSelector,
     /// Whether to show the contents before and after the change.
     with_both_contents: bool,
-    /// The change, once it was found.
+    /// History row of the selected change; `None` until the search finds it.
     row: Option<HistoryRow>,
 }
 

@@ -13,7 +13,7 @@ pub(super) fn gray_name(row: &HistoryRow) -> String {
     row.gray.as_ref().map_or(String::new(), |rule| rule.name().to_string())
 }
 
-/// Letter of the operation, padded to ten characters.
+/// Nacos's code for the operation (`I`, `U` or `D`), padded with spaces to ten characters.
 fn op_type(row: &HistoryRow) -> &'static str {
     match row.operation {
         config::Operation::Insert => "I         ",
@@ -49,7 +49,8 @@ pub(super) struct HistoryInfo<'a> {
     encrypted_data_key: Option<&'a str>,
 }
 
-/// Converts `row` to Nacos's format. The shown content is taken from the row `content`; if that is `None`, no content is shown.
+/// Converts `row` to Nacos's format. The parameter `content` is the history row whose content is shown. If it is `None`, no
+/// content is shown.
 pub(super) fn history_info<'a>(
     row: &'a HistoryRow,
     tenant: &'a str,

@@ -1,6 +1,7 @@
 //! Starts or stops listening to configs: gRPC `ConfigBatchListenRequest`.
 //!
-//! The plane registers the listener before it compares the md5s, so no change is missed in between.
+//! The config plane registers the listener before it compares the client's md5s with the current md5s. So a change between the
+//! two steps is not missed.
 
 use super::fields::{config_error, request_of_config, resource};
 use crate::{

@@ -1,8 +1,8 @@
-//! Listeners of a config, with the md5 that each one holds: `GET /v1/cs/configs/listener`, and `cs/config/listener` of
-//! v3. Also the configs that the clients at an address listen to: `GET /v1/cs/listener?ip=`, `/v3/admin/cs/listener`,
+//! Lists the listeners of a config, each with the md5 that it holds: `GET /v1/cs/configs/listener`, and `cs/config/listener` of
+//! v3. Also lists the configs that the clients at one address listen to: `GET /v1/cs/listener?ip=`, `/v3/admin/cs/listener`,
 //! `/v3/console/cs/config/listener/ip`.
 //!
-//! With `aggregation=false`, both show only the clients of this node.
+//! With `aggregation=false`, both lists cover only the clients of this node.
 
 use super::fields::{key_of_form, resource, tenant_of_form};
 use crate::{
@@ -162,7 +162,7 @@ impl ListListeners {
     }
 }
 
-/// Configs that the clients at an address listen to, as a node reports them in the format of v3.
+/// Response of one node, in the v3 format. Lists the configs that the clients at one address listen to.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct NodeKeys {

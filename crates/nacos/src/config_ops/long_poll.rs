@@ -1,7 +1,7 @@
 //! Long poll of v1: `POST /v1/cs/configs/listener`.
 //!
-//! The client sends keys with the md5s that it holds. The response is held until the current md5 of a key differs from the
-//! client's, or the hold time is over.
+//! The client sends config keys, each with the md5 of its copy. The server delays the response until the current md5 of a key
+//! differs from the client's md5, or until the hold time (the maximum delay) expires.
 
 use super::{
     fields::{config_error, resource},

@@ -72,9 +72,9 @@ impl PublishConfig {
     pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
         let key = key_of_form(form)?;
         let content = form.get("content").ok_or_else(|| ApiError::missing("content"))?;
-        // Ignores the parameter `betaIps` if the request comes from the editor of the 2.x console, which still posts the
-        // addresses of a beta that has just ended. The editor marks a real beta with the `betaIps` header. It is recognized
-        // by `md5`, which no other client sends.
+        // Ignores the parameter `betaIps` if the request comes from the editor of the 2.x console. That editor still posts the
+        // addresses of a beta that has just ended, and marks a real beta with the `betaIps` header. Only the editor sends the
+        // parameter `md5`, so this parameter identifies its requests.
         let is_editor = form.get("md5").is_some();
         let get = |name: &str| match name {
             "betaIps" => form.header(name).or_else(|| form.get(name).filter(|_| !is_editor)),
@@ -200,7 +200,7 @@ impl Operate for PublishConfig {
     }
 }
 
-/// Ends an operation with the outcome of its publish.
+/// Converts the outcome of a publish request into the final step of the operation.
 pub(crate) fn outcome_step(transport: &Transport, event: Event) -> Step {
     match event {
         Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Published(_)))) => {

@@ -25,7 +25,7 @@ use std::{borrow::Cow, sync::Arc};
 
 #[derive(Debug)]
 pub(crate) struct QueryConfig {
-    /// `None` if the data id or the group is blank. No such config can exist.
+    /// `None` if the data id or the group is blank. In that case the config cannot exist.
     key: Option<ConfigKey>,
     part: ConfigPart,
     /// Requested tag. If there is one, the response is a gray version, never the formal version.
@@ -74,7 +74,8 @@ impl QueryConfig {
         Ok(Self { local_md5: body.local_md5, ..Self::new(fields.key(), part, tag) }.into())
     }
 
-    /// Request of a v3 client. Nacos checks the group first, and uses a special text for missing parameters.
+    /// Parses the request of a v3 client. As in Nacos, the group is checked first, and a missing parameter gets an error text
+    /// that is specific to this API.
     pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
         let required = |name| {
             let text = format!("Required parameter '{name}' type String is not present");
@@ -92,7 +93,7 @@ impl QueryConfig {
         Ok(Self::new(key, part, None).into())
     }
 
-    /// Reads only the content that this client sees.
+    /// Parses a v2 request, which always reads the content that this client sees.
     pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
         let (key, tag) = (key_of_form(form)?, version::tag(form.get("tag"))?);
         Ok(Self::new(Some(key), ConfigPart::Content, tag).into())
@@ -281,7 +282,7 @@ struct NotFoundResponse {
     beta: bool,
 }
 
-/// Response of v3, which repeats the fields of the gRPC response.
+/// Builds the v3 response, which has the same fields as the gRPC response.
 fn v3_response(version: Option<&Version>) -> Response {
     #[derive(Serialize)]
     struct Envelope<'a> {
@@ -334,7 +335,8 @@ fn content_type(entry: &Entry) -> &str {
     if entry.details.content_type.is_empty() { "text" } else { &entry.details.content_type }
 }
 
-/// Response with the content. In an envelope the content is a JSON string, whatever its type.
+/// Response with the content of the config. If the API wraps responses in a JSON envelope, the content is sent as a JSON
+/// string, whatever its content type.
 fn content(version: &Version, has_envelope: bool) -> Response {
     let entry = version.entry();
     let media_type = match content_type(entry) {
@@ -356,7 +358,8 @@ fn content(version: &Version, has_envelope: bool) -> Response {
     response::add_header(&mut response, "encrypted-data-key", &entry.details.encrypted_data_key);
     version.add_headers(&mut response);
     response::add_header(&mut response, "cache-control", "no-cache,no-store");
-    // Without these headers, users who can publish could run scripts in the browsers of users who can read.
+    // These headers stop browsers from running scripts in the content. Otherwise a user who may publish could run scripts in
+    // the browser of a user who reads the config.
     response::add_header(&mut response, "x-content-type-options", "nosniff");
     response::add_header(&mut response, "content-security-policy", "sandbox");
     Response::Http(response)

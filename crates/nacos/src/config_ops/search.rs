@@ -30,7 +30,8 @@ pub(crate) const PAGE_BYTES_MAX: usize = 64 << 20;
 /// Maximum number of configs in a list without contents. A longer list is refused, because a truncated list could be mistaken
 /// for a complete list.
 pub(crate) const NAMESPACE_CONFIGS_MAX: usize = 100_000;
-/// Maximum number of tags in a search, and maximum number of types. They are limited because each is compared with every config.
+/// Maximum number of tags in a search. The same limit applies to content types. A limit is needed because each tag and type is
+/// compared with every config.
 const CHOICES_MAX: usize = 100;
 
 #[derive(Debug)]

@@ -60,7 +60,7 @@ impl Operate for ShowVersion {
         };
         match found {
             Some(response) => Step::Respond(response),
-            // This node has not caught up, so it must not answer "not found": the version may exist on other nodes.
+            // If this node has not caught up, it does not answer "not found", because the version may exist on other nodes.
             None if !views.is_caught_up() => Step::Fail(ApiError::starting()),
             None if context.transport.api() == Api::V3Console => Step::Respond(Response::json(&())),
             None => Step::Fail(self.not_found()),

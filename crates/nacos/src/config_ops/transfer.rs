@@ -115,8 +115,8 @@ impl Transfer {
         Self { unrecognized, ..self }
     }
 
-    /// Requests to publish all configs in one batch or, failing that, the next single config. Returns the response when no
-    /// config remains. `content` reads a file of the archive.
+    /// Returns the next step. The first call tries to publish all configs in one batch. If that is not possible, each call
+    /// publishes one config. When no config remains, returns the response. `content` reads a file of the archive.
     pub(crate) fn next(&mut self, content: impl Fn(usize) -> Option<String>) -> Step {
         match self.configs.next(content) {
             Some(request) => Step::Request(edge::Request::Config(request)),

@@ -14,13 +14,13 @@ pub(crate) enum Version {
 }
 
 impl Version {
-    /// Gray version for this audience, if there is one.
+    /// Returns the gray version whose rule matches `audience`, the properties of a client, if there is such a version.
     pub(crate) fn gray(views: &dyn Views, key: &ConfigKey, audience: &Audience) -> Option<Self> {
         views.grays(key).and_then(|grays| grays.of(audience).cloned()).map(Self::Gray)
     }
 
-    /// Gray version for a request with an explicit tag. The version of a rollout is excluded, because it stands in for the
-    /// formal version, which such a request never returns.
+    /// Returns the gray version for a request with an explicit tag. Such a request never gets the formal version. It does not
+    /// get the version of a rollout either, because a rollout gradually replaces the formal version.
     pub(crate) fn tagged(views: &dyn Views, key: &ConfigKey, audience: &Audience) -> Option<Self> {
         Self::gray(views, key, audience).filter(|version| match version {
             Self::Formal(_) => false,
@@ -69,7 +69,8 @@ impl Version {
     }
 }
 
-/// Properties that select the version for the caller. A requested tag replaces the client's own tag.
+/// Returns the properties of the caller that gray rules are matched against. If the request has a tag, that tag replaces the
+/// client's own tag.
 pub(crate) fn audience(context: &Context<'_>, requested_tag: Option<&Arc<str>>) -> Audience {
     let own = context.audience();
     Audience { tag: requested_tag.cloned().or(own.tag), ..own }

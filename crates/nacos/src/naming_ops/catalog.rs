@@ -198,7 +198,7 @@ impl Operate for CatalogServices {
 pub(crate) struct CatalogInstances {
     service: ServiceKey,
     selection: Selection,
-    /// `None` for a plain list of all instances.
+    /// Requested page. If it is `None`, the response is a plain list of all instances.
     paging: Option<Paging>,
 }
 

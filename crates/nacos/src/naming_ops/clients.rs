@@ -4,7 +4,8 @@
 //! A client id has one of three forms: a connection id, `ip:port#true` (ephemeral, kept alive by beats), or `ip:port#false`
 //! (persistent). Only administrators have access, because a client can have instances in any namespace.
 //!
-//! Every node knows all clients with an address. Only the node of a connection knows this connection.
+//! A client whose id is an address is known to every node. A client whose id is a connection id is known only to the node that
+//! holds the connection.
 
 use crate::{
     all_nodes,
@@ -57,7 +58,7 @@ impl ListClients {
         Ok(Self { clients: Vec::new() }.into())
     }
 
-    /// Ids of the connections of this node, or of the other clients.
+    /// Returns the ids of this node's connections if `of_connections` is true, and otherwise the ids of all other clients.
     fn ids(&self, of_connections: bool) -> impl Iterator<Item = String> {
         let is_selected = move |client: &&ClientName| {
             matches!(client, ClientName::Connection(_)) == of_connections
@@ -65,7 +66,7 @@ impl ListClients {
         self.clients.iter().filter(is_selected).map(format_client_id)
     }
 
-    /// Continues after the last page of this node's registry.
+    /// Continues after the last page of clients has been read from this node's registry.
     fn finish(&self, context: &Context<'_>) -> Step {
         if all_nodes::is_needed(context) {
             return all_nodes::request(context, None, &context.transport.request_name(), &[]);
@@ -98,7 +99,8 @@ impl Operate for ListClients {
         match event {
             Event::Reply(edge::Reply::Naming(Reply::Clients { clients, more })) => {
                 self.clients.extend(clients);
-                // The node that merges the parts needs only connections, and they come first.
+                // If another node requested this list (`is_node_read`), that node needs only the connections. Connections are
+                // listed first, so reading stops once a page ends with another kind of client.
                 let is_wanted = |last: &&ClientName| {
                     !context.is_node_read || matches!(last, ClientName::Connection(_))
                 };
@@ -157,7 +159,7 @@ impl ShowClient {
         }))
     }
 
-    /// Member that has this connection, unless it is this node.
+    /// Returns the member that holds the client's connection, if that member is another node and must be queried.
     fn other_node(&self, context: &Context<'_>) -> Option<NodeId> {
         let ClientName::Connection(id) = parse_client_id(&self.client_id)? else { return None };
         let cluster = context.views.cluster().filter(|_| all_nodes::is_needed(context))?;
@@ -165,7 +167,7 @@ impl ShowClient {
         (!member.is_self && member.state != cluster::State::Left).then_some(id.node)
     }
 
-    /// Responds as the node of the connection did; `None` if that node did not respond.
+    /// Passes on the response of the node that holds the connection. `response` is `None` if that node did not respond.
     fn relay(&self, response: Option<&NodeResponse>) -> Step {
         if response.is_some_and(|response| response.status == StatusCode::NOT_FOUND) {
             return self.not_found();

@@ -26,7 +26,7 @@ impl Deregister {
         Self::read(form, form.flag("ephemeral", true)?)
     }
 
-    /// Request of the console, which only removes persistent instances.
+    /// Parses a request of the console, which can deregister only persistent instances.
     pub(crate) fn persistent(form: &Form) -> Result<Operation, ApiError> {
         if form.flag("ephemeral", false)? {
             return Err(ApiError::plain(

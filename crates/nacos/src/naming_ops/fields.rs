@@ -115,7 +115,7 @@ pub(crate) struct InstanceFields {
 }
 
 impl InstanceFields {
-    /// Applies the parameter filter and converts the instance.
+    /// Validates the fields with the parameter filter (module `check`), and converts them to an `Instance`.
     pub(crate) fn read(self) -> Result<Instance, ApiError> {
         let ip = self.ip.as_deref().unwrap_or_default().trim();
         let cluster_name = cluster_or_default(self.cluster_name.as_deref());
@@ -216,7 +216,7 @@ pub(crate) fn read_instance(form: &Form) -> Result<Instance, ApiError> {
     })
 }
 
-/// Whether an instance is enabled. The parameter has two names.
+/// Reads whether an instance is enabled, from the parameter `enabled` or else `enable`.
 pub(crate) fn enabled(form: &Form) -> Result<Option<bool>, ApiError> {
     Ok(form.boolean("enabled")?.or(form.boolean("enable")?))
 }
@@ -254,7 +254,7 @@ pub(crate) fn outcome(event: Event) -> Result<(), ApiError> {
 pub(crate) fn registry_error(refusal: &Refusal) -> ApiError {
     let (status, code) = match refusal {
         Refusal::UnknownClient => {
-            // Code 301 makes SDKs reconnect, and the new connection is known to the registry.
+            // Code 301 makes SDKs reconnect. The registry then knows the client by its new connection.
             let format = ErrorFormat::ErrorResponse { result_code: 500 };
             return ApiError::new(format, StatusCode::CONFLICT, 301, "Connection is unregistered.");
         }
@@ -271,8 +271,8 @@ pub(crate) fn registry_error(refusal: &Refusal) -> ApiError {
             ));
         }
         Refusal::TooLong { what: LimitedText::Metadata, limit } => {
-            // Uses the error text of the parameter filter. `limit` is cleared, because the plane has already counted this
-            // refusal in the metrics.
+            // Returns the same error as the parameter filter (module `check`). The error's `limit` field is cleared, because
+            // the plane has already counted this refusal in the metrics.
             return ApiError { limit: None, ..check::metadata_too_long(*limit) };
         }
         Refusal::Full { .. } => (StatusCode::INSUFFICIENT_STORAGE, 500),

@@ -1,7 +1,7 @@
 //! Starts or stops watching the services whose names match a pattern: gRPC `NamingFuzzyWatchRequest`.
 //!
-//! The plane registers the watch before the views are read, so no name is missed in between. `crate::fuzzy_watch`
-//! sends the names.
+//! The naming plane first registers the watch. Only then are the matching names read from the views, so a service that is
+//! created between the two steps is not missed. `crate::fuzzy_watch` sends the names to the client.
 
 use super::refusal_text::refusal_text;
 use crate::{

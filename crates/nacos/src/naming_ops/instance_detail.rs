@@ -78,7 +78,7 @@ impl Operate for ShowInstance {
     }
 }
 
-/// Finds the instance at an address, or returns Nacos's text for a missing one.
+/// Finds the instance at an address. If there is none, returns an error with Nacos's text.
 pub(crate) fn find_instance(
     views: &dyn Views,
     service: &ServiceKey,

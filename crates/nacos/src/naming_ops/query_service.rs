@@ -52,12 +52,12 @@ impl QueryService {
         Ok(Self::read(form, "clusters")?.into())
     }
 
-    /// Like v1, with another parameter name for the clusters.
+    /// Like v1, but the cluster names are read from the parameter `clusterName`.
     pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
         Ok(Self::read(form, "clusterName")?.into())
     }
 
-    /// Returns only the instances, as in v3.
+    /// Parses a v3 request, whose response is a plain array of instances.
     pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
         Ok(Self { receiver: None, bare: true, ..Self::read(form, "clusterName")? }.into())
     }

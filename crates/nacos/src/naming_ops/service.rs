@@ -25,9 +25,9 @@ enum Action {
 }
 
 impl ManageService {
-    /// Creates a service in v1. The first registration decides whether the service has ephemeral or persistent instances. The
-    /// parameter `ephemeral` is ignored, because some clients send it and then register persistent instances, and Nacos
-    /// accepts those.
+    /// Parses a v1 request to create a service. The first registration decides whether the service has ephemeral or persistent
+    /// instances. The parameter `ephemeral` is ignored, because some clients send it and then register persistent instances.
+    /// Nacos accepts these registrations.
     pub(crate) fn create(form: &Form) -> Result<Operation, ApiError> {
         let service = form.service()?;
         let metadata = read_metadata(form, form.non_blank("protectThreshold").unwrap_or("0"))?;

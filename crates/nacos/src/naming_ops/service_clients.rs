@@ -118,7 +118,7 @@ impl Operate for ListServiceClients {
                 .filter_map(|SubscribingClient { connection, subscriber, .. }| {
                     let (ip, port) = subscriber.address.rsplit_once(':').unwrap_or_default();
                     let port = port.parse().ok();
-                    // The list of subscribers shows connections with port 0, as Nacos does.
+                    // A filter for port 0 also matches, because the subscriber list shows connections with port 0, as in Nacos.
                     (self.matches(ip, port) || self.matches(ip, Some(0))).then(|| ServiceClient {
                         client_id: format_client_id(&ClientName::Connection(*connection)),
                         ip: ip.to_owned(),

@@ -39,7 +39,7 @@ pub(crate) enum ClusterNodes {
 
 #[derive(Debug)]
 pub(crate) struct NodeFilter {
-    /// Prefix of the address; empty means all.
+    /// Only nodes whose address starts with this prefix are listed. An empty prefix selects all nodes.
     prefix: String,
     state: Option<&'static str>,
 }
@@ -144,8 +144,8 @@ struct NamingAbility {
 impl Operate for ClusterNodes {
     fn requirement(&self) -> Requirement {
         match self {
-            // As in Nacos, these need no login: scripts check the health, and the addresses are the same as in
-            // `/serverlist`.
+            // As in Nacos, these requests need no login. Scripts use the health check, and `/serverlist` already shows the same
+            // addresses without a login.
             Self::Health | Self::Addresses => Requirement::Ready,
             // These require a login, unlike in Nacos, because the response reveals the leader and the nodes' internal addresses.
             Self::List(_) | Self::ThisNode | Self::Servers { .. } => {

@@ -3,9 +3,9 @@
 //! move clients are `POST`.
 //!
 //! A client that is asked to move gets the address of another node. SDKs connect there and restore their registrations and
-//! subscriptions. Each node counts its own clients, and reports the count on request. If a node does not reply, `cluster`
-//! omits it and sets `completed` to false. `smartReloadCluster` then balances the other nodes, and returns a failure that
-//! lists the node that did not reply.
+//! subscriptions. Each node counts its own clients, and reports the count on request. If a node does not reply, the response to
+//! `cluster` omits that node and sets `completed` to false. In the same case, `smartReloadCluster` balances only the other
+//! nodes, and returns a failure that lists the missing node.
 
 use super::members;
 use crate::{
@@ -66,7 +66,8 @@ impl Loader {
     }
 }
 
-/// Parses a factor into thousandths. Accepts a suffix, because Nacos's own default is written `0.1f`.
+/// Parses a factor from 0 to 1 and returns it in thousandths. Accepts Java's suffixes `f` and `d`, because Nacos's own default
+/// is written `0.1f`.
 fn parse_factor(text: &str) -> Result<u32, ApiError> {
     let number = text.trim_end_matches(['f', 'F', 'd', 'D']).parse::<f64>().ok();
     let number = number.filter(|number| (0.0..=1.0).contains(number)).ok_or_else(|| {

@@ -60,7 +60,7 @@ pub(crate) fn this_node_state(state: NodeState) -> &'static str {
     }
 }
 
-/// All members that have not left, by id. Always contains this node.
+/// Returns all members that have not left the cluster, ordered by id. The list always contains this node.
 pub(crate) fn list(context: &Context<'_>) -> Vec<Member> {
     let local = context.facts.local;
     let local_address =
@@ -117,8 +117,8 @@ fn state(state: State) -> &'static str {
     }
 }
 
-/// Address of another member that is alive, for a client that must move. Successive values of `turn` select the members
-/// in rotation.
+/// Returns the address of another alive member, to which a client can be redirected. Successive values of `turn` select the
+/// members in rotation.
 pub(crate) fn next_alive_member(views: &impl Views, turn: u64) -> Option<HostPort> {
     let view = views.cluster()?;
     let alive: Vec<HostPort> = view

@@ -25,7 +25,7 @@ impl Operate for ServerList {
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
         let members = members::list(context);
-        // The order is the same on all nodes, because SDKs treat another order as a change.
+        // The order is the same on all nodes, because SDKs treat a different order as a change of the server list.
         let lines = members.iter().filter(|member| member.is_usable()).filter_map(Member::line);
         Step::Respond(Response::text(lines.collect::<String>()))
     }

@@ -178,8 +178,8 @@ fn api_list_matches_router() {
 /// A `GET` with side effects must be marked in the routing table, because any web page can make a browser send a `GET`.
 #[test]
 fn get_with_write_permission_is_marked_as_side_effect() {
-    // These routes need the write permission but have no side effects. They either show clients of all namespaces, which only
-    // administrators may see, or Nacos shows their data only to writers.
+    // These routes need the write permission but have no side effects. Some show clients of all namespaces, which only
+    // administrators may see. For the others, Nacos also requires the write permission.
     const SHOWS: [&str; 14] = [
         "/nacos/v2/core/loader/cluster",
         "/nacos/v2/core/loader/current",
@@ -251,7 +251,7 @@ fn tests_of(directory: &Path, names: &mut BTreeSet<String>) {
                 Some(named.split('(').next()?.to_owned())
             }));
         } else if directory.ends_with("tests/scripts") {
-            // A script is a test with the name of its file.
+            // A script counts as a test. The name of the test is the file name without its extension.
             names.insert(path.file_stem().unwrap().display().to_string());
         }
     }
@@ -285,7 +285,8 @@ fn each_route_refuses_users_outside_the_api_list() {
                 "administrator" => user == "root",
                 // `SAMPLE` changes the password of another user, so only the administrator is allowed.
                 "oneself" => user == "root",
-                // Users without permission for any item get an empty answer or a more specific error.
+                // These routes check the permission per item. A logged-in user who has no permission for any item gets an empty
+                // answer or a more specific error.
                 "read each" | "write each" => user != "nobody",
                 "read service" | "read config" => ["reader", "writer", "root"].contains(&user),
                 "write service" | "write config" | "write lock" => {
@@ -375,7 +376,7 @@ fn request_as(test: &mut TestSession, line: &Line, user: &str) -> String {
 const BEGIN: &str = "<!-- api-table -->";
 const END: &str = "<!-- /api-table -->";
 
-/// Number of APIs per protocol version: served, refused by name, and planned.
+/// Builds a table with the number of APIs per protocol version that are served, explicitly refused, or planned.
 fn table() -> String {
     let generations = [
         ("gRPC", "gRPC"),

@@ -24,7 +24,8 @@ impl Watcher {
         watcher
     }
 
-    /// Processes all messages that are sent now, including those that follow a confirmation.
+    /// Processes all messages that the session has ready. If `confirms` is true, confirms each message, and also processes the
+    /// messages that the session sends in response.
     fn process_messages(&mut self, confirms: bool) -> String {
         let mut answers = String::new();
         while let Some(output) = self.test.session.poll() {

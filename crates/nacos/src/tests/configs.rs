@@ -141,8 +141,8 @@ fn long_poll_without_hold_responds_immediately() {
     );
 }
 
-/// Some clients do not confirm notifications for keys that they have forgotten. A notification is sent five times at
-/// most; the next change starts again.
+/// A notification is sent at most five times, because some clients never confirm notifications for keys that they no longer
+/// track. The next change of the config starts a new series of attempts.
 #[test]
 fn unconfirmed_notification_is_sent_five_times() {
     let mut test = TestSession::new(Login::Open);

@@ -1,5 +1,5 @@
-//! Details of users, roles and permissions that real clients and scripts depend on. There is one test per recorded
-//! detail, including those where Trine deviates.
+//! Details of users, roles and permissions that real clients and scripts depend on. Each test covers one behavior that was
+//! recorded from official Nacos. Behaviors in which Trine deviates also have a test.
 
 use super::*;
 
@@ -185,8 +185,8 @@ fn listener_without_read_permission_gets_no_content() {
     }
 }
 
-/// If a login request contains the token of another user, official Nacos returns this token, even if the password is
-/// wrong.
+/// If a login request contains the token of another user, official Nacos returns this token, even if the password is wrong.
+/// Trine ignores the token.
 #[test]
 fn login_ignores_token_of_another_user() {
     let mut test = TestSession::new(Login::Required);
@@ -210,7 +210,7 @@ fn login_ignores_token_of_another_user() {
     }
 }
 
-/// The user list of official Nacos contains the password hashes.
+/// Trine differs here from official Nacos, whose user list contains the password hashes.
 #[test]
 fn user_list_contains_no_password_hashes() {
     let transcript = run("

@@ -1,4 +1,5 @@
-//! Details of configs that real clients and scripts depend on, with one test per recorded detail.
+//! Details of configs that real clients and scripts depend on. Each test covers one behavior that was recorded from official
+//! Nacos.
 
 use super::*;
 
@@ -169,7 +170,7 @@ fn unknown_namespace_accepts_configs() {
     assert!(transcript.contains("http 2 200") && transcript.contains("http 3 404"), "{transcript}");
 }
 
-/// Official Nacos also counts configs that an import did not write as published. Trine never does.
+/// Official Nacos reports configs as published even if the import did not write them. Trine counts only the written configs.
 #[test]
 fn import_counts_only_published_configs() {
     // `transfer::import_counts_match_policy` tests all policies with their counts. This test covers only the

@@ -405,7 +405,7 @@ fn instance_of_open_connection_never_expires() {
     assert_eq!(list_addresses(&mut registry, "s").len(), 0);
 }
 
-/// Nothing is pushed after the client has unsubscribed.
+/// Also checks that nothing is pushed after the client has unsubscribed.
 #[test]
 fn last_deregister_pushes_empty_list() {
     let mut registry = Registry::new();

@@ -67,7 +67,8 @@ fn config_read_satisfies_requested_consistency() {
     );
 }
 
-/// A client that sends back the index of a write can read the write. On the same connection this needs no header.
+/// If a client sends the log index of a write with a later read, the read sees that write. On the connection that made the
+/// write, the read sees it even without this header.
 #[test]
 fn config_write_returns_its_log_index() {
     check(

@@ -1,4 +1,4 @@
-//! Surroundings of the session under test.
+//! Test harness for a session: simulated views and replies, script parsing, and transcripts.
 
 mod replies;
 mod transcript;

@@ -192,12 +192,12 @@ fn drained_client_is_asked_to_leave_then_disconnected() {
     );
     check(&run("setup\nclosed"), "close the client ended its stream");
     check(&run("open\nclosed"), "");
-    // The end of a replaced stream does not close the connection.
+    // If a client has opened a second stream, the end of the first stream does not close the connection.
     check(&run("setup\nopen\nclosed\nclosed"), "close the client ended its stream");
 }
 
-/// The setup is expected soon after the stream was opened. A request that overtakes it waits, but only for a limited
-/// time.
+/// The `ConnectionSetupRequest` is expected soon after the stream was opened. A request that arrives before the setup waits for
+/// it, but only for a limited time.
 #[test]
 fn request_before_setup_waits_for_setup() {
     check(

@@ -3,7 +3,7 @@
 use super::*;
 use ::naming::Naming;
 
-/// Connections whose numbers differ by this value belong to the same machine and application.
+/// If the numbers of two connections differ by this value, both connections belong to the same machine and application.
 const SAME_MACHINE: u64 = 1_000;
 
 /// Registry with its connected sessions. A script line is `c1 COMMAND` (connection 1, with the usual commands) or

@@ -107,7 +107,7 @@ impl TransferDriver {
         self.import_with(query, &[], archive)
     }
 
-    /// Imports an archive by a form with further fields.
+    /// Imports an archive with a multipart form that contains `fields` in addition to the file.
     fn import_with(&mut self, query: &str, fields: &[(&str, &str)], archive: &Bytes) -> String {
         let field = |(name, value): &(&str, &str)| {
             format!("--xx\r\ncontent-disposition: form-data; name={name}\r\n\r\n{value}\r\n")
@@ -360,7 +360,7 @@ fn import_ignores_files_of_tools() {
     assert_eq!(driver.published, published);
 }
 
-/// Someone unpacked an export, and packed the folder instead of its content.
+/// Covers an archive in which a user has packed the folder of an unpacked export, instead of the folder's content.
 #[test]
 fn import_ignores_outer_folder() {
     let described = "metadata:\n- dataId: a.yml\n  group: G\n  type: json\n";

@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-/// Clients that understand UDP pushes, with the first version that does.
+/// Clients that support UDP pushes, each with its first version that supports them.
 const SUPPORTED_CLIENTS: [(&str, [u32; 3]); 5] = [
     ("Nacos-Java-Client", [0, 1, 0]),
     ("Nacos-Go-Client", [0, 1, 0]),
@@ -41,10 +41,12 @@ impl Receiver {
         })
     }
 
-    /// Destination of pushes, or `None` if the client must rely on polling. The destination is always `client`, the source of
-    /// the request, so that nobody can direct datagrams at other hosts. If the client reports a different address, it is
-    /// behind a proxy that datagrams cannot pass, so the result is `None`. A client on this machine may report any address,
-    /// unless a proxy forwarded its request.
+    /// Returns the destination of pushes, or `None` if the client must rely on polling. The destination is always `client`, the
+    /// source address of the request, so that nobody can direct datagrams at other hosts.
+    ///
+    /// If the client reports a different address, the result is `None`, because the client is then behind a proxy that
+    /// datagrams cannot pass. The exception is a client on this machine whose request was not forwarded by a proxy: it may
+    /// report any address.
     pub(crate) fn address(&self, client: IpAddr, is_forwarded: bool) -> Option<SocketAddr> {
         let is_own_address = self.reported.is_none_or(|reported| reported.to_canonical() == client);
         let is_local = client.is_loopback() && !is_forwarded;

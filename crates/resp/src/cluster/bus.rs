@@ -13,8 +13,8 @@ use std::{
     task::Waker,
 };
 
-/// Maximum total size of the Pub/Sub messages that wait for the bus task to send them. The same limit applies to
-/// received messages that wait for the store.
+/// Maximum total size of the outgoing Pub/Sub messages that are queued for the bus task. The same limit applies to the
+/// received messages that are queued for the store.
 const PUBLISHED_BYTES_MAX: usize = 64 << 20;
 
 /// Slot map and write lease, which a store checks for each command with keys.
@@ -27,7 +27,7 @@ pub(crate) struct ClusterView {
     /// Number of slots that the store owns.
     pub slots_len: usize,
     version: u64,
-    /// End of the write lease in nanoseconds. 0 if there is none.
+    /// End of the write lease, as an `Instant` in nanoseconds. 0 if the store has no write lease.
     lease_end: AtomicU64,
 }
 
@@ -86,7 +86,8 @@ pub struct PendingOutputs {
 /// The cluster bus of a store, shared by the store's thread and the bus task, which runs the connections to other stores.
 pub struct ClusterBus {
     state: Mutex<State>,
-    /// Number of `CLUSTER` commands whose bus outputs have been carried out. Replies to later commands must wait.
+    /// Number of `CLUSTER` commands whose bus outputs have been carried out. The reply to a `CLUSTER` command is held back
+    /// until this count includes the command.
     carried_out: AtomicU64,
     /// Wakes the bus task.
     task: Waker,
@@ -146,8 +147,8 @@ impl ClusterBus {
         PendingOutputs { outputs, commands: state.commands }
     }
 
-    /// Records that the outputs of the first `commands` `CLUSTER` commands have been carried out. Returns true if this
-    /// number has grown; the store can then send the replies to these commands.
+    /// Records the number of `CLUSTER` commands whose outputs have been carried out so far. Returns true if this number has
+    /// grown; the store can then send the replies to these commands.
     pub fn carried_out(&self, commands: u64) -> bool {
         self.carried_out.swap(commands, Ordering::AcqRel) < commands
     }
@@ -230,8 +231,8 @@ impl ClusterBus {
         self.task.wake_by_ref();
     }
 
-    /// Saves the store's latest report for the next [`Self::tick`]. Without regular reports, the bus treats the store
-    /// as hung.
+    /// Saves the store's latest report, which the next [`Self::tick`] passes to the bus. If the store stops reporting, the
+    /// bus treats the store as hung.
     pub(crate) fn report(&self, report: StoreReport) {
         self.state().report = Some(report);
     }

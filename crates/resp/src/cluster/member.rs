@@ -16,7 +16,7 @@ pub enum PreferredEndpoint {
     Ip,
     /// By host name.
     Hostname,
-    /// Without a host: clients reuse the host at which they have reached this store.
+    /// Without a host: clients reuse the host that they used to connect to this store.
     Unknown,
 }
 
@@ -31,7 +31,7 @@ impl PreferredEndpoint {
         }
     }
 
-    /// Host under which clients reach `node`. `None` for `Unknown`, which gives clients no host.
+    /// Host that clients use to connect to `node`. `None` for `Unknown`, which gives clients no host.
     pub(crate) fn host(self, node: &ShardNode) -> Option<String> {
         match self {
             Self::Ip => Some(ip(node)),
@@ -68,8 +68,8 @@ pub(crate) struct Member {
 }
 
 impl Member {
-    /// Whether this store can run a command without further cluster checks: the command has one key, and the store
-    /// serves its slot. A write also needs the write lease. True for most commands.
+    /// Whether this store can run a command without further cluster checks. True if the command has one key, the store
+    /// serves that key's slot and, for a write, the write lease is valid. Most commands meet these conditions.
     pub fn serves(
         &mut self,
         client: ClientId,
@@ -82,7 +82,8 @@ impl Member {
             && (!command.is_write || self.begin_write(client, now))
     }
 
-    /// Whether the slot of a sharded channel belongs to this store or its primary, so that subscribers can stay.
+    /// Whether the slot of a sharded channel belongs to this store or to its primary. If so, subscriptions to the channel
+    /// can continue on this store.
     pub fn serves_channel(&self, channel: &[u8]) -> bool {
         let map = &self.view.map;
         let owner = map.owner(slots::slot(channel)).map(|owner| owner.primary.id);
@@ -104,7 +105,8 @@ impl Member {
         result
     }
 
-    /// Slots whose keys must be deleted. Empty on a replica, because a replica copies the keys of its new primary instead.
+    /// Slots whose keys must be deleted. Empty on a replica, because a replica replaces its keys with those of its new
+    /// primary anyway.
     pub fn foreign_slots(&self) -> SlotSet {
         if self.view.map.primary.is_some() || self.lost_slots.is_empty() {
             return SlotSet::default();
@@ -112,8 +114,8 @@ impl Member {
         self.lost_slots.clone()
     }
 
-    /// Marks slots as lost, so that their keys are deleted. Skips slots that the store already owns or imports again,
-    /// because the keys in these slots are new.
+    /// Marks slots as lost, so that their keys are deleted. Skips any slot that the store meanwhile owns again or is
+    /// importing, because the keys in such a slot are new.
     pub fn lose_slots(&mut self, slots: &SlotSet) {
         let lost = slots - &self.served(slots);
         self.lost_slots = &self.lost_slots | &lost;
@@ -154,8 +156,8 @@ impl Server {
         }
     }
 
-    /// Reports to the cluster bus which slots contain keys after loading, because this store may no longer own some of
-    /// these slots.
+    /// Reports to the cluster bus which slots contain keys after the store has loaded its files. The bus needs this report
+    /// because the store may no longer own some of these slots.
     pub fn adopt_slots(&self) {
         let Some(member) = &self.cluster else { return };
         let slots = (0..SLOTS as u16).filter(|slot| self.store.slot_len(*slot) > 0).collect();
@@ -184,8 +186,9 @@ impl Clients {
         self.server.store.is_in_cluster = true;
     }
 
-    /// Checks the write lease at the end of a turn, and returns the clients that have written in this turn. If the lease has
-    /// expired, closes their connections without a reply, because another store may have taken over the slots.
+    /// Checks the write lease at the end of a turn, and returns the clients that have written in this turn. If the lease
+    /// has expired, closes the connections of these clients without a reply, because another store may have taken over the
+    /// slots.
     pub fn confirm_writes(&mut self, now: Instant) -> Vec<ClientId> {
         let Some(member) = &mut self.server.cluster else { return Vec::new() };
         let writers = std::mem::take(&mut member.writers);
@@ -199,7 +202,7 @@ impl Clients {
         writers
     }
 
-    /// Whether the store may still confirm earlier writes.
+    /// Whether the store may still acknowledge writes that it has already run. Always true outside a cluster.
     #[must_use]
     pub fn has_write_lease(&self, now: Instant) -> bool {
         self.server.cluster.as_ref().is_none_or(|member| member.view.has_lease(now))

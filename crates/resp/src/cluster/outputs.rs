@@ -32,8 +32,8 @@ impl Clients {
             Output::PauseWrites(until) => {
                 let pause = Pause { until, only_writes: true };
                 self.server.set_pause(PauseSource::Failover, Some(pause));
-                // Delays the next `PING` to replicas, because it would raise the replication offset. The replica must
-                // reach the final offset before it takes over.
+                // Delays the next `PING` to replicas, because it would raise the replication offset. The offset must stay
+                // fixed, so that the replica that takes over in this manual failover can catch up with it.
                 self.server.replication.delay_ping(until);
                 self.report_to_cluster();
             }
@@ -83,15 +83,16 @@ impl Clients {
     /// Reports the replication offset and the pause state to the cluster bus. The report also shows that the store is
     /// not hung.
     pub fn report_to_cluster(&mut self) {
-        // The offset must include all effects of earlier commands.
+        // Moves the changes of earlier commands to the replication stream first, so that the reported offset includes them.
         self.server.flush_log();
         let status = self.replication();
         let now = self.server.store.now().instant;
         let pause = self.server.pauses.get(&PauseSource::Failover);
-        // A running script or `MIGRATE` still adds changes to the stream, so the offset is not final.
+        // While a script or `MIGRATE` is running, the offset is not final, because both can still add changes to the stream.
         let is_final = !self.is_running_script() && self.server.migration.is_none();
         let pause = pause.filter(|pause| pause.until > now && is_final);
-        // During a manual failover, the store behaves like a replica and keeps expired keys. The new primary deletes them.
+        // During a manual failover, this store does not delete expired keys, just like a replica. The new primary will
+        // delete them.
         self.server.store.is_replica = status.is_replica || pause.is_some();
         let Some(member) = &self.server.cluster else { return };
         member.bus.report(StoreReport {
@@ -144,7 +145,7 @@ impl Clients {
 }
 
 impl Server {
-    /// Deletes a part of the keys in slots that belong to another store now.
+    /// Deletes up to `DELETED_KEYS` keys from the slots that this store has lost.
     pub fn delete_lost_keys(&mut self) {
         let Some(member) = self.cluster.as_ref().filter(|_| !self.store.is_loading) else { return };
         let slots = member.foreign_slots();

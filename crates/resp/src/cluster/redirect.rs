@@ -8,7 +8,7 @@ use crate::{
 use cache::{Arguments, CommandError, Store, command::Command};
 use slots::{KeyAccess, KeysPresent, Route, ShardNode};
 
-/// Commands whose first argument is a sharded channel. A replica serves them, too.
+/// Commands whose first argument is a sharded Pub/Sub channel. A replica also serves these commands.
 const SHARDED_CHANNELS: [&str; 3] = ["spublish", "ssubscribe", "sunsubscribe"];
 
 /// Reason why this store does not run a command. It is sent to the client as a Redis Cluster error.
@@ -41,7 +41,8 @@ impl From<Redirect> for CommandError {
 struct Request<'a> {
     keys: Vec<&'a [u8]>,
     access: KeyAccess,
-    /// Whether the keys are sharded channels, which exist in every store of the shard.
+    /// Whether `keys` contains sharded Pub/Sub channels instead of keys. Such a channel exists on the primary and on its
+    /// replicas.
     has_channels: bool,
 }
 
@@ -76,7 +77,7 @@ impl Session {
         self.check_request(request, server)
     }
 
-    /// Checks whether this store can run the rest of a transaction.
+    /// Checks whether this store can run the remaining commands of a transaction.
     pub fn check_rest(&self, server: &mut Server) -> Result<(), CommandError> {
         let mut request = Request::default();
         self.queued().for_each(|(command, args)| request.add(command, args.borrow()));
@@ -159,7 +160,8 @@ fn find_keys(keys: &[&[u8]], store: &mut Store) -> KeysPresent {
 }
 
 impl PreferredEndpoint {
-    /// Formats the address of `node` for a redirect. If the host is empty, clients reuse the host of this store.
+    /// Formats the address of `node` for a redirect. If the host part is empty, clients reuse the host that they used to
+    /// connect to this store.
     fn address(self, node: &ShardNode) -> String {
         format!("{}:{}", self.host(node).unwrap_or_default(), node.address.port)
     }

@@ -1,4 +1,4 @@
-//! Settings of the cluster bus as `CONFIG` shows them, with the names of Redis.
+//! Settings of the cluster bus for `CONFIG GET` and `CONFIG SET`, under the names that Redis uses.
 
 use super::Member;
 use base::{Duration, Now};
@@ -103,7 +103,7 @@ impl Member {
         self.bus.read(|bus| bus.settings().clone())
     }
 
-    /// Replaces the settings, unless they are the same.
+    /// Passes `settings` to the cluster bus if they differ from the current settings.
     pub fn configure(&self, now: Now, settings: Settings) {
         if settings != self.current_settings() {
             self.bus.change(|bus| bus.configure(now, settings));

@@ -24,7 +24,8 @@ impl LinkTraffic {
         self.unsent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Counts a new message. Returns false if the connection must be closed, because it has too many unsent messages.
+    /// Adds the size of a new message to the unsent bytes of `link`. Returns false if the sum exceeds `UNSENT_BYTES_MAX`;
+    /// the connection must then be closed.
     pub fn add(&self, link: LinkId, bytes: usize) -> bool {
         let mut unsent = self.unsent();
         let size = unsent.entry(link).or_default();
@@ -36,7 +37,7 @@ impl LinkTraffic {
         is_allowed
     }
 
-    /// Counts a message as sent.
+    /// Subtracts the size of a sent message from the unsent bytes of `link`.
     pub fn sent(&self, link: LinkId, bytes: usize) {
         if let Some(size) = self.unsent().get_mut(&link) {
             *size = size.saturating_sub(bytes);

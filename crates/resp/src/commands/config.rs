@@ -38,7 +38,7 @@ const WITHOUT_EFFECT: [(&str, &str); 19] = [
     ("zset-max-ziplist-value", "64"),
 ];
 
-/// Values of `WITHOUT_EFFECT` that clients have changed.
+/// Values that clients have set for the settings in `WITHOUT_EFFECT`, by setting name.
 pub(crate) type Overrides = BTreeMap<&'static str, String>;
 
 /// A setting that is a number.
@@ -62,7 +62,8 @@ impl Number {
     }
 }
 
-/// Running time of a script after which other clients receive errors instead of waiting. The setting has two names.
+/// Defines the setting for how long a script may run before other clients receive `BUSY` errors instead of waiting. `name`
+/// is a parameter because Redis has two names for this setting.
 const fn busy_after(name: &'static str) -> Number {
     Number {
         name,
@@ -242,7 +243,7 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Names of Redis and Valkey for the account with which a replica logs in to its primary.
+/// Names of the Redis and Valkey settings for the user and password with which a replica logs in to its primary.
 const PRIMARY_LOGIN: [&str; 4] = ["masterauth", "masteruser", "primaryauth", "primaryuser"];
 const PRIMARY_LOGIN_ADVICE: &str =
     "set `primary_user` and `primary_password_file` in the section `cache`, and restart the node";

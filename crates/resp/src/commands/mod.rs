@@ -38,7 +38,7 @@ pub(crate) struct Context<'c, 'a> {
 pub(crate) type Handler = fn(&mut Context<'_, '_>) -> Result<(), CommandError>;
 
 impl Context<'_, '_> {
-    /// Whether an argument is this word, in any letter case.
+    /// Whether the argument at index `number` equals `word`, ignoring ASCII case.
     pub fn is_word(&self, number: usize, word: &str) -> bool {
         self.args.get(number).is_some_and(|arg| arg.eq_ignore_ascii_case(word.as_bytes()))
     }
@@ -114,7 +114,8 @@ pub(crate) fn check_built(command: &Command) -> Result<(), CommandError> {
     if is_built(command) { Ok(()) } else { Err(refused::refuse(command)) }
 }
 
-/// Commands of one group: the implemented commands, and the refused commands by the reason for refusing them.
+/// Commands of one command group, for the manual: the implemented commands, and a map from each reason for refusal to the
+/// commands refused for that reason.
 type Group = (Vec<&'static str>, BTreeMap<&'static str, Vec<&'static str>>);
 
 /// Returns a Markdown table for the manual: the supported commands of each group, and the unsupported ones by reason.
@@ -144,7 +145,7 @@ pub fn command_table() -> String {
     text
 }
 
-/// Maximum length of a client's text in an error message, in bytes.
+/// Maximum number of bytes that an error message quotes from a text that the client has sent.
 const SHOWN_BYTES_MAX: usize = 128;
 
 fn shown(text: &[u8]) -> String {

@@ -4,7 +4,8 @@ use super::{Context, Handler};
 use cache::{CommandError, Subscription, Use};
 use slots::Publication;
 
-/// Maximum size of a channel name and its message in a cluster. The limit leaves room for the rest of the cluster bus frame.
+/// Maximum combined size of a channel name and a message in a cluster. The limit leaves room for the rest of the cluster
+/// bus frame.
 const MESSAGE_BYTES_MAX: usize = slots::PUBLISH_BYTES_MAX - (1 << 20);
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
@@ -23,7 +24,8 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("pubsub|numpat", patterns),
 ];
 
-/// Returns the first word of a confirmation, such as `psubscribe`. It is `word` with the prefix for the kind of subscription.
+/// Returns the first word of the reply to a subscribe or unsubscribe command, such as `psubscribe`. The result is `word`
+/// with the prefix for `kind`.
 fn prefixed(kind: Subscription, word: &str) -> String {
     let prefix = match kind {
         Subscription::Channel => "",
@@ -33,7 +35,8 @@ fn prefixed(kind: Subscription, word: &str) -> String {
     format!("{prefix}{word}")
 }
 
-/// Number of subscriptions that a confirmation shows. Subscriptions to shard channels are counted separately.
+/// Subscription count in the reply to a subscribe or unsubscribe command. Channels and patterns share one count; sharded
+/// channels have their own count.
 fn count(context: &Context<'_, '_>, of: Subscription) -> i64 {
     let same = |kind: Subscription| (kind == Subscription::Shard) == (of == Subscription::Shard);
     context.session.subscriptions.iter().filter(|(kind, _)| same(*kind)).count() as i64

@@ -2,7 +2,7 @@
 
 use cache::{CommandError, command::Command};
 
-/// Reason to refuse `CLUSTER` commands that need a cluster, if the store is not in one.
+/// Reason that a store outside a cluster gives when it refuses a `CLUSTER` command that needs a cluster.
 pub(super) const SINGLE_NODE: &str = "the cache has one node, which owns all slots";
 
 /// Reasons for refusing commands, each with the commands or command groups that it applies to. The reason for a command
@@ -22,7 +22,7 @@ const REASONS: &[(&[&str], &str)] = &[
     ),
 ];
 
-/// Reason to refuse a command. Every command that is not implemented has one.
+/// Returns the reason for refusing a command. `REASONS` has an entry for every command that is not implemented.
 pub(super) fn reason(command: &Command) -> Option<&'static str> {
     let name = command.name.split('|').next().unwrap_or_default();
     let find = |wanted: &str| REASONS.iter().find(|(names, _)| names.contains(&wanted));

@@ -99,8 +99,8 @@ fn run(
     Ok(())
 }
 
-/// Refuses a script that may write, if it is called by a read-only command such as `EVAL_RO`. This check applies to
-/// scripts that have a `#!` line without the flag `no-writes`.
+/// Refuses a script that may write if a read-only command such as `EVAL_RO` calls it. Here, a script counts as writing if
+/// it has a `#!` line without the flag `no-writes`.
 fn check_flags(flags: ScriptFlags, only_reads: bool) -> Result<(), CommandError> {
     if only_reads && flags.are_declared && !flags.is_read_only {
         return Err("ERR Can not execute a script with write flag using *_ro command.".into());

@@ -45,8 +45,8 @@ fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Continues a transaction after a script in it has ended. If the store has meanwhile lost the slot, its write lease or
-/// its role as primary, the remaining commands are refused.
+/// Continues a transaction after one of its scripts has ended. If the store has meanwhile lost the slot of the
+/// transaction's keys, the write lease or the primary role, the remaining commands are refused.
 pub(crate) fn resume_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8>) {
     if !session.is_waiting()
         && !session.executing.is_empty()
@@ -81,8 +81,8 @@ fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8
     if !session.is_waiting()
         && let Some(primary) = server.replication.role_after_exec.take()
     {
-        // Completes the log records of the transaction before the role changes, because they belong to the replication
-        // stream of the former role.
+        // `serve_waiting` also marks the transaction's log records as complete. This must happen before the role changes,
+        // because these records belong to the replication stream of the former role.
         server.store.serve_waiting();
         server.follow(primary);
     }

@@ -43,7 +43,8 @@ impl Clients {
         state
     }
 
-    /// Local reasons why this store refuses writes to its slots. `slot_in_cluster` checks whether the whole cluster is down.
+    /// Local reasons why this store refuses writes to its slots. A failure of the whole cluster is not included;
+    /// `slot_in_cluster` checks for that.
     fn write_obstacles(&self) -> impl Iterator<Item = WriteObstacle> {
         let (server, status) = (&self.server, self.status());
         let link = server.replication.link.as_ref();

@@ -7,10 +7,11 @@ use cache::CommandError;
 /// Conditions under which a store refuses commands. With the default values, it refuses none.
 #[derive(Debug)]
 pub(crate) struct Guards {
-    /// `min-replicas-to-write`: a primary refuses writes while fewer than this number of replicas keep up (see `lag_max`).
+    /// `min-replicas-to-write`: a primary refuses writes while fewer than this number of replicas are up to date, as
+    /// defined by `lag_max`.
     pub replicas_min: usize,
-    /// `min-replicas-max-lag`: an online replica keeps up if its last message is at most this old. Zero disables the
-    /// check of `replicas_min`.
+    /// `min-replicas-max-lag`: an online replica counts as up to date if its last message is at most this old. Zero
+    /// disables the check of `replicas_min`.
     pub lag_max: Duration,
     /// `replica-serve-stale-data`: whether a replica serves reads while it is not connected to its primary.
     pub serves_stale: bool,
@@ -23,10 +24,10 @@ impl Default for Guards {
 }
 
 impl Replication {
-    /// Refuses a write if too few replicas keep up.
+    /// Refuses a write if fewer than `replicas_min` replicas are up to date.
     pub fn check_replicas_min(&self, now: Instant) -> Result<(), CommandError> {
         let Guards { replicas_min, lag_max, .. } = self.guards;
-        // Like Redis, counts whole seconds, because replicas report once a second.
+        // Compares the lag in whole seconds, as Redis does, because replicas report their offset only once a second.
         let keeping_up = self.replicas.values().filter(|replica| {
             replica.state == ReplicaState::Online
                 && now.since(replica.last_message).as_secs() <= lag_max.as_secs()

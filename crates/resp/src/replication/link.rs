@@ -32,7 +32,7 @@ pub enum LinkRequest {
     Connect(String, u16),
 }
 
-/// A command of the handshake whose reply has not arrived.
+/// A handshake command that the replica has sent to the primary, and whose reply has not arrived yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Question {
     Login,
@@ -40,8 +40,8 @@ enum Question {
     /// An option of `REPLCONF`. An error reply is ignored, because old servers do not know all options.
     Option,
     /// `CLUSTER MYID`, which verifies that the peer is the expected primary. A different store can have the primary's
-    /// address, for example after the primary has lost its disk. A full synchronisation with that store would delete
-    /// the last copy of the keys.
+    /// address, for example after the primary has lost its disk. A full synchronisation with that empty store would delete
+    /// this replica's keys, which may be the last copy.
     Id(StoreId),
     Sync,
 }
@@ -50,8 +50,9 @@ enum Question {
 enum State {
     /// Connects again at this time.
     Waiting(Instant),
-    /// The store has refused a command of the primary, and does not connect until [`Clients::follow`] sets the primary again. So
-    /// the store keeps its keys. A full synchronisation would delete them, and would probably fail on the same unsupported data.
+    /// The store has refused a command from the primary. The store does not reconnect until [`Clients::follow`] sets the
+    /// primary again, so it keeps its keys. A full synchronisation would delete the keys, and would probably fail on the
+    /// same unsupported data.
     Stopped,
     Connecting,
     /// Waits for the replies to these commands. The first reply belongs to the last element.
@@ -61,11 +62,11 @@ enum State {
     Streaming(Box<Stream>),
 }
 
-/// Progress in the stream since this connection began to receive it.
+/// Progress in applying the replication stream that arrives on the current connection.
 struct Stream {
     reader: LogReader,
-    /// Number of bytes at the beginning of `Link::input` that `reader` has parsed but not applied, because their
-    /// transaction is incomplete.
+    /// Number of bytes at the beginning of `Link::input` that `reader` has parsed but not applied, because they belong to a
+    /// transaction that has not fully arrived.
     read: usize,
     /// Value of `reader.offset()` that corresponds to the first byte of `Link::input`. Earlier bytes were applied and removed.
     applied: u64,
@@ -242,7 +243,7 @@ impl Clients {
         self.fail_link(reason.into());
     }
 
-    /// Whether the next data of the primary should stay in the socket, because a script must end first.
+    /// Whether the caller should stop reading from the socket to the primary, because the running script must end first.
     #[must_use]
     pub fn must_not_receive_stream(&self) -> bool {
         self.is_running_script()
@@ -274,8 +275,8 @@ impl Clients {
         if link.is_online() {
             link.down_since = now;
         }
-        // After unsupported data or an incomplete file, the keys match no offset of the stream. So the next connection
-        // needs a full synchronisation.
+        // Requires a full synchronisation on the next connection if the data was unsupported or the RDB file is incomplete.
+        // In both cases, the store's keys no longer match any offset of the stream.
         link.can_continue &= !failure.is_unsupported && !link.is_receiving_keys();
         link.state =
             if failure.is_refusal { State::Stopped } else { State::Waiting(now.after(pause)) };
@@ -409,13 +410,14 @@ impl Server {
             let Some(line) = take_line(&mut link.input)? else { return Ok(false) };
             transfer.begin(&line)?;
             store.clear();
-            // Commands are refused until a file is complete, even if the first bytes of this one are refused.
+            // The store refuses client commands until it has loaded a complete RDB file. This also holds if the current
+            // file is rejected at its first bytes.
             store.is_loading = true;
             persistence.loading = Some(transfer.progress());
             replication.replaces_files = true;
             // Drops a pending `BGREWRITEAOF`, because the store's files are rewritten anyway after the full synchronisation.
             persistence.requests.retain(|request| *request != SaveRequest::Base);
-            // This store must not be promoted while it has only a part of the keys.
+            // Marks the store as not synchronised, because it must not be promoted while it has only a part of the keys.
             (link.has_synced, link.contact) = (false, None);
         }
         let is_complete = transfer.receive(store, &mut link.input)?;
@@ -462,8 +464,7 @@ impl Server {
         replication.backlog.push(&link.input[..applied]);
         replication.unsent.extend_from_slice(&link.input[..applied]);
         link.input.drain(..applied);
-        // The reader stops at a comment line (`#`). Comments are valid in log files, but not in the stream of a
-        // primary.
+        // The reader stops at a comment line (`#`). Comments are valid in append-only files, but not in the stream of a primary.
         let has_comment = link.input.get(rest) == Some(&b'#');
         if wants_offset {
             link.send_offset(replication.backlog.end, store.now().instant);

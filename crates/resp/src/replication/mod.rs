@@ -1,12 +1,13 @@
 //! Replication. A store can be the primary or the replica of another store, or of a Redis or Valkey server.
 //!
 //! A primary sends its replicas one stream of bytes. The stream contains the *log*: the changes that commands have made
-//! (their *effects*), encoded as commands. An offset is a position in this stream, in bytes. If a replica knows the id
-//! of the stream and its offset is still in the backlog, it continues at that offset (`PSYNC`). Otherwise, the replica
-//! first receives an RDB file with a snapshot of all keys, and then the stream from the moment of that snapshot.
+//! (their *effects*), encoded as commands. An offset is a position in this stream, in bytes. A replica continues at its
+//! offset (`PSYNC`) if it knows the id of the stream and the offset is still in the primary's backlog. Otherwise, the
+//! replica first receives an RDB file with a snapshot of all keys, and then the stream from the moment of that snapshot.
 //!
-//! A replica passes the received stream on unchanged, so its own replicas have the same offsets. After a promotion, the
-//! old id of the stream stays valid up to the offset of the promotion, and replicas of the old primary can continue.
+//! A replica passes the received stream on unchanged, so its own replicas have the same offsets. When a replica is
+//! promoted, it gives the stream a new id. The old id stays valid up to the offset of the promotion, so other replicas of
+//! the old primary can continue without a full synchronisation.
 
 mod backlog;
 mod guards;
@@ -55,7 +56,7 @@ pub enum ReplicationEvent {
     ReplicaLost(String),
     /// A replica was disconnected, because it reads the stream too slowly or has been silent for too long.
     ReplicaTooSlow(String),
-    /// The keys of the primary were received.
+    /// A full synchronisation has ended: the store has received all keys of its primary.
     Synced {
         /// Host and port of the primary.
         primary: String,
@@ -68,7 +69,7 @@ pub enum ReplicationEvent {
     Lost {
         /// Host and port of the primary.
         primary: String,
-        /// Reason.
+        /// Reason why the connection has ended.
         reason: String,
     },
     /// The store has refused a command of its primary. It keeps its keys, and does not connect again by itself.
@@ -96,25 +97,27 @@ pub(crate) struct Replication {
     rng: Rng,
     /// Id of the stream, with 40 hexadecimal digits.
     pub id: String,
-    /// Former id of the stream, and the offset up to which it is valid.
+    /// Id that the stream had before its last change of id, and the offset up to which that id is still valid.
     pub former: Option<(String, u64)>,
     pub backlog: Backlog,
     /// Newest bytes of the stream, which are not passed to replicas yet.
     unsent: Vec<u8>,
-    /// Log records that `flush_log` has taken from the store. They wait here until `Clients::take_log` passes them to the disk.
+    /// Log records that `flush_log` has taken from the store. They stay here until `Clients::take_log` hands them to the
+    /// caller, which writes them to disk.
     taken: Vec<u8>,
-    /// Published messages that are not in the stream yet.
+    /// Pub/Sub messages that clients have published and that are not in the stream yet.
     messages: Vec<u8>,
     pub replicas: BTreeMap<ClientId, Replica>,
     /// Connections of replicas that must be closed at once, without sending their remaining output.
     dropped: Vec<ClientId>,
     next_ping: Instant,
-    /// Interval of `PING` in the stream, from which replicas conclude that the primary is alive.
+    /// Interval at which the primary writes a `PING` to the stream, so that replicas know that it is alive.
     pub ping_interval: Duration,
     /// Whether `SELECT 0` must precede the next command in the stream. Replicas expect a `SELECT` after the RDB file.
     needs_select: bool,
     pub guards: Guards,
-    /// Argument of a `REPLICAOF` in the running transaction. The role changes after the last command.
+    /// Role change that a `REPLICAOF` in the running transaction has requested: the new primary, or `Some(None)` for
+    /// `NO ONE`. The role changes after the last command of the transaction.
     pub role_after_exec: Option<Option<(String, u16)>>,
     /// Whether the replicas must be asked for their offsets, because a client is blocked in `WAIT`.
     wants_offsets: bool,
@@ -184,7 +187,7 @@ impl Replication {
         self.unsent.extend_from_slice(bytes);
     }
 
-    /// Appends a part of the log to the stream, and then the published messages.
+    /// Appends `log` to the stream, followed by the Pub/Sub messages in `self.messages`.
     fn feed_log(&mut self, log: &[u8]) {
         let messages = mem::take(&mut self.messages);
         if (!log.is_empty() || !messages.is_empty()) && mem::take(&mut self.needs_select) {
@@ -251,8 +254,8 @@ impl Server {
         }
     }
 
-    /// Switches the store's recording of changes on or off. It is on only if the append-only file or the replication
-    /// stream needs it.
+    /// Switches the store's recording of changes on or off. Recording is on only if the append-only file or the replication
+    /// stream needs the changes.
     fn update_recording(&mut self) {
         let is_needed = self.persistence.sync.is_some() || self.replication.writes_stream();
         self.store.record_log(is_needed);
@@ -279,8 +282,8 @@ impl Server {
         self.killed.extend(self.replication.replicas.keys());
         let now = self.store.now().instant;
         let has_partial_keys = self.replication.replaces_files && self.store.is_loading;
-        // Whether the keys match an offset of the stream. False if only a part of a transaction or of a file was
-        // applied.
+        // Whether the store's keys are exactly the state at some offset of the stream. False if only a part of a
+        // transaction or of an RDB file was applied.
         let fits_stream = !has_partial_keys
             && self.replication.link.as_ref().is_none_or(|link| link.can_continue);
         match primary {
@@ -367,15 +370,16 @@ impl Clients {
         self.server.replication.events.pop_front()
     }
 
-    /// Whether a full synchronisation is replacing the keys. Until [`Self::begin_replacement`] returns true, the caller must not
-    /// append the log to the existing files, because the log applies to the new keys and the files contain the old keys.
+    /// Whether a full synchronisation is replacing the keys. If so, the caller must not append log records to the store's
+    /// files until [`Self::begin_replacement`] returns true. The records apply to the new keys, but the files still contain
+    /// the old keys.
     #[must_use]
     pub fn replaces_files(&self) -> bool {
         self.server.replication.replaces_files
     }
 
-    /// Returns true once, after a full synchronisation has delivered all keys. The caller must then rewrite the store's
-    /// files from the new keys.
+    /// Returns true exactly once per full synchronisation, after all keys have arrived. The caller must then rewrite the
+    /// store's files from the new keys.
     pub fn begin_replacement(&mut self) -> bool {
         let is_complete = self.replaces_files() && !self.server.store.is_loading;
         self.server.replication.replaces_files &= !is_complete;

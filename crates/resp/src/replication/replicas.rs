@@ -10,9 +10,9 @@ use std::mem;
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum size of the stream that is kept for a replica while it receives the file with all keys.
 const PENDING_BYTES_MAX: usize = 256 << 20;
-/// Assumed maximum growth of a replication stream, in bytes per millisecond. In a cluster, a new stream starts at the
-/// Unix time in milliseconds multiplied by this number. So a restarted store has higher offsets than before its
-/// restart. The resulting offsets fit into 63 bits.
+/// Assumed maximum growth of a replication stream, in bytes per millisecond. In a cluster, the first offset of a new stream
+/// is `unix_ms * STREAM_BYTES_PER_MS`. So a restarted store has higher offsets than before its restart. The resulting
+/// offsets fit into 63 bits.
 const STREAM_BYTES_PER_MS: u64 = 1 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,8 +41,8 @@ pub(crate) struct Replica {
     /// Whether the replica has sent `SYNC` instead of `PSYNC`, as tools like `redis-cli --rdb` do. If so, the file is
     /// sent without a preceding `FULLRESYNC` reply.
     pub is_tool: bool,
-    /// Whether the replica accepts a file that ends with a random mark, instead of beginning with its length
-    /// (`REPLCONF capa eof`).
+    /// Whether the replica has sent `REPLCONF capa eof`. If so, the primary does not announce the file's length, and
+    /// instead ends the file with a *mark*: a random text.
     pub accepts_mark: bool,
     /// Offset up to which the replica has applied the stream.
     pub offset: u64,
@@ -67,7 +67,7 @@ impl Replica {
         }
     }
 
-    /// Host and port under which clients reach the replica.
+    /// Host and port that clients use to connect to the replica.
     pub fn endpoint(&self) -> (&str, u16) {
         let host = self.address.rsplit_once(':').map_or(&*self.address, |(host, _)| host);
         (host.trim_matches(['[', ']']), self.port)
@@ -119,9 +119,9 @@ impl Server {
     pub(crate) fn begin_stream(&mut self) {
         self.flush_log();
         if !self.replication.backlog.is_active {
-            // In a cluster, the first offset is derived from the clock, so that a restarted primary continues above its
-            // old offsets. Otherwise, a replica that has missed the restart could have the highest offset and win a
-            // failover election.
+            // In a cluster, the first offset is derived from the clock, so that a restarted primary continues above its old
+            // offsets. Otherwise, a replica that still has an offset from before the restart could appear the most up to
+            // date and win a failover election.
             let is_member = self.cluster.is_some();
             let start = if is_member { self.store.now().unix_ms * STREAM_BYTES_PER_MS } else { 0 };
             self.replication.backlog.restart(start);
@@ -220,7 +220,7 @@ impl Clients {
         }
     }
 
-    /// Reports that the file and its mark were sent.
+    /// Records that the caller has sent the whole file to a replica, including the end mark if there is one.
     pub fn end_full_sync(&mut self, client: ClientId) {
         if let Some(replica) = self.server.replication.replicas.get_mut(&client) {
             // If the file ends with a mark, the stream waits until the replica has loaded the file. If the length was

@@ -11,8 +11,8 @@ use crate::{
 use cache::{Arguments, CommandError, OwnedArguments, Protocol, Reply, command::Command};
 use lua::{Input, Output};
 
-/// Maximum number of commands that a script runs in one turn. Between turns, the thread serves other clients, for
-/// example one that sends `SCRIPT KILL`.
+/// Maximum number of commands that a script runs in one turn. Between turns, the thread serves other clients, so that it
+/// can receive `SCRIPT KILL`, for example.
 const CALLS_PER_TURN: usize = 200;
 
 /// Continues the running script of this session until it ends or pauses.
@@ -125,7 +125,8 @@ fn admit(
     Ok(command)
 }
 
-/// Checks whether this store owns the keys of a command.
+/// Checks whether this store serves the keys of a command that a script calls. Also checks that all keys of the script are
+/// in one slot, unless `allows_slots` is set.
 fn check_slot(
     session: &Session,
     server: &mut Server,

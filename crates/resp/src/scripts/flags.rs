@@ -6,8 +6,8 @@ use cache::CommandError;
 /// Flags that a script declares in its first line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ScriptFlags {
-    /// Whether the script has a `#!` line. If it has, the checks for writes and for the memory limit run before the
-    /// script starts. Otherwise, each command is checked only when the script calls it.
+    /// Whether the script has a `#!` line. If so, the checks for writes and for the memory limit run before the script
+    /// starts. Otherwise, each command is checked only when the script calls it.
     pub are_declared: bool,
     /// `no-writes`
     pub is_read_only: bool,
@@ -21,8 +21,8 @@ pub(crate) struct ScriptFlags {
     pub allows_stale: bool,
 }
 
-/// Parses the first line if it begins with `#!`, and returns the flags and the remaining code. The code keeps the line
-/// break of that line, so that line numbers in error messages stay correct.
+/// Parses the first line if it begins with `#!`, and returns the flags and the remaining code. The returned code begins
+/// with the line break of the `#!` line, so that line numbers in error messages stay correct.
 pub(crate) fn split_shebang(text: &[u8]) -> Result<(ScriptFlags, &[u8]), CommandError> {
     if !text.starts_with(b"#!") {
         return Ok((ScriptFlags::default(), text));

@@ -44,7 +44,7 @@ pub(crate) struct Running {
     pub slot: Option<u16>,
     /// Whether the script may use keys of several slots.
     pub allows_slots: bool,
-    /// Reply to the last command of the script, if the script has not received this reply yet.
+    /// Reply to the command that the script called last, until this reply is passed to the interpreter.
     pub next: Option<Input>,
     /// The `EVAL` or similar command that runs the script, with its start time. Set once the script needs more than one
     /// turn.
@@ -55,7 +55,7 @@ pub(crate) struct Running {
 pub(crate) struct Scripts {
     /// Seed of the next interpreter.
     seed: u64,
-    /// `None` until the first script.
+    /// The Lua interpreter. `None` until a script needs it.
     interpreter: Option<Interpreter>,
     known: BTreeMap<ScriptId, Known>,
     /// Scripts that were sent with `EVAL` instead of `SCRIPT LOAD`, oldest first.
@@ -109,7 +109,7 @@ impl Scripts {
         interpreter.resume(input)
     }
 
-    /// Compiles a script if it is new.
+    /// Returns the id of a script, and compiles the script if it is not cached yet. `is_loaded` is true for `SCRIPT LOAD`.
     pub fn define(&mut self, text: &[u8], is_loaded: bool) -> Result<ScriptId, CommandError> {
         let id = ScriptId::of(text);
         if let Some(known) = self.known.get_mut(&id) {
@@ -176,7 +176,8 @@ impl Scripts {
         self.running.as_ref().map(|running| running.client)
     }
 
-    /// Checks how long the script has been running. Returns true once, when the script becomes overdue.
+    /// Checks how long the script has been running. Returns true only on the first call after the running time has reached
+    /// `busy_after`.
     pub fn check_time(&mut self, now: Instant) -> bool {
         let Some(running) = self.running.as_mut().filter(|running| !running.is_overdue) else {
             return false;

@@ -58,7 +58,7 @@ impl Conversation {
             let mut previous = String::new();
             for line in bytes.split_inclusive(|byte| *byte == b'\n') {
                 let line = line.strip_suffix(b"\r\n").unwrap_or(line).escape_ascii().to_string();
-                // Connection ids differ between servers.
+                // Replaces a connection id with a placeholder, because ids differ between servers.
                 let shown = match (previous.as_str(), line.as_str()) {
                     ("id", _) => "(number)",
                     (_, "") => "(empty)",

@@ -35,7 +35,7 @@ pub(super) fn is_host(address: &str) -> bool {
     address.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:[]".contains(c))
 }
 
-/// Instance for an endpoint.
+/// Builds the registry instance that represents an endpoint.
 pub(super) fn instance(ip: &str, port: Option<i64>, ephemeral: bool) -> Result<Instance, ApiError> {
     if ip.is_empty() {
         return Err(ApiError::required("address"));
@@ -87,8 +87,8 @@ impl ChangeMcpEndpoint {
         };
         let mut services = BTreeSet::new();
         if self.kind == DEREGISTER && self.version.is_none() {
-            // Searches the services of all versions, because SDKs send no version to deregister, and the endpoint may belong
-            // to an older version.
+            // Searches the services of all versions, because SDKs send no version when they deregister an endpoint. The
+            // endpoint may belong to an older version.
             for detail in &server.index.version_details {
                 services.extend(service_of(&detail.version)?.filter(|it| self.is_in(context, it)));
             }
@@ -125,8 +125,8 @@ impl ChangeMcpEndpoint {
 }
 
 impl Operate for ChangeMcpEndpoint {
-    /// Requires only the permission to read the MCP server, because its service is not known yet. `services` later checks the
-    /// permission to write that service.
+    /// Requires only the permission to read the MCP server, because the service of its endpoints is not known yet. The method
+    /// `services` later checks the permission to write that service.
     fn requirement(&self) -> Requirement {
         self.target.requirement(Action::Read)
     }

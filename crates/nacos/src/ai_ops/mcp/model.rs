@@ -36,7 +36,7 @@ impl Specification {
     }
 }
 
-/// Version entry of an MCP server. Unlike most other fields, these have snake_case names in Nacos's JSON.
+/// Version entry of an MCP server. In Nacos's JSON, the fields of this struct have snake_case names, unlike most other fields.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(super) struct Version {
@@ -122,7 +122,7 @@ pub(super) struct Index {
     pub(super) summary: Object,
 }
 
-/// Fields of a specification that lists show.
+/// Fields of a specification that appear in a list of MCP servers.
 const SUMMARY: [&str; 7] =
     ["protocol", "frontProtocol", "description", "repository", "capabilities", "enabled", "status"];
 
@@ -151,7 +151,7 @@ impl Index {
     }
 }
 
-/// Fields of a struct, without the null ones.
+/// Converts a struct to a JSON object, and omits the fields that are null.
 pub(super) fn object(value: &impl Serialize) -> Object {
     let Ok(Value::Object(mut fields)) = serde_json::to_value(value) else {
         unreachable!("the formats of this module are structs")

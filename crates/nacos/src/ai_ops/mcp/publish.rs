@@ -36,11 +36,13 @@ const PROTOCOLS: [&str; 6] = [STDIO, "mcp-sse", "mcp-streamable", "http", "https
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Mode {
-    /// The server must not exist.
+    /// Creates an MCP server. Fails if the server already exists.
     Create,
-    /// The server must exist. If `overrides` is true, the version's previous direct endpoints are deregistered.
+    /// Updates an MCP server that must already exist. If `overrides` is true, the endpoints that were previously given by
+    /// address (type `DIRECT`) for this version are deregistered.
     Update { is_latest: bool, overrides: bool },
-    /// The version must not exist. If the request has no endpoint, the server's instances register themselves later.
+    /// Adds a version that must not exist yet. If the request has no endpoint, the server's instances register themselves
+    /// later.
     Release,
 }
 
@@ -232,7 +234,8 @@ impl PublishMcpServer {
         };
         let (version, release_date) = (self.version.clone(), Some(dates::iso(unix_ms)));
         let detail = Version { version, release_date, is_latest: None };
-        // The new date also changes the md5 of the index, so that concurrent changes of this version conflict.
+        // The new release date changes the md5 of the index even if the version is already listed. So concurrent changes of
+        // this version conflict.
         match index.version_details.iter_mut().find(|known| known.version == self.version) {
             Some(known) => known.clone_from(&detail),
             None => index.version_details.push(detail.clone()),

@@ -43,7 +43,7 @@ impl QueryMcpServer {
         Ok(Self { target, version }.into())
     }
 
-    /// `McpServerDetailInfo` of Nacos.
+    /// Builds the details of the requested version, in the format of Nacos's `McpServerDetailInfo`.
     fn detail(&self, context: &Context<'_>) -> Result<Object, ApiError> {
         let server = self.target.read(context)?;
         let version = server.version(self.version.as_deref())?;

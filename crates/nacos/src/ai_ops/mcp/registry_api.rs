@@ -22,10 +22,10 @@ use std::{sync::Arc, time::UNIX_EPOCH};
 
 const SCHEMA: &str = "https://static.modelcontextprotocol.io/schemas/2025-09-29/server.schema.json";
 const LIMIT_DEFAULT: usize = 30;
-/// Larger pages are reduced to this size.
+/// Maximum number of servers per page. A larger `limit` in a request is reduced to this number.
 const LIMIT_MAX: usize = 100;
-/// Size limit of a response. A page of servers ends with the entry that takes it over this size. A list of versions that is
-/// over this size before its last entry is refused.
+/// Size limit of a response. It is checked between entries, so the last entry can exceed it. If a page of servers exceeds the
+/// limit, the page ends early. If a list of versions exceeds it and more versions remain, the request fails.
 const PAGE_BYTES_MAX: usize = 8 << 20;
 
 #[derive(Debug)]
@@ -45,9 +45,11 @@ struct ServerFilter {
     search: String,
     /// Wanted version; `None` means the latest one.
     version: Option<String>,
-    /// Earliest wanted release date, in the stored format. Empty for all.
+    /// Only versions released at or after this date are listed. It has the format of the stored release dates. If it is empty,
+    /// the date is not checked.
     updated_since: String,
-    /// Id of the last server of the previous page. Unlike with an offset, concurrent changes cannot shift a page.
+    /// Id of the last server of the previous page. An id is used instead of an offset, so that concurrent changes cannot shift
+    /// a page.
     cursor: String,
     limit: usize,
 }
@@ -59,7 +61,7 @@ impl ServerFilter {
         let matching: Vec<_> =
             servers.iter().filter_map(|it| Some((it, self.version(it)?))).collect();
         for (count, (server, version)) in (1..).zip(&matching) {
-            // Skips a server that is damaged or whose service the caller may not read, so that the others are still
+            // Skips a server if its configs are invalid, or if the caller may not read its service. The other servers are still
             // listed.
             page.push(entry(context, server, version).unwrap_or(None));
             if count == self.limit || page.bytes > PAGE_BYTES_MAX {
@@ -76,7 +78,7 @@ impl ServerFilter {
     }
 }
 
-/// Converts a time of RFC 3339 in UTC to the format of release dates, whose texts sort by time.
+/// Converts an RFC 3339 time in UTC to the format of the stored release dates. In this format, text order equals time order.
 fn release_date(text: &str) -> Result<String, ApiError> {
     let time =
         humantime::parse_rfc3339(text).ok().and_then(|it| it.duration_since(UNIX_EPOCH).ok());
@@ -169,7 +171,7 @@ impl Page {
     }
 }
 
-/// Describes a version; `None` if it is disabled.
+/// Builds the JSON entry for one version of a server. Returns `None` if the version is disabled.
 fn entry(
     context: &Context<'_>,
     server: &Server,
@@ -204,7 +206,8 @@ fn entry(
     Ok(Some(json!({"server": object(&described), "_meta": meta})))
 }
 
-/// Describes an endpoint; `None` if the server has no transport of MCP, or if the address is no host.
+/// Builds the JSON entry for an endpoint. Returns `None` if the server's frontend protocol is not an MCP transport, or if the
+/// address is not a valid host.
 fn remote(specification: &Specification, endpoint: &Endpoint) -> Option<Value> {
     let kind = match specification.front_protocol.as_deref()? {
         "mcp-sse" => "sse",
@@ -212,7 +215,7 @@ fn remote(specification: &Specification, endpoint: &Endpoint) -> Option<Value> {
         _ => return None,
     };
     let Endpoint { protocol, address, port, path, headers } = endpoint;
-    // Instances of a referenced service can have any text as their address.
+    // Checks the address, because the instances of a referenced service can have any text as their address.
     if !is_host(address) {
         return None;
     }

@@ -22,8 +22,8 @@ const INDEX_BYTES_MAX: usize = 128 << 10;
 /// Maximum number of versions in a stored index. It is higher than the limit for adding versions, because a server that was
 /// migrated from Nacos can have more versions.
 const STORED_VERSIONS_MAX: usize = 1_000;
-/// Maximum total size of the endpoints of a version. It is limited because the path, protocol and headers of each frontend
-/// are copied for every instance.
+/// Maximum total size of the endpoints of a version. A limit is needed because the path, protocol and headers of each
+/// `FrontEndpoint` are copied for every instance of the service.
 const ENDPOINTS_BYTES_MAX: usize = 4 << 20;
 /// Size of an endpoint without its path, protocol and headers.
 const ENDPOINT_BYTES: usize = 256;
@@ -110,7 +110,7 @@ impl Target {
             .with_code(ErrorCode::McpServerUnknown)
     }
 
-    /// Server without versions, which is not stored yet.
+    /// Returns a new server that has no versions and is not stored yet.
     pub(super) fn new_server(&self, name: &str) -> Server {
         let index = Index { id: self.id.clone(), name: name.to_owned(), ..Index::default() };
         Server { namespace: self.namespace.clone(), index, md5: "".into() }
@@ -135,8 +135,8 @@ impl Server {
         if index.version_details.len() > STORED_VERSIONS_MAX {
             return Err(store::damaged(&entry.key, "it has too many versions"));
         }
-        // Rejects an `id` that does not match the key. Permissions are checked on the key, so such an `id` would give access
-        // to the configs of another server.
+        // Rejects an index whose `id` does not match its config key. Permissions are checked on the key, so a different `id`
+        // would give access to the configs of another server.
         if index_key(&entry.key.namespace, &index.id) != entry.key {
             return Err(store::damaged(&entry.key, "its `id` differs from its data id"));
         }
@@ -155,13 +155,13 @@ impl Server {
         Ok(entries.iter().filter_map(|entry| Self::of(entry).ok()).collect())
     }
 
-    /// Key of one config of a version.
+    /// Key of the config that stores one part of a server version. `group` selects the part: specification, tools or resources.
     pub(super) fn key(&self, group: &str, version: &str) -> ConfigKey {
         store::key(&self.namespace, group, &format!("{}-{version}-{group}.json", self.index.id))
     }
 
-    /// Refuses a version if the index and `remoteServerConfig` together are too large. This keeps the stored server within
-    /// the limits that apply when it is read.
+    /// Fails if the index and the `remoteServerConfig` of `specification` together are too large. This check ensures that a
+    /// stored server passes the size checks when it is read later.
     pub(super) fn check_size(&self, specification: &Specification) -> Result<(), ApiError> {
         let remote = &specification.remote_server_config;
         if store::to_text(&self.index).len() + store::to_text(remote).len() <= INDEX_BYTES_MAX / 2 {
@@ -214,7 +214,7 @@ impl Server {
     }
 }
 
-/// Requests that remove the persistent instances of a service, except the one at `kept`.
+/// Returns the requests that deregister all persistent instances of a service, except the instance at the address `kept`.
 pub(super) fn deregistrations(
     context: &Context<'_>,
     service: &ServiceKey,
@@ -249,7 +249,7 @@ impl Budget {
     }
 }
 
-/// Enabled instances of a service, as endpoints with this path.
+/// Returns an endpoint with the given `path` for each enabled instance of `service`.
 fn endpoints_of(
     context: &Context<'_>,
     service: &ServiceRef,
@@ -272,7 +272,8 @@ fn endpoints_of(
     Ok(endpoints.collect())
 }
 
-/// Backend endpoints and frontend endpoints of a version.
+/// Returns the backend and the frontend endpoints of a version. Backend endpoints are the instances of the server's service.
+/// Frontend endpoints are the addresses that MCP clients use, for example those of a gateway.
 pub(super) fn endpoints(
     context: &Context<'_>,
     specification: &Specification,

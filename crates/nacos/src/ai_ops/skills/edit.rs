@@ -29,7 +29,7 @@ pub(crate) struct EditSkill {
 
 #[derive(Debug)]
 enum Edit {
-    /// Removes one version with its labels, or all versions.
+    /// Removes the given version and its labels. `None` removes all versions.
     Remove(Option<String>),
     /// Replaces all labels. The label `latest` keeps its version unless the new labels contain `latest`.
     Labels(BTreeMap<String, String>),

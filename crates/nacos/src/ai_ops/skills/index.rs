@@ -1,4 +1,4 @@
-//! The index config of a skill.
+//! The index config of a skill, which lists the skill's versions and labels.
 
 use crate::{
     ai_ops::store,
@@ -75,7 +75,7 @@ impl Index {
         Ok(Self { md5: entry.md5.clone(), ..store::parse(entry)? })
     }
 
-    /// Reads the index of a skill that must exist.
+    /// Reads the index of a skill. Fails if the skill does not exist.
     pub(super) fn read(context: &Context<'_>, key: &ConfigKey) -> Result<Self, ApiError> {
         let ConfigKey { namespace, data_id, .. } = key;
         let entry = store::find(context, key)?.ok_or_else(|| {

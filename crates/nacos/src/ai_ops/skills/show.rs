@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 #[derive(Debug)]
 pub(crate) struct ShowSkills {
-    /// Key of the index. For a list, its data id is `*`.
+    /// Key of the skill's index config. If the request lists skills, the data id of the key is `*`.
     key: ConfigKey,
     search: Option<Search>,
 }
@@ -33,7 +33,8 @@ impl ShowSkills {
 
     fn item(&self, index: &Index) -> Value {
         let latest = index.labeled(store::LATEST).ok();
-        // Trine has no drafts, and cannot disable a skill. Without these fields, clients show it as disabled.
+        // Reports every skill as enabled and online, because Trine has no drafts and cannot disable a skill. Without these
+        // fields, clients would show the skill as disabled.
         let online = |version| {
             let mut version = json!(version);
             version["status"] = json!("online");

@@ -1,7 +1,7 @@
 //! Stores a zip file as the latest version of a skill: `POST ai/skills/upload` of the admin and console APIs.
 //!
-//! Clients unpack the file, so a worker thread first inspects it (`Archive`) for unsafe paths, links and zip bombs.
-//! They also expect all files in a folder with the name of the skill, so the files are moved there before they are stored.
+//! A worker thread first inspects the zip file (`Archive`) for unsafe paths, links and zip bombs, because clients unpack it.
+//! Before the archive is stored, its files are moved into a folder named after the skill, because clients expect them there.
 
 use super::{
     index::{self, Index, TAG, Version},
@@ -32,7 +32,8 @@ const SKILL_BYTES_MAX: usize = 7 << 20;
 #[derive(Debug)]
 pub(crate) struct UploadSkill {
     namespace: Arc<str>,
-    /// Empty if the form has no file. After the inspection, its files are in the folder of the skill.
+    /// The uploaded zip file; empty if the form has no file. After the inspection, it is replaced by a copy that has all files
+    /// in a folder named after the skill.
     zip: Bytes,
     version: Option<String>,
     message: String,

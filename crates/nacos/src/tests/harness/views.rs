@@ -1,4 +1,4 @@
-//! Views whose content the scripts set.
+//! Test implementation of the views. The test scripts set their content.
 
 use crate::tests::*;
 
@@ -11,7 +11,7 @@ pub(in crate::tests) struct TestViews {
     pub(in crate::tests) access: View,
     pub(in crate::tests) switches: ::naming::Switches,
     pub(in crate::tests) cluster: Option<Arc<cluster::View>>,
-    /// Whether the views are fresh without waiting.
+    /// Whether the views satisfy every consistency level at once, so that reads do not wait.
     pub(in crate::tests) fresh: bool,
     pub(in crate::tests) verified_passwords: Vec<(String, String)>,
     /// Formats of the lists that were requested from the cache.

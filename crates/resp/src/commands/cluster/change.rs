@@ -18,8 +18,8 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
     let is_reset = matches!(command, Command::Reset { .. });
     let changed = member(context)?.run(client, now, command, keys).map_err(refuse)?;
     if is_reset {
-        // `CLUSTER RESET` deletes the keys of a replica. They are deleted at once, because the next commands may
-        // already write new keys.
+        // `CLUSTER RESET` deletes all keys of a replica. The deletion is not spread over several turns, because the next
+        // commands may already write new keys.
         context.server.run_internally(&[b"flushall"]);
     }
     context.server.clear_regained_slots();

@@ -41,7 +41,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("cluster|slots", show::slots),
 ];
 
-/// The store as a member of a cluster.
+/// Returns the store's state as a cluster member, or an error for the client if the store is not in a cluster.
 fn member<'c>(context: &'c mut Context<'_, '_>) -> Result<&'c mut Member, CommandError> {
     let name = context.text(1).to_lowercase();
     context.server.cluster.as_mut().ok_or_else(|| {

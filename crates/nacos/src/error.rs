@@ -135,7 +135,7 @@ impl ApiError {
         Self { limit: Some(limit), ..self }
     }
 
-    /// Error for a parameter that fails the checks in `check`, for example because it is too long.
+    /// Error for a parameter that the parameter filter (module `check`) rejects, for example because it is too long.
     pub(crate) fn filter(text: String) -> Self {
         Self::new(ErrorFormat::Filter, StatusCode::BAD_REQUEST, 400, text)
     }

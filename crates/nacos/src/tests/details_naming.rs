@@ -21,7 +21,7 @@ fn list_addresses(registry: &mut Registry, service: &str) -> Vec<String> {
     hosts.map(|host| format!("{}:{}", host["ip"].as_str().unwrap(), host["port"])).collect()
 }
 
-/// Some clients send an empty body with every verb.
+/// Some clients put all parameters in the query string and leave the body empty, even for `POST` and `PUT`.
 #[test]
 fn naming_parameters_can_all_be_in_the_query() {
     let mut registry = Registry::new();

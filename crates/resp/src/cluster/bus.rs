@@ -181,8 +181,9 @@ impl ClusterBus {
         self.state().view.clone()
     }
 
-    /// Runs a client's `CLUSTER` command, and returns its result and its sequence number. The next command already sees
-    /// the changes, but the reply must wait until [`Self::commands_carried_out`] has reached the sequence number.
+    /// Runs a client's `CLUSTER` command, and returns its result and its sequence number. Later commands see its changes at once.
+    /// The reply to this command must wait until its bus outputs have been carried out, that is, until
+    /// [`Self::commands_carried_out`] reaches the sequence number.
     pub(crate) fn run(
         &self,
         now: Now,

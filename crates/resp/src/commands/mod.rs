@@ -114,8 +114,7 @@ pub(crate) fn check_built(command: &Command) -> Result<(), CommandError> {
     if is_built(command) { Ok(()) } else { Err(refused::refuse(command)) }
 }
 
-/// Commands of one command group, for the manual: the implemented commands, and a map from each reason for refusal to the
-/// commands refused for that reason.
+/// One command group in the manual: the names of the implemented commands, and the names of the refused commands by reason.
 type Group = (Vec<&'static str>, BTreeMap<&'static str, Vec<&'static str>>);
 
 /// Returns a Markdown table for the manual: the supported commands of each group, and the unsupported ones by reason.

@@ -1,7 +1,7 @@
 //! Collects lists of clients from all nodes, because each node only knows its own connections, subscribers and listeners.
 //!
-//! If Trine's own API offers the list, the nodes are queried through that API, because nodes of every Trine release support
-//! such a read. Otherwise the read is sent to the Nacos edge of each node, which answers for its own clients only.
+//! The nodes are queried through Trine's own API where possible, because every Trine release supports these queries. Lists that
+//! this API lacks are requested through the Nacos API. Each node then answers for its own clients only.
 
 use crate::{
     operation::{Context, Step},
@@ -12,8 +12,8 @@ use edge::{NodeRead, NodeResponse};
 use form_urlencoded::{Serializer, byte_serialize};
 use serde::{Deserialize, de::DeserializeOwned};
 
-/// Response header that names the nodes that returned no valid list. The clients of these nodes are missing from the
-/// response. A header is used because Nacos's response formats have no field for this information.
+/// Response header for incomplete results. It names the nodes that sent no valid list. Their clients are missing from the
+/// response. This is a header because Nacos's response formats have no field for it.
 const SILENT_HEADER: &str = "x-trine-silent";
 
 /// Response body of one node. The content is in the field `data` (Nacos API) or `items` (Trine's own API).
@@ -23,8 +23,8 @@ struct Part<T> {
     data: T,
 }
 
-/// Whether other nodes must be queried to answer the request. False if the cluster has only one member, or if the request is
-/// itself such a query from a node.
+/// Whether other nodes must be queried to answer the request. False if the cluster has only one member. Also false if the request
+/// comes from a node that is collecting the lists.
 pub(crate) fn is_needed(context: &Context<'_>) -> bool {
     !context.is_node_read
         && context.views.cluster().is_some_and(|cluster| cluster.members.len() > 1)

@@ -18,7 +18,7 @@ use edge::{
 use http::StatusCode;
 use std::{net::IpAddr, sync::Arc};
 
-/// Maximum number of instances that `Metric::Denied` lists for a denied batch registration. The number is limited because
+/// Maximum number of instances that `Metric::Denied` reports for one denied batch registration. The limit is needed because
 /// clients retry a denied batch, and each retry is reported again.
 const DENIED_PER_BATCH: usize = 10;
 
@@ -37,7 +37,8 @@ pub(crate) struct Call {
     principal: Principal,
     /// User agent of an HTTP client. It is only recorded under `Login::Warn`; otherwise it is empty.
     pub(crate) agent: Arc<str>,
-    /// Set if the call was admitted only because the login mode is `Login::Warn`. The session reports it as a `Metric`.
+    /// Set if the call would have been denied, but the login mode `Login::Warn` let it pass. The session reports it as a
+    /// `Metric`.
     pub(crate) admitted: Option<AdmittedRequest>,
     /// Value of the request's `Vipserver-Tag` header. It selects gray versions of configs.
     tag: Option<Arc<str>>,
@@ -112,8 +113,8 @@ impl Call {
         self.due.is_some()
     }
 
-    /// Whether this call is a running long poll, which must be notified of config changes. This is true as soon as the call
-    /// has sent its listen request to the config plane, because a change can arrive before the plane replies.
+    /// Whether this call is a running long poll, which must be notified of config changes. It is already true while the call
+    /// waits for the config plane's reply to its listen request. A change can arrive before that reply.
     pub(crate) fn accepts_config_changes(&self) -> bool {
         self.state == CallState::Running && matches!(self.operation, Operation::LongPoll(_))
     }
@@ -166,8 +167,8 @@ impl Call {
         self.ensure_freshness(session)
     }
 
-    /// Returns the purpose of the call, such as `read configs`, for the warning about a call without a valid login. Returns
-    /// `None` if the operation has already started, or if [`Principal::Guest`] may not make the call.
+    /// Returns a short text for the call, such as `read configs`. The text appears in the warning about a missing or invalid
+    /// login. Returns `None` if the operation has already started, or if [`Principal::Guest`] may not make the call.
     fn purpose_of_guest(&self, session: &SessionContext<'_>) -> Option<&'static str> {
         let Requirement::Permission { action, resources, .. } = &self.requirement else {
             return None;

@@ -18,20 +18,18 @@ use std::{
 pub(crate) const NOTIFY_ACK_TIMEOUT: Duration = Duration::from_secs(3);
 /// Base delay before the next attempt. The actual delay is this value times the number of attempts made.
 pub(crate) const NOTIFY_RETRY_DELAY: Duration = Duration::from_secs(2);
-/// Maximum number of attempts per notification. After the last attempt, the client finds the change by its own md5
-/// comparison, which SDKs repeat every few minutes. The limit is needed because the Go SDK never confirms notifications for
-/// keys that it has forgotten.
+/// Maximum number of attempts per notification. The limit is needed because the Go SDK never confirms notifications for keys that
+/// it has forgotten. A client that misses all attempts still finds the change, because SDKs compare md5s every few minutes.
 pub(crate) const NOTIFY_ATTEMPTS_MAX: u32 = 5;
 
 /// Config key, and its tenant as the client wrote it. The tenant is empty if the client sent none.
 type ClientKey = (ConfigKey, Arc<str>);
 
-/// All configs that a connection listens to. Three indexes make the cost of a step depend on the number of changes, not on
-/// the number of keys. In their definitions, `l` is a listener:
+/// All configs that a connection listens to. Three indexes avoid scanning all listeners at each step:
 ///
-/// * `ready` = { l | l is pending ∧ nothing in flight ∧ no delay }
-/// * `in_flight` = { request → l | l.sent has this request id }
-/// * `timers` = { (t, l) | l.sent is due at t, or l.not_before = t }
+/// * `ready`: listeners to notify now. They are `pending`, have no notification in flight, and have no retry delay.
+/// * `in_flight`: listeners with an unconfirmed notification, by request id.
+/// * `timers`: listeners by the time at which their confirmation timeout or retry delay ends.
 #[derive(Debug, Default)]
 pub(crate) struct ConfigListeners {
     keys: BTreeMap<ConfigKey, BTreeMap<Arc<str>, Listener>>,

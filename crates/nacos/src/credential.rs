@@ -16,7 +16,7 @@ pub(crate) enum Credential {
         user: String,
         password: String,
     },
-    /// Identity of the client of a forwarded read. The forwarding node has already authenticated the client.
+    /// Identity of a client whose read request was forwarded by another node. That node has already authenticated the client.
     OfNode(Principal),
 }
 

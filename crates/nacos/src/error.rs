@@ -21,7 +21,7 @@ pub(crate) struct ApiError {
     pub(crate) code: Option<ErrorCode>,
     /// Name and Java type of a missing parameter.
     pub(crate) missing: Option<(String, String)>,
-    /// The exceeded limit, for the metrics. Only set for limits of this edge, because the planes report their own rejections.
+    /// The exceeded limit, for the metrics. Only set if this crate enforces the limit. The planes report their own limits.
     pub(crate) limit: Option<Limit>,
     pub(crate) denial: Option<Denial>,
 }
@@ -92,7 +92,7 @@ impl ErrorCode {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorFormat {
-    /// Error from the parameter checks in `check`. Over HTTP it is plain text; over gRPC the text gets the prefix
+    /// Error from the parameter filter (module `check`). Over HTTP it is plain text; over gRPC the text gets the prefix
     /// `Param check invalid:`.
     Filter,
     Plain,
@@ -204,7 +204,7 @@ impl ApiError {
         )
     }
 
-    /// The node has not started yet. The answer must not be "not found", because clients interpret that as "deleted".
+    /// Error for a node that is still starting. It is sent instead of "not found", which clients interpret as "deleted".
     pub(crate) fn starting() -> Self {
         let text = "server is starting, please try again later!";
         Self::new(

@@ -35,9 +35,8 @@ impl Filter {
         if !blurred {
             return pattern == text;
         }
-        // `blurred` has removed consecutive `*`, so about half of the pattern or more is literal text. A pattern that is more
-        // than about twice as long as the text therefore cannot match. Checking the length first limits the work for very
-        // long patterns.
+        // The length check limits the work for very long patterns. A pattern never has two `*` in a row (see `Self::blurred`).
+        // So a matching pattern has at most one `*` before each byte of the text, and one `*` at the end.
         pattern.len() <= 2 * text.len() + 1 && base::matches_pattern(pattern, text)
     }
 }

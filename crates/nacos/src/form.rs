@@ -199,7 +199,7 @@ fn starts_with_ignoring_case(text: &str, prefix: &str) -> bool {
     text.get(..prefix.len()).is_some_and(|text| text.eq_ignore_ascii_case(prefix))
 }
 
-/// Parses a boolean. Accepts the spellings of Spring, which Nacos also uses in v1.
+/// Parses a boolean. Accepts `true`, `yes`, `on`, `y`, `t`, `1` and their opposites in any letter case.
 pub(crate) fn boolean(text: &str) -> Option<bool> {
     match text.to_ascii_lowercase().as_str() {
         "true" | "yes" | "on" | "y" | "t" | "1" => Some(true),
@@ -234,7 +234,7 @@ fn read_pairs(parameters: &mut Vec<(String, String)>, bytes: &[u8]) -> Result<()
     for (name, value) in form_urlencoded::parse(bytes) {
         add(parameters, name.into_owned(), value.into_owned())?;
     }
-    // Rejects invalid UTF-8, because the decoder has replaced it by U+FFFD and content must not change silently.
+    // The decoder replaces invalid UTF-8 with U+FFFD. Such a request is rejected, because content must not change silently.
     let replaced = parameters.iter().any(|(n, v)| n.contains('\u{fffd}') || v.contains('\u{fffd}'));
     if replaced && !contains_replacement(bytes) {
         return Err(not_utf8());
@@ -294,8 +294,8 @@ pub(crate) fn metadata(text: &str) -> Result<Metadata, ApiError> {
     #[serde(transparent)]
     struct Texts(#[serde(deserialize_with = "json::texts")] Metadata);
     if text.chars().count() > check::METADATA_CHARS_MAX * 8 {
-        // Rejects a very long text without parsing it. The metadata would exceed the limit even if each of its characters
-        // were written as a JSON escape such as `\u0041`.
+        // Rejects a very long text without parsing it. The factor 8 leaves room for JSON syntax: an escape such as
+        // `\u0041` takes six characters of text for one character of metadata.
         return Err(check::metadata_too_long(check::METADATA_CHARS_MAX));
     }
     let map = if text.trim_start().starts_with('{') {

@@ -6,7 +6,7 @@
 //! that reconnects only receives the changes since its last connection.
 //!
 //! New names are sent in batches, as in Nacos. Each removed name has its own message, because the official client
-//! only accepts additions in batches.
+//! does not accept removals in a batch.
 
 mod configs;
 mod services;
@@ -29,7 +29,7 @@ pub(crate) const WATCHED_NAMES_MAX: usize = 500;
 pub(crate) const HELD_NAMES_MAX: usize = 2 * WATCHED_NAMES_MAX;
 /// Maximum number of unconfirmed messages per pattern.
 pub(crate) const MESSAGES_MAX: usize = 20;
-/// Time that a client has to confirm a message. Each unconfirmed attempt extends the timeout by this duration.
+/// Time within which a client must confirm a message. After each attempt that times out, the timeout grows by this duration.
 pub(crate) const WATCH_ACK_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum number of unconfirmed attempts. After the last attempt, the client gets the missing changes with its next watch
 /// request, which SDKs repeat every few minutes.
@@ -72,13 +72,13 @@ impl<N: Watchable> Default for Watches<N> {
 #[derive(Debug)]
 struct Watch<N: Watchable> {
     pattern: N::Pattern,
-    /// Existing names that match the pattern. If the set already has `WATCHED_NAMES_MAX` names, a further name is only added
-    /// if it is in `held`.
+    /// Existing names that match the pattern, up to `WATCHED_NAMES_MAX`. A name that is in `held` can be added beyond
+    /// this limit.
     existing: BTreeSet<N>,
     /// Names that the client knows: it listed them in its watch request, or confirmed a message that added them.
     held: BTreeSet<N>,
-    /// Names that the client must still be notified of. Each is in exactly one of `existing` and `held`, and is not part of a
-    /// message in flight.
+    /// Names whose addition or removal must still be sent. An added name is in `existing` but not in `held`. A removed name
+    /// is in `held` but not in `existing`. Names in unconfirmed messages are excluded.
     pending: BTreeSet<N>,
     /// Whether the client is still receiving the initial names. This phase ends when the client confirms the final message,
     /// `FINISH_FUZZY_WATCH_INIT_NOTIFY`.
@@ -111,7 +111,7 @@ impl<N: Watchable> Watches<N> {
     ) -> bool {
         let existing: BTreeSet<N> = found.iter().take(WATCHED_NAMES_MAX).cloned().collect();
         let too_many = found.len() > WATCHED_NAMES_MAX;
-        // If `found` exceeds the limit, no removals are sent, because a name that is missing from `existing` may still exist.
+        // If `found` exceeds the limit, `existing` is incomplete. Then no removals are sent, because the names may still exist.
         let removed = held.difference(&existing).filter(|_| !too_many);
         let pending = existing.difference(&held).chain(removed).cloned().collect();
         let (sent, batches, attempts) = (BTreeMap::new(), 0, 0);
@@ -186,7 +186,7 @@ impl<N: Watchable> Watches<N> {
     }
 }
 
-/// A message to send: its names, each with a flag that is `true` if the name exists, and its encoded payload.
+/// Names and encoded payload of a message to send. The flag of a name is `true` if the name exists.
 type Message<N> = (Vec<(N, bool)>, Payload);
 
 impl<N: Watchable> Watch<N> {

@@ -27,15 +27,15 @@ pub(crate) fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
 
 /// Reads an object whose keys may repeat. As in Jackson, the last value of a key counts.
 ///
-/// Java clients write the key `type` twice if it is both a property of the object and the name of its subclass.
+/// Java clients can write the key `type` twice: once as a normal field, and once to name the subclass of the object.
 pub(crate) fn read_polymorphic<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
     let fields: BTreeMap<String, Box<RawValue>> = read(bytes)?;
     read(&serde_json::to_vec(&fields).expect("the keys are strings"))
 }
 
-/// Returns the nesting depth of valid JSON. If the text has at most `JSON_DEPTH_MAX` opening brackets, the number of these
-/// brackets is returned instead. That number is an upper bound of the depth and is faster to compute. For invalid JSON the
-/// result has no meaning, but the parser rejects such input anyway.
+/// Returns a depth to compare with `JSON_DEPTH_MAX`. A text with at most that many opening brackets cannot be too deep, so
+/// the result is simply the number of opening brackets. For other texts, the result is the exact nesting depth. For invalid
+/// JSON the result has no meaning, but the parser rejects such input anyway.
 fn depth(bytes: &[u8]) -> usize {
     let opening = bytes.iter().filter(|byte| matches!(byte, b'{' | b'[')).count();
     if opening <= JSON_DEPTH_MAX {

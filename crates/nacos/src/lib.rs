@@ -26,8 +26,8 @@
 //!
 //! Each operation has its own file, which parses, runs and answers the request for both protocols. `routes` maps HTTP methods
 //! and paths to operations, and `grpc` maps message types to operations. The required permission depends on the parsed
-//! operation, never on the path. As the only exception, a route can restrict its operation to users with write permission or
-//! to administrators (`restricted`).
+//! operation, never on the path. There is one exception: a route can restrict its operation to users with write permission
+//! or to administrators (module `restricted`).
 //!
 //! # Lost messages
 //!
@@ -35,8 +35,8 @@
 //!   dropped.
 //! * Push of a service list: if the client does not confirm the push within 5 s, the newest view is sent 1 s later. This
 //!   repeats as long as the connection exists.
-//! * Notification of a config change: if the client does not confirm it within 3 s, it is repeated after a delay of 2 s per
-//!   attempt made. After five attempts, the client is left to find the change in its own periodic comparison.
+//! * Notification of a config change: if the client does not confirm it within 3 s, it is repeated. The delay is 2 s times
+//!   the number of attempts so far. After five attempts, the client must find the change in its own periodic comparison.
 //! * Message of a fuzzy watch: if the client does not confirm it in time, the changes are sent again. The timeout is 3 s and
 //!   grows by 3 s with each attempt. After five attempts, the client is left to find the changes in its own periodic
 //!   comparison.

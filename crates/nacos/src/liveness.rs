@@ -11,11 +11,11 @@ pub(crate) const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// Time within which a client must disconnect after it was asked to use another node.
 pub(crate) const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Tracks a client's last activity, and when it was sent a detection request or asked to move to another node.
+/// Tracks when a client was last active, when it was sent a detection request, and when it was asked to use another node.
 #[derive(Debug)]
 pub(crate) struct Liveness {
     last_seen: Instant,
-    /// Last report of activity to the node.
+    /// Time at which the session last reported the client's activity to the node.
     last_report: Option<Instant>,
     detection_sent: Option<Instant>,
     drain_started: Option<Instant>,

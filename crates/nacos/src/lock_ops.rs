@@ -99,8 +99,8 @@ struct Fields<'a> {
 #[serde(rename_all = "camelCase")]
 struct LockResult<'a> {
     success: bool,
-    /// Number of times that the owner has acquired the lock without releasing it. The Java SDK renews a lock only if this
-    /// number is 1 in the response to its first `ACQUIRE`.
+    /// Number of times that the owner has acquired the lock without releasing it. It must be 1 in the response to the first
+    /// `ACQUIRE`. Otherwise the Java SDK does not renew the lock.
     reentrant_count: u32,
     /// Position of the owner in the wait queue; -1 if the owner is not queued.
     wait_position: i64,

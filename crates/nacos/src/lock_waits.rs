@@ -1,9 +1,9 @@
 //! Tracks the pending waits for locks on one connection. Each wait belongs to one owner name.
 //!
-//! A client of Nacos 3.3 does not block in `ACQUIRE` if the lock is held. The client receives a refusal at once, waits for a
+//! If a lock is held, the `ACQUIRE` of a Nacos 3.3 client is refused at once. The client waits for a
 //! `LockNotificationRequest`, and then repeats `ACQUIRE`. Meanwhile, the session waits in the queue of the lock plane on the
-//! client's behalf. The plane grants the lock to the first waiter, so no other client can take the lock before the waiter
-//! repeats `ACQUIRE`.
+//! client's behalf. The plane grants the lock to the first waiter before that waiter's client is notified. So no other client
+//! can take the lock between the notification and the repeated `ACQUIRE`.
 
 use crate::{Payload, lock_ops::LockType, setup};
 use base::{Duration, Instant, RequestId};
@@ -11,7 +11,7 @@ use lock::{Outcome, Reply, Request};
 use serde::Serialize;
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Maximum number of lock owners that can wait on one connection. Further requests to wait are refused.
+/// Maximum number of waiting lock owners per connection. Further requests to wait are refused.
 pub const LOCK_WAITS_MAX: usize = 1_024;
 /// Interval at which a notification is repeated until the client reacts. Repeating is needed because a notification can
 /// arrive before the thread in the Java SDK has started to wait. The SDK then confirms the notification but ignores it, and

@@ -27,7 +27,7 @@ pub struct AdmittedRequest {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Metric {
-    /// A request was refused at this limit.
+    /// A request was refused because of this limit.
     Rejected(Limit),
     Denied {
         request: DeniedRequest,

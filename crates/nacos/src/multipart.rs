@@ -42,7 +42,7 @@ pub(crate) fn read(content_type: &str, body: &Bytes) -> Result<Vec<Part>, ApiErr
         let head = rest.strip_prefix(b"\r\n").ok_or_else(|| malformed("a boundary goes on"))?;
         let head_position = position + 2;
         let cut = head.len().min(PART_HEAD_BYTES_MAX);
-        // Requires at least one header line, because a part without headers has no field name and must be refused.
+        // Finds the blank line after the headers. A part without headers is invalid, because it has no field name.
         let blank =
             find(&head[..cut], b"\r\n\r\n").ok_or_else(|| malformed("a part has no head"))?;
         let content_position = head_position + blank + 4;
@@ -54,8 +54,8 @@ pub(crate) fn read(content_type: &str, body: &Bytes) -> Result<Vec<Part>, ApiErr
     }
 }
 
-/// Position of `pattern` in `text`. `pattern` must start with `\r`. The search takes linear time, because partial matches
-/// hardly overlap: the callers' patterns either contain no second `\r` or are only four bytes long.
+/// Position of `pattern` in `text`. `pattern` must start with `\r`. The search takes linear time for both patterns in use. The
+/// delimiter contains only one `\r`, so its partial matches cannot overlap. The other pattern has only four bytes.
 fn find(text: &[u8], pattern: &[u8]) -> Option<usize> {
     let mut from = 0;
     loop {

@@ -37,8 +37,8 @@ impl Requirement {
         Self::Permission { action: Action::Read, resources: vec![resource], consistency }
     }
 
-    /// Requires the permission to write. Stale views suffice, because they are read only for the permission check. The plane
-    /// that executes the write decides its order relative to other writes.
+    /// Requires the permission to write. Stale views suffice, because they are read only for the permission check. The order of
+    /// writes does not depend on the views; the plane decides it.
     pub(crate) fn write(resource: Resource) -> Self {
         Self::Permission {
             action: Action::Write,
@@ -56,7 +56,7 @@ pub(crate) struct Context<'a> {
     pub(crate) transport: &'a Transport,
     pub(crate) call: CallId,
     pub(crate) principal: &'a Principal,
-    /// Whether the request comes from a node that is collecting the responses of all nodes to merge them.
+    /// Whether another node sent this request. That node queries all nodes and merges their responses.
     pub(crate) is_node_read: bool,
     /// Client address reported by a proxy.
     pub(crate) forwarded: Option<IpAddr>,
@@ -124,8 +124,8 @@ pub(crate) trait Operate {
         let _ = context;
         fail(event)
     }
-    /// Request that the session sends when the call ends, for example to free resources in a plane. It is sent even if the
-    /// call was not answered, and its reply is ignored.
+    /// Returns a cleanup request, for example to free resources in a plane. The session sends it when the client's call ends,
+    /// even if the call got no response. The reply to the cleanup request is ignored.
     fn release(&self, call: CallId) -> Option<edge::Request> {
         let _ = call;
         None

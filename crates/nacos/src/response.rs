@@ -59,7 +59,7 @@ pub(crate) enum Envelope {
     },
 }
 
-/// Paths whose operations create the whole body of a successful response.
+/// Paths that use `Envelope::Errors`: the operation builds the whole body of a successful response itself.
 const OWN_FORMAT_PATHS: [&str; 13] = [
     "/nacos/v2/ns/instance/beat",
     "/nacos/v2/cs/config/searchDetail",
@@ -77,8 +77,8 @@ const OWN_FORMAT_PATHS: [&str; 13] = [
 ];
 
 impl Envelope {
-    /// Envelope for a path. As in Nacos, a few responses of v2 and v3 have no envelope. The config query of the v3 client API
-    /// builds its envelope itself.
+    /// Envelope for a path. Most paths of v2 and v3 get one, but a few do not, as in Nacos. The config query of the v3 client
+    /// API gets `Bare`, because that operation adds the envelope itself.
     pub(crate) fn of(method: &http::Method, path: &str) -> Self {
         let path = path.strip_suffix('/').unwrap_or(path);
         let wrapped = path.starts_with("/nacos/v2/")
@@ -238,7 +238,8 @@ impl Transport {
         }
     }
 
-    /// Response with `data`. For v1, this adds the `RestResult` envelope. For later versions, `wrap` adds the envelope.
+    /// Response with `data`. For v1, this function puts `data` into a `RestResult`. For v2 and v3, it returns the plain JSON,
+    /// and `wrap` adds the envelope later.
     pub(crate) fn data(&self, data: impl Serialize) -> Response {
         match self {
             _ if self.has_envelope() => Response::json(&data),

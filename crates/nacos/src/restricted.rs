@@ -15,7 +15,7 @@ pub(crate) struct Restricted {
 
 impl Restricted {
     pub(crate) fn to_administrators(operation: Operation) -> Operation {
-        // Requiring `Resource::Accounts` excludes all other users, because only administrators have access to the accounts.
+        // Only administrators have access to `Resource::Accounts`, so requiring it excludes all other users.
         Self::tighten(operation, |_, resources| resources.push(Resource::Accounts))
     }
 

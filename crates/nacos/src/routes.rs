@@ -60,8 +60,8 @@ enum Handler {
     Served(Parse),
     /// Like `Served`, for a `GET` that has side effects.
     SideEffect(Parse),
-    /// Like `Served`, but skips the parameter checks of `Form::filter`. The parse function checks the names in the request
-    /// itself, for example because they can be patterns.
+    /// Like `Served`, but skips the parameter checks of `Form::filter`. The parse function must check the names in the request.
+    /// This is needed, for example, if the names can be patterns.
     Unfiltered(Parse),
     /// Like `Served`, and the caller must also be an administrator.
     ForAdministrators(Parse),
@@ -232,9 +232,8 @@ pub(crate) fn check_status(
     }
 }
 
-/// Error for a request without a route. Paths under `/v2/` and `/v3/` return 501, because Nacos may support them. Other paths
-/// get the same status as in Nacos. That is 501 under `/v1/ns/`. Elsewhere it is 405 for a known path with the wrong method,
-/// and 404 for an unknown path.
+/// Error for a request without a route. Under `/v2/` and `/v3/`, the status is 501, because Nacos may support the path. Under
+/// `/v1/ns/`, it is also 501, as in Nacos. All other paths follow Nacos too: 405 for a wrong method, 404 for an unknown path.
 fn unknown_route(method: &Method, path: &str, below: &str, known: bool) -> ApiError {
     if below.starts_with("/v2/") || below.starts_with("/v3/") {
         return ApiError::unsupported(format!("not served yet: {method} {path}"));

@@ -56,7 +56,7 @@ struct ServiceInfo<'a> {
     /// Spelling in Nacos up to 2.x.
     #[serde(rename = "allIPs")]
     all_ips_2: bool,
-    /// Spelling in Nacos 3.x.
+    /// Same field as `all_ips_2`, under the JSON name that Nacos 3.x uses.
     all_ips: bool,
     reach_protection_threshold: bool,
     valid: bool,
@@ -206,7 +206,7 @@ fn encode_view(view: &ServiceView, format: Format, selection: &Selection) -> Byt
     json.into_boxed_slice().into()
 }
 
-/// Encodes a view through the cache that all subscribers share. If only healthy instances are selected, the cache is bypassed.
+/// Encodes a view, using the cache that all subscribers share. Bypasses the cache if `selection.healthy_only` is set.
 pub(crate) fn encode_cached(
     views: &dyn Views,
     view: &Arc<ServiceView>,
@@ -220,8 +220,8 @@ pub(crate) fn encode_cached(
     views.rendered(view, format, &selection.clusters, &mut encode)
 }
 
-/// Encodes the current list of a service. For an unknown service, the result is an empty list. That list carries the highest
-/// view version used so far, because SDKs ignore a list that is older than the list they already have.
+/// Encodes the current instance list of a service. An unknown service gets an empty list with the highest view version used so
+/// far. With a lower version, an SDK could ignore the list as outdated.
 pub(crate) fn encode_current(
     views: &dyn Views,
     service: &ServiceKey,
@@ -234,8 +234,8 @@ pub(crate) fn encode_current(
     }
 }
 
-/// Returns `view` or the currently published view of the same service, whichever is newer. A push must use the newer view,
-/// because the client may already have read it, and SDKs ignore a list that is older than the list they have.
+/// Returns `view` or the currently published view of the same service, whichever is newer. Pushes need this, because the client
+/// may already have read the published view. Its SDK would then ignore an older list.
 pub(crate) fn newest(views: &dyn Views, view: Arc<ServiceView>) -> Arc<ServiceView> {
     let published = views.service(&view.key);
     published.filter(|published| published.version > view.version).unwrap_or(view)

@@ -281,7 +281,7 @@ impl Session {
             && grpc::kind(payload) != "ServerCheckRequest"
     }
 
-    /// Processes the requests in `early` that are due by `until`.
+    /// Processes the requests that wait for the setup (`early`), if their deadline is at or before `until`.
     fn admit(&mut self, now: Now, views: &impl Views, until: Instant) {
         let waited = self.early.iter().take_while(|early| early.due <= until).count();
         for early in self.early.drain(..waited).collect::<Vec<_>>() {
@@ -479,8 +479,8 @@ impl Session {
         self.release(id, &call);
     }
 
-    /// Adds Trine's headers to a response. For a read, they report its freshness. For a write, they report a log index at
-    /// which the write is visible.
+    /// Adds Trine's headers to a response. The headers of a read report how fresh the data is. The headers of a write report a
+    /// log index at which the write is visible.
     fn stamp(
         &mut self,
         now: Now,

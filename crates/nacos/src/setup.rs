@@ -14,7 +14,7 @@ use std::{collections::BTreeMap, sync::Arc};
 /// Name of the request header, and of the setup label, in which a client sends its tag.
 pub(crate) const TAG_LABEL: &str = "Vipserver-Tag";
 const APPLICATION_LABEL: &str = "AppName";
-/// Prefix that SDKs add to the labels of the application.
+/// Prefix that SDKs add to the name of each label that the application has set.
 const APPLICATION_LABEL_PREFIX: &str = "app_";
 
 /// Content of the `ConnectionSetupRequest` that a client sends on its new stream.
@@ -25,7 +25,8 @@ pub(crate) struct Setup {
     pub(crate) address: Arc<str>,
     /// Tag for gray versions of configs.
     pub(crate) tag: Option<Arc<str>>,
-    /// Labels that gray rules can match: the application's labels without the prefix `app_`, plus `AppName` and `ClientVersion`.
+    /// Labels that the rules of gray versions can match: `AppName`, `ClientVersion` and the application's own labels. The prefix
+    /// `app_` is removed from the label names.
     pub(crate) labels: config::Labels,
     /// Whether the client has opened this connection for locks.
     pub(crate) is_for_locks: bool,

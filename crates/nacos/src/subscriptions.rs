@@ -21,8 +21,8 @@ pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Delay between a lost push and the next attempt.
 pub(crate) const RESEND_DELAY: Duration = Duration::from_secs(1);
 
-/// All subscriptions of a connection. Three indexes make the cost of a step depend on the number of changes, not on the
-/// number of subscriptions. In their definitions, `s` is a subscription:
+/// All subscriptions of a connection. With three indexes, a step visits only the subscriptions that need work. In the definitions
+/// of the indexes, `s` is a subscription:
 ///
 /// * `ready` = { s | s has an unsent view ∧ nothing in flight ∧ no delay }
 /// * `in_flight` = { request → s | s.sent has this request id }

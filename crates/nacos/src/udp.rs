@@ -14,8 +14,12 @@
 //! * At a limit (`SUBSCRIBERS_MAX`, `SUBSCRIPTIONS_PER_SUBSCRIBER_MAX`, `DATAGRAM_BYTES_MAX`) nothing is pushed, and
 //!   the client finds changes at its next poll.
 //!
-//! Invariants: `timers` = { (s.due, s) }; `in_flight` = { (address, stamp) → s | s.sent has this stamp }; ∀
-//! subscriber: it has a subscription; ∀ subscription: datagrams in flight ≤ 1 ∧ views held ≤ 2.
+//! Invariants, where `s` is a subscription:
+//!
+//! * `timers` = { (s.due, s) }
+//! * `in_flight` = { (address, stamp) → s | s.sent has this stamp }
+//! * Every subscriber has at least one subscription.
+//! * Every subscription has at most one datagram in flight, and holds at most two views.
 
 mod datagram;
 mod receiver;

@@ -9,7 +9,7 @@ use cache::{ClientId, Rights, Use};
 use edge::{PasswordCheck, PasswordVerdict, Request, SessionEvent, Unavailable, Views};
 use std::{collections::VecDeque, fmt, sync::Arc};
 
-/// Name of the user that `AUTH PASSWORD` logs in, because this form of the command contains no user name.
+/// Default user name. `AUTH` uses it when the client sends only a password.
 pub const DEFAULT_USER: &str = "default";
 
 /// Request to the node to check a password.
@@ -48,7 +48,7 @@ pub enum AccountReply {
     Unavailable(String),
 }
 
-/// Returns the rights that a user has for the keys and channels of the cache, or `None` if the user does not exist.
+/// Returns a user's rights to the keys and channels of the cache. `None` if the user does not exist.
 pub(crate) fn rights(view: &access::View, user: &str) -> Option<Arc<Rights>> {
     let patterns = match view.cache_permissions(user) {
         Err(Denied::NotLoggedIn) => return None,
@@ -65,7 +65,7 @@ pub(crate) fn rights(view: &access::View, user: &str) -> Option<Arc<Rights>> {
 /// Input of a [`LoginSession`].
 #[derive(Clone, Debug)]
 pub enum LoginInput {
-    /// An event that the node can send to any session, whatever its client protocol.
+    /// A session event from the node. All client protocols share these events.
     Event(SessionEvent),
     /// Check a password. Each session checks only one password.
     Check(AccountRequest),

@@ -53,7 +53,7 @@ impl Clients {
         }
     }
 
-    /// Creates an empty store that replaces this store after a panic. The new store reuses no client id. So a late login
+    /// Creates an empty store that replaces this store after a panic. The new store never reuses a client id, so a late login
     /// reply for an old connection cannot reach a new connection.
     #[must_use]
     pub fn successor(&self, now: Now, rng: Rng, facts: Facts) -> Self {
@@ -93,7 +93,7 @@ impl Clients {
         self.paused.remove(&client);
         let runs_script = self.server.scripts.client() == Some(client);
         if runs_script && let Some(Some(session)) = self.server.sessions.get_mut(&client) {
-            // Keeps the session until its script ends, because stopping the script could leave the script's changes half done.
+            // Keeps the session until its script ends. Stopping the script early could leave its changes half done.
             return session.is_disconnected = true;
         }
         if let Some(mut session) = self.server.sessions.remove(&client).flatten() {
@@ -271,7 +271,7 @@ impl Clients {
         }
     }
 
-    /// Runs the requests that were held back because a script or a pause blocked their clients.
+    /// Runs the requests that had to wait for a script or a pause, such as `CLIENT PAUSE`.
     fn release_held(&mut self) {
         let held: Vec<ClientId> = self
             .server
@@ -328,8 +328,8 @@ impl Clients {
     pub fn resume(&mut self, client: ClientId) {
         if self.paused.remove(&client) {
             self.step(client, |session, server, scratch, output| {
-                // Clears `waits` only if it is `Waits::Output`. During the pause, the rest of a partial request may have
-                // arrived. That command may have started and may now be waiting for a different event.
+                // The connection may now be waiting for something other than its output, so only `Waits::Output` is cleared. This
+                // happens if a partly received command was completed and started during the pause.
                 if session.waits == Some(Waits::Output) {
                     session.waits = None;
                 }
@@ -370,9 +370,10 @@ impl Clients {
         self.deliver();
     }
 
-    /// Applies new users and permissions, and closes the connections of users who no longer exist. If a user loses a
-    /// permission, also closes the user's replica, subscriber and blocked connections. Such connections receive data
-    /// without sending a command, and rights are checked only when a command runs.
+    /// Applies new users and permissions. Closes all connections of deleted users.
+    ///
+    /// If a user loses a permission, closes those connections of the user that are replicas, subscribers or blocked on a key.
+    /// Rights are checked only when a command runs, but these connections receive data without sending further commands.
     pub fn set_access(&mut self, view: Arc<access::View>) {
         self.server.access = Some(view);
         if !self.server.facts.login {
@@ -441,8 +442,8 @@ impl Clients {
         }
     }
 
-    /// Adds the output that clients receive as a side effect of other events: replies to blocked commands, published
-    /// messages and invalidations. Also closes killed connections.
+    /// Adds pending replies to blocked commands, Pub/Sub messages and `CLIENT TRACKING` invalidations to the output. Also closes
+    /// killed connections.
     pub(crate) fn deliver(&mut self) {
         self.accept_offsets();
         if mem::take(&mut self.server.has_pause_ended) {
@@ -453,8 +454,8 @@ impl Clients {
         }
         while let Some((client, reply)) = self.server.store.take_reply() {
             self.step(client, |session, server, scratch, output| {
-                // Records the client as a writer, so that the reply is sent only if the write lease is still valid.
-                // The reply to a blocking command such as `BLPOP` can confirm a write.
+                // A blocking command such as `BLPOP` can write. So the client is recorded as a writer, and receives the reply
+                // only if the write lease is still valid.
                 if let Some(member) = &mut server.cluster
                     && member.view.map.has_slots()
                     && !reply.starts_with(b"-")
@@ -531,8 +532,8 @@ impl Clients {
     }
 }
 
-/// Writes an invalidation. RESP2 has no push messages, so a RESP2 client receives only invalidations that are
-/// redirected to it. They arrive as messages on the channel `__redis__:invalidate`.
+/// Writes an invalidation for `CLIENT TRACKING`. RESP2 has no push messages. So a RESP2 client receives an invalidation only if
+/// it is the `REDIRECT` target, and then as a message on the channel `__redis__:invalidate`.
 fn write_invalidation(
     keys: &ForgottenKeys,
     is_redirected: bool,

@@ -11,7 +11,7 @@ const CODE_BYTES_MAX: usize = 32;
 pub(crate) struct ErrorCounts {
     pub total: u64,
     pub by_code: BTreeMap<String, u64>,
-    /// The latest error reply to a command that the running script has called, or empty. This error is not counted yet.
+    /// Latest error that the running script has received from a command. It is not counted yet. Empty if there is none.
     script_error: Vec<u8>,
 }
 
@@ -24,8 +24,8 @@ impl ErrorCounts {
         }
     }
 
-    /// Counts the reply to a command that a script has called, if the reply is an error. The latest error is held back in
-    /// `script_error` until the next error or the end of the script.
+    /// Records an error reply that a script has received from a command. Ignores other replies.
+    /// The error waits in `script_error`. It is counted later, at the next error or by `end_script`.
     pub fn observe_script_call(&mut self, reply: &[u8]) {
         if reply.first() == Some(&b'-') {
             let earlier = std::mem::replace(&mut self.script_error, reply.to_vec());
@@ -33,8 +33,8 @@ impl ErrorCounts {
         }
     }
 
-    /// Counts the error in `script_error` when a script ends. Skips the error if the script's `result` passes it on to the
-    /// client, because the reply to the client is counted anyway.
+    /// Counts the error in `script_error` when a script ends. Skips the error if the script returns it as its `result`.
+    /// The result is counted as the reply to the client, so the error would be counted twice.
     pub fn end_script(&mut self, result: &[u8]) {
         let error = std::mem::take(&mut self.script_error);
         if !result.starts_with(error.trim_ascii_end()) {

@@ -15,9 +15,9 @@ use cache::{
 /// requests can be prefetched into the CPU cache together.
 const BATCH_MAX: usize = 32;
 
-/// Maximum total size of the requests that one client can run in a turn. The same limit applies to the client's replies. If
-/// either limit is exceeded, the client's next commands are delayed until its replies are sent. So a long pipeline needs
-/// little memory and does not delay other clients.
+/// Limit per client and turn. It applies separately to the bytes of requests and to the bytes of replies.
+/// Above the limit, the client's next commands wait until its replies are sent.
+/// So a long pipeline needs little memory and does not delay other clients.
 const TURN_BYTES: usize = 1024 * 1024;
 
 /// Maximum size of the input that is buffered for a client while one of its commands is blocked. A client that sends more
@@ -132,8 +132,7 @@ impl Session {
         self.is_waiting() || server.scripts.blocks_silently()
     }
 
-    /// Saves the bytes after the first `handled` bytes, so that their requests can run later. Closes the connection if
-    /// too many bytes are waiting.
+    /// Keeps `bytes[handled..]`, so that the requests in it can run later. Closes the connection if too many bytes are waiting.
     fn hold(&mut self, mut bytes: Vec<u8>, mut handled: usize) {
         if handled == bytes.len() {
             return;
@@ -196,8 +195,8 @@ impl Session {
         input.len()
     }
 
-    /// Runs parsed requests until a request has to wait or the output exceeds `output_max`. Returns how many bytes and
-    /// how many arguments the handled requests contain.
+    /// Runs parsed requests until a request has to wait or the output exceeds `output_max`.
+    /// Returns two totals for the requests that have run: their bytes and their arguments.
     fn run_batch(
         &mut self,
         input: &[u8],

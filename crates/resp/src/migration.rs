@@ -219,9 +219,9 @@ impl Clients {
             for (key, _) in keys.iter().zip(confirmed).filter(|(_, reply)| reply.is_ok()) {
                 self.server.run_internally(&[b"unlink", key]);
             }
-            // Calls `serve_waiting` because it also marks the log records of the deletions as complete. Only complete
-            // records are passed to the append-only file and the replicas. Without this call, the deletions would not be
-            // passed on in this turn.
+            // `serve_waiting` is called for its side effect: it marks the log records of the deletions as complete.
+            // The append-only file and the replicas receive only complete records. So this call lets them receive the
+            // deletions in this turn.
             self.server.store.serve_waiting();
         }
         self.server.set_pause(PauseSource::Migration, None);

@@ -54,8 +54,8 @@ pub struct FilesStatus {
 /// The most recently started save task of one `SaveRequest` type.
 #[derive(Clone, Copy, Debug, Default)]
 struct SaveTask {
-    /// Number of the task, counted from 1 for each `SaveRequest` type. Only one task of a type runs at a time, so this
-    /// task has ended once [`SaveStatus::ended`] has reached this number.
+    /// Sequence number of the task, starting at 1. Each `SaveRequest` type has its own sequence and runs one task at a time.
+    /// So the task has ended when [`SaveStatus::ended`] reaches this number.
     number: u64,
     started: Instant,
     /// Value of `Store::changes` when the task began.
@@ -117,8 +117,8 @@ impl Persistence {
         }
     }
 
-    /// Refuses a command that must not run while the keys are being loaded, or while disk writes fail. `writes` is true
-    /// for an `EXEC` whose transaction contains a write.
+    /// Refuses a command that cannot run now, because the store is loading its keys or cannot write to disk.
+    /// `writes` is true for an `EXEC` whose transaction contains a write.
     pub fn check(&self, command: &Command, writes: bool) -> Result<(), CommandError> {
         let has = |flag| command.flags.contains(&flag);
         if self.loading.is_some() && !has("loading") {

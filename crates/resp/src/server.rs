@@ -105,9 +105,9 @@ pub(crate) struct Server {
     pub has_pause_ended: bool,
     /// The running `MIGRATE`.
     pub migration: Option<Migration>,
-    /// Request with the keys of the running `MIGRATE`. It stays here until `Clients::take_migration` takes it for sending.
+    /// Keys that the running `MIGRATE` must send to its target. `Clients::take_migration` takes the request from here.
     pub migration_request: Option<MigrationRequest>,
-    /// Result of a migration that has ended while a script was running.
+    /// Result of a `MIGRATE` that finished while a script was running. The result is handled after the script ends.
     pub migration_result: Option<MigrationResult>,
     pub tracking: Tracking,
     pub timing: Timing,
@@ -158,7 +158,7 @@ impl Server {
             || self.replication.guards.replicas_min > 0
     }
 
-    /// Checks whether a command can run in the current state of the store. `writes` is true for an `EXEC` whose
+    /// Checks whether a command can run in the current state of the store. Set `writes` if the command is `EXEC` and the
     /// transaction contains a write.
     pub fn check_state(&self, command: &Command, writes: bool) -> Result<(), CommandError> {
         let changes_role = ["replicaof", "slaveof"].contains(&command.name);

@@ -65,13 +65,13 @@ pub(crate) enum Waits {
     Save,
     /// The end of a `MIGRATE`.
     Migration,
-    /// For `WAIT`: confirmations from enough replicas that they have applied the changes of this connection.
+    /// Acknowledgements from enough replicas for the writes of this connection (`WAIT`).
     Replicas,
     /// The transmission of earlier replies to the client.
     Output,
 }
 
-/// Tracks which command a client's `ASKING` applies to. That command may use a slot that this store is importing.
+/// State of a client's `ASKING`, which allows one command to use a slot that this store is importing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Asking {
     #[default]
@@ -367,8 +367,8 @@ impl Session {
         }
     }
 
-    /// If the client uses `CLIENT TRACKING`, remembers the keys that the command has read. For a script that reads,
-    /// remembers the keys that are declared in its `EVAL` call.
+    /// Remembers the keys that a command has read, if the client uses `CLIENT TRACKING`. If a script has read any key, all keys
+    /// in the arguments of its `EVAL` count as read.
     fn remember_keys(&self, command: &Command, args: Arguments<'_>, server: &mut Server) {
         if !self.tracking.as_ref().is_some_and(|tracking| tracking.remembers_reads())
             || server.scripts.running.is_some()
@@ -442,8 +442,7 @@ impl Session {
                 server.replication.check_freshness()?;
             }
         }
-        // The memory limit is checked here only inside a transaction. Otherwise, the store checks the limit when it
-        // runs the command.
+        // Checks the memory limit for transactions. For other commands, the store checks the limit when it runs them.
         if let Some(transaction) = &self.transaction {
             let queued = transaction.commands.iter().map(|(command, _)| *command);
             let is_exec = command.name == "exec";
@@ -469,7 +468,7 @@ impl Session {
         }
     }
 
-    /// Whether the connection has held-back requests that can run now, because the connection is no longer blocked.
+    /// Whether the connection is no longer blocked and still has buffered requests to run.
     pub fn holds_input(&self) -> bool {
         !self.is_waiting() && matches!(self.unhandled.as_deref(), Some(Unhandled::Held { .. }))
     }

@@ -85,7 +85,8 @@ impl CommandStatistics {
     }
 }
 
-/// History of one event of the latency monitor: its longest duration in each second. Seconds without the event are left out.
+/// History of one event of the latency monitor. Holds one sample for each second in which the event occurred: the longest
+/// duration in that second.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LatencyEvent {
     /// Pairs of a Unix time in seconds and a duration in milliseconds.
@@ -158,8 +159,8 @@ impl Timing {
 
     #[cold]
     fn count_error(&mut self, command: &Command, arguments: usize, reply: &[u8]) {
-        // Moves a call from `calls` to `rejected` if it failed the check of arity, rights or memory, to match Redis. Redis
-        // runs these checks before it counts a call, but the store runs them after `begin` has counted the call.
+        // Redis checks arity, rights and memory before it counts a call. Here, `begin` has already counted the call. So a call
+        // that failed one of these checks is moved from `calls` to `rejected`.
         let is_refused = reply.starts_with(b"-NOPERM") || reply.starts_with(b"-OOM");
         let statistics = &mut self.commands[command.number];
         if command.is_built() && (is_refused || !command.accepts(arguments)) {
@@ -249,7 +250,7 @@ impl Timing {
     }
 }
 
-/// Shortens a command for the slow log. Adds notes to the result that say how many arguments or bytes were left out.
+/// Shortens a command for the slow log. Omitted parts are replaced by a note, such as `... (5 more bytes)`.
 fn shorten(args: Arguments<'_>) -> Vec<Vec<u8>> {
     let more = args.len().saturating_sub(SHOWN_ARGUMENTS);
     let shown = args.len().min(SHOWN_ARGUMENTS - usize::from(more > 0));

@@ -42,8 +42,8 @@ pub(crate) struct TrackingOptions {
     /// Whether the client in `redirect` has disconnected.
     pub is_redirect_broken: bool,
     pub prefixes: BTreeSet<Box<[u8]>>,
-    /// Whether the client has sent `CLIENT CACHING`. If so, the reads of the next command are remembered in `OptIn` mode,
-    /// and are not remembered in `OptOut` mode.
+    /// Whether the client has sent `CLIENT CACHING` for its next command. In `OptIn` mode, this turns tracking on for that
+    /// command. In `OptOut` mode, it turns tracking off.
     pub has_exception: bool,
 }
 
@@ -73,8 +73,8 @@ pub(crate) struct Invalidation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Receiver {
     skips_own: bool,
-    /// Whether the client is in broadcast mode. If so, its entries in `Tracking::readers` from an earlier mode cause no
-    /// invalidations.
+    /// Whether the client is in broadcast mode. `Tracking::readers` may still list the client from an earlier mode. In
+    /// broadcast mode, these entries are ignored.
     is_broadcast: bool,
 }
 
@@ -126,7 +126,7 @@ impl Tracking {
         }
     }
 
-    /// Removes a client. Its entries in `readers` are removed later, when the keys of these entries change.
+    /// Removes a client. `readers` may still list the client under a key until that key changes.
     pub fn disable(&mut self, client: ClientId, options: &TrackingOptions) {
         self.clients.remove(&client);
         if self.clients.is_empty() {
@@ -194,8 +194,8 @@ impl Tracking {
         }
     }
 
-    /// Creates invalidations for the clients in broadcast mode whose prefixes match changed keys. The value in
-    /// `changes` is true if a command of `client` has changed the key.
+    /// Creates invalidations for the clients in broadcast mode. Each client receives the changed keys that match its prefixes.
+    /// `changes` maps each changed key to whether a command of `client` changed it.
     fn broadcast(&mut self, changes: &BTreeMap<Box<[u8]>, bool>, client: ClientId) {
         for (prefix, receivers) in &self.prefixes {
             let matching = || {

@@ -49,7 +49,7 @@ impl Store {
 /// The two stores, and the connections between them.
 struct Cluster {
     stores: [Store; 2],
-    /// Maps a store's index and its id for a connection to the id that the other store uses for the same connection.
+    /// Pairs the two ends of each connection: maps (store index, link id at that store) to the link id at the other store.
     links: BTreeMap<(usize, LinkId), LinkId>,
     now: Now,
 }
@@ -253,7 +253,8 @@ fn writes_without_lease_are_refused() {
     assert_eq!(clients.take_output(), Some((*client, &b""[..])), "the connection is closed");
 }
 
-/// The replication stream must contain either all changes of a script and of its transaction, or none.
+/// A role change waits until the running script and its transaction have ended. Otherwise, the replication stream would contain
+/// only a part of the transaction.
 #[test]
 fn store_changes_its_role_after_the_transaction() {
     let mut cluster = Cluster::start();
@@ -274,7 +275,8 @@ fn store_changes_its_role_after_the_transaction() {
     assert!(cluster.stores[0].clients.replication().is_replica);
 }
 
-/// The script writes in its first turn, but its reply is due in a later turn, after the write lease has expired.
+/// The script writes in its first turn and ends in a later turn. By then, the write lease has expired, so the store closes the
+/// connection instead of replying.
 #[test]
 fn slow_script_is_confirmed_only_with_lease() {
     let mut cluster = Cluster::start();
@@ -300,8 +302,8 @@ fn publications_beyond_limit_are_dropped() {
     assert!(bus.admit_publication(&publication), "the store has taken one");
 }
 
-/// The keys of a lost slot are deleted over several turns. If the store regains the slot meanwhile, clients must not
-/// read the remaining keys.
+/// A store that loses a slot deletes the slot's keys over several turns. If the store regains the slot meanwhile, clients must
+/// not see the old keys.
 #[test]
 fn regained_slot_has_none_of_its_former_keys() {
     let mut cluster = Cluster::start();

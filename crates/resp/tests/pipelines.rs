@@ -1,4 +1,4 @@
-//! Long pipelines, whose replies must not use much memory.
+//! Checks that the replies to a long pipeline use only a limited amount of memory.
 #![allow(missing_docs)]
 
 use base::{Now, Rng};

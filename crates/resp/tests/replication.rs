@@ -250,7 +250,7 @@ fn old_primary_continues_behind_promoted_replica() {
     assert_eq!([pair.primary.info("sync_full"), pair.primary.info("sync_partial_ok")], ["0", "1"]);
 }
 
-/// A replica must not remove a key by its own clock, because the primary may still extend its TTL.
+/// A replica hides a key that has expired by its own clock, but must not remove it. The primary may still extend the key's TTL.
 #[test]
 fn expired_key_stays_hidden_until_primary_removes_it() {
     let mut pair = Pair::new(1);

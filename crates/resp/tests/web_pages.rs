@@ -1,4 +1,4 @@
-//! HTTP requests with commands in the body, which a malicious web page can make a browser send.
+//! A malicious web page can make a browser send an HTTP request with Redis commands in its body. These commands must not run.
 #![allow(missing_docs)]
 
 use base::{Now, Rng};

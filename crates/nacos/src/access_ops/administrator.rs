@@ -20,7 +20,7 @@ pub(crate) struct CreateAdministrator {
     password: Password,
 }
 
-/// Returns the password in the parameter `name`. If the parameter is absent, the password is empty.
+/// Reads a password from the request. `name` is the parameter that holds it. An absent parameter gives an empty password.
 pub(super) fn password(form: &Form, name: &str) -> Password {
     Password(form.get(name).unwrap_or_default().to_owned())
 }

@@ -55,8 +55,8 @@ impl ListNamespaces {
         Self::all(form)
     }
 
-    /// Parses a request that checks whether a namespace id exists. A blank id is reported as not existing. The consoles send a
-    /// blank id when the server should generate the id.
+    /// Parses a request that checks whether a namespace id exists. The answer for a blank id is no. The consoles send a blank id
+    /// when they want the server to generate one.
     pub(crate) fn exists(form: &Form) -> Result<Operation, ApiError> {
         let id =
             form.get("customNamespaceId").ok_or_else(|| ApiError::required("customNamespaceId"))?;
@@ -126,7 +126,7 @@ impl Operate for ListNamespaces {
 
 #[derive(Debug)]
 pub(crate) struct ChangeNamespace {
-    /// The change to request. If it creates a namespace without an id, the server first generates the id.
+    /// The change to request. For a new namespace without an id, the server generates the id first.
     change: Change,
 }
 

@@ -19,13 +19,13 @@ use access::Action;
 use config::{Change, Outcome, Reply, Request};
 use std::collections::VecDeque;
 
-/// Maximum number of times that a request is planned. If the last attempt also conflicts, the answer is 409.
+/// Maximum number of attempts per request. Each attempt computes a new `Plan`. If the last one also conflicts, the status is 409.
 const ATTEMPTS_MAX: usize = 8;
 
 #[derive(Debug)]
 pub(super) struct Plan {
-    /// Config changes in the order in which readers see them. The change of an index must come after new configs and before
-    /// removals, so that the index never refers to a missing config.
+    /// Config changes, in the order in which readers see them. New configs must come first, then the index, then removals. So the
+    /// index never refers to a missing config.
     pub(super) changes: Vec<Change>,
     /// Requests to the service registry. They are sent after `changes` succeed, so that a conflicting change registers nothing.
     pub(super) instances: VecDeque<naming::Request>,

@@ -13,15 +13,15 @@ use std::sync::Arc;
 
 /// Maximum number of versions of an MCP server or a skill. It is low enough that one atomic change can remove all versions.
 pub(super) const VERSIONS_MAX: usize = 80;
-/// Alias for the default version. It is not allowed as the name of a version.
+/// Alias for the latest version. No version may have this name.
 pub(super) const LATEST: &str = "latest";
 
 pub(super) fn key(namespace: &Arc<str>, group: &str, data_id: &str) -> ConfigKey {
     ConfigKey { namespace: namespace.clone(), group: group.into(), data_id: data_id.into() }
 }
 
-/// Requires a permission for a config, and linearizable views. Writes also need linearizable views, because each write begins
-/// with a read.
+/// Requires a permission for a config, and linearizable reads. This also applies to writes, because each write first reads the
+/// current state.
 pub(super) fn requirement(action: Action, key: &ConfigKey) -> Requirement {
     let (resources, consistency) = (vec![resource(key)], Consistency::Linearizable);
     Requirement::Permission { action, resources, consistency }
@@ -93,7 +93,7 @@ pub(super) fn check_version(version: &str) -> Result<(), ApiError> {
     )))
 }
 
-/// Fails if `count` versions already reach `VERSIONS_MAX`, so that no version can be added.
+/// Fails if there is no room for another version. `count` is the number of existing versions.
 pub(super) fn check_version_count(count: usize) -> Result<(), ApiError> {
     if count < VERSIONS_MAX {
         return Ok(());

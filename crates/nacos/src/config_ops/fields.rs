@@ -110,8 +110,8 @@ pub(crate) fn tenant_of_form(form: &Form) -> Option<&str> {
     tenant.filter(|text| !text.trim().is_empty()).or(namespace).or(tenant)
 }
 
-/// Namespace filter for a request that selects configs by id. If `name` is absent or blank, as with older clients, returns
-/// `None`, which matches all namespaces.
+/// Namespace filter for a request that selects configs by id. `None` matches all namespaces. It is returned if `name` is absent
+/// or blank, as in the requests of older clients.
 pub(crate) fn namespace_of_ids(name: Option<&str>) -> Option<Arc<str>> {
     name.filter(|name| !name.trim().is_empty()).map(|name| form::canonical(Some(name)))
 }

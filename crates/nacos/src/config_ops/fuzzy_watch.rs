@@ -31,7 +31,7 @@ pub(crate) struct WatchConfigs {
     watch: Option<ClientState>,
 }
 
-/// State of the client: the names that it holds, and whether it is still waiting for the initial names.
+/// State of a watching client: the config keys that it already knows, and whether it still waits for the first list of keys.
 #[derive(Debug)]
 struct ClientState {
     names: BTreeSet<ConfigKey>,

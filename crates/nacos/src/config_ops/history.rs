@@ -21,8 +21,8 @@ use base::{Consistency, Revision};
 use config::{ConfigKey, HISTORY_ROWS_MAX, HistoryRow, Reply, Request};
 
 const PAGE_SIZE_DEFAULT: usize = 100;
-/// Number of rows to request at a time when searching for the preceding row of the same version. Several are requested
-/// because rows of other versions (formal or gray) can lie in between.
+/// Number of history rows per request, when searching for the content before a change. The search may have to skip rows, because
+/// the formal version and the gray versions of a config share one history.
 const SEARCH_ROWS: usize = 4;
 
 /// Query for one page of a config's changes.
@@ -84,7 +84,7 @@ pub(crate) struct ShowHistoryRow {
 enum RowSelector {
     /// The change with this revision, which Nacos calls `nid`.
     Change(Revision),
-    /// The newest change of the config with this id.
+    /// The newest change of a config. The value is the config's numeric id, which is the revision that created the config.
     NewestOf(Revision),
 }
 
@@ -110,7 +110,7 @@ impl ShowHistoryRow {
             .into())
     }
 
-    /// Reads the request parameters. The value of `parameter` is parsed as a revision and passed to `selector`.
+    /// Parses the request. `parameter` is the HTTP parameter that holds a revision. `selector` turns it into a `RowSelector`.
     fn read(
         form: &Form,
         parameter: &str,

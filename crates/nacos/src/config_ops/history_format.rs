@@ -49,8 +49,7 @@ pub(super) struct HistoryInfo<'a> {
     encrypted_data_key: Option<&'a str>,
 }
 
-/// Converts `row` to Nacos's format. The parameter `content` is the history row whose content is shown. If it is `None`, no
-/// content is shown.
+/// Converts `row` to Nacos's format. The shown content comes from the row `content`. If `content` is `None`, none is shown.
 pub(super) fn history_info<'a>(
     row: &'a HistoryRow,
     tenant: &'a str,

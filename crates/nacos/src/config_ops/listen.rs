@@ -137,8 +137,8 @@ impl Operate for BatchListen {
 }
 
 impl BatchListen {
-    /// Response with the changed configs. It repeats the tenant as the client wrote it, because the client identifies
-    /// configs by it.
+    /// Response with the changed configs. Each tenant is spelled as in the request, because the client uses that
+    /// spelling to identify its configs.
     fn listen_response(&self, context: &Context<'_>, changed: &[ConfigKey]) -> Response {
         #[derive(Serialize)]
         #[serde(rename_all = "camelCase")]

@@ -178,7 +178,7 @@ impl IntoIterator for NodeKeys {
     }
 }
 
-/// Md5s by `dataId+group+namespace`. Before v3, Nacos omits the public namespace.
+/// Maps each key (`dataId+group+namespace`) to its md5. Before v3, Nacos omits the public namespace from the key.
 fn by_key(
     md5s: impl IntoIterator<Item = (String, Arc<str>)>,
     api: Api,

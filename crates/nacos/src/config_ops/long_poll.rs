@@ -27,7 +27,7 @@ const FIELD_SEPARATOR: char = '\u{2}';
 const LINE_SEPARATOR: char = '\u{1}';
 /// The response is sent this long before the client's timeout expires.
 pub(crate) const RESPONSE_MARGIN: Duration = Duration::from_millis(500);
-/// Minimum hold time, even if the client requests less. A smaller `poll_hold_max` takes precedence.
+/// Minimum hold time, even if the client requests less. If `Limits::poll_hold_max` is smaller, that limit applies.
 pub(crate) const HOLD_MIN: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]

@@ -72,9 +72,9 @@ impl PublishConfig {
     pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
         let key = key_of_form(form)?;
         let content = form.get("content").ok_or_else(|| ApiError::missing("content"))?;
-        // Ignores the parameter `betaIps` if the request comes from the editor of the 2.x console. That editor still posts the
-        // addresses of a beta that has just ended, and marks a real beta with the `betaIps` header. Only the editor sends the
-        // parameter `md5`, so this parameter identifies its requests.
+        // The editor of the 2.x console still sends the parameter `betaIps` after a beta has ended. For a real beta, it
+        // sends `betaIps` as a header. So the parameter is ignored in requests from the editor. These requests are
+        // recognized by the parameter `md5`, which only the editor sends.
         let is_editor = form.get("md5").is_some();
         let get = |name: &str| match name {
             "betaIps" => form.header(name).or_else(|| form.get(name).filter(|_| !is_editor)),

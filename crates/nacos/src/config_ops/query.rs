@@ -28,11 +28,12 @@ pub(crate) struct QueryConfig {
     /// `None` if the data id or the group is blank. In that case the config cannot exist.
     key: Option<ConfigKey>,
     part: ConfigPart,
-    /// Requested tag. If there is one, the response is a gray version, never the formal version.
+    /// Requested tag. A request with a tag gets the content of a gray version or "not found", never the formal content.
     tag: Option<Arc<str>>,
     /// Namespace as the client wrote it.
     tenant: String,
-    /// Md5 of the content in the response; only set if the client listens to this config. `release` reports it to the plane.
+    /// Md5 of the content in the response. Only set if the client listens to this config. The method `release` then
+    /// reports to the config plane that the client has received this content.
     received: Option<Arc<str>>,
     /// Md5 of the copy that the client has. If it is current, the response omits the content.
     local_md5: Option<String>,
@@ -234,7 +235,7 @@ impl QueryConfig {
             encrypted_data_key: Option<&'a str>,
             tenant: &'a str,
             app_name: &'a str,
-            /// Content type. Nacos always sends null; Trine sends null only for the default type `text`.
+            /// Content type; null if it is empty or the default `text`. Nacos sends null for every type.
             r#type: Option<&'a str>,
             beta_ips: Cow<'a, str>,
         }

@@ -77,7 +77,7 @@ impl Failure {
     }
 }
 
-/// Returns Nacos's text for an archive file that is not a recognized config, or for a metadata entry whose file is missing.
+/// Returns Nacos's text for an unrecognized item of an archive, for example a file that the archive's metadata does not list.
 pub(crate) fn unrecognized_name(unrecognized: &Unrecognized) -> String {
     match unrecognized {
         Unrecognized::File(name) => name.clone(),

@@ -14,13 +14,13 @@ pub(crate) enum Version {
 }
 
 impl Version {
-    /// Returns the gray version whose rule matches `audience`, the properties of a client, if there is such a version.
+    /// Returns the gray version whose rule matches the client, if any. `audience` contains the properties of the client.
     pub(crate) fn gray(views: &dyn Views, key: &ConfigKey, audience: &Audience) -> Option<Self> {
         views.grays(key).and_then(|grays| grays.of(audience).cloned()).map(Self::Gray)
     }
 
-    /// Returns the gray version for a request with an explicit tag. Such a request never gets the formal version. It does not
-    /// get the version of a rollout either, because a rollout gradually replaces the formal version.
+    /// Returns the gray version for a request with an explicit tag. Such a request never gets the formal version. The version
+    /// of a rollout is also excluded, because it is the future formal version.
     pub(crate) fn tagged(views: &dyn Views, key: &ConfigKey, audience: &Audience) -> Option<Self> {
         Self::gray(views, key, audience).filter(|version| match version {
             Self::Formal(_) => false,
@@ -69,8 +69,7 @@ impl Version {
     }
 }
 
-/// Returns the properties of the caller that gray rules are matched against. If the request has a tag, that tag replaces the
-/// client's own tag.
+/// Returns the client's properties for matching gray rules. A tag in the request replaces the client's own tag.
 pub(crate) fn audience(context: &Context<'_>, requested_tag: Option<&Arc<str>>) -> Audience {
     let own = context.audience();
     Audience { tag: requested_tag.cloned().or(own.tag), ..own }

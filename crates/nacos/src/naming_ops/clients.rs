@@ -4,8 +4,8 @@
 //! A client id has one of three forms: a connection id, `ip:port#true` (ephemeral, kept alive by beats), or `ip:port#false`
 //! (persistent). Only administrators have access, because a client can have instances in any namespace.
 //!
-//! A client whose id is an address is known to every node. A client whose id is a connection id is known only to the node that
-//! holds the connection.
+//! Every node knows the clients with an `ip:port` id. A client with a connection id is known only to the node that holds the
+//! connection.
 
 use crate::{
     all_nodes,
@@ -58,7 +58,8 @@ impl ListClients {
         Ok(Self { clients: Vec::new() }.into())
     }
 
-    /// Returns the ids of this node's connections if `of_connections` is true, and otherwise the ids of all other clients.
+    /// Returns the ids of one kind of client. `of_connections` selects the kind: true for this node's connections, false for
+    /// clients with an `ip:port` id.
     fn ids(&self, of_connections: bool) -> impl Iterator<Item = String> {
         let is_selected = move |client: &&ClientName| {
             matches!(client, ClientName::Connection(_)) == of_connections
@@ -99,8 +100,8 @@ impl Operate for ListClients {
         match event {
             Event::Reply(edge::Reply::Naming(Reply::Clients { clients, more })) => {
                 self.clients.extend(clients);
-                // If another node requested this list (`is_node_read`), that node needs only the connections. Connections are
-                // listed first, so reading stops once a page ends with another kind of client.
+                // A request from another node (`is_node_read`) needs only the connections. The registry lists connections
+                // first. So such a request needs no further page if this page ends with a client that is not a connection.
                 let is_wanted = |last: &&ClientName| {
                     !context.is_node_read || matches!(last, ClientName::Connection(_))
                 };
@@ -187,8 +188,8 @@ impl ShowClient {
         Step::Fail(ApiError::not_found(text))
     }
 
-    /// Response with the details of the client. The application, SDK version and address of a connection are taken from
-    /// `subscriber`, which is one of the client's subscriptions.
+    /// Response with the details of the client. `subscriber` comes from one of the client's subscriptions. It provides the
+    /// application and the SDK version. If the client is a connection, it also provides the address.
     fn details_response(&self, subscriber: Option<&Subscriber>) -> Response {
         #[derive(Serialize)]
         #[serde(rename_all = "camelCase")]

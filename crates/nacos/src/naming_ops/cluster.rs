@@ -1,7 +1,7 @@
 //! Updates the settings of a cluster of instances within a service: `PUT /v1/ns/cluster`.
 //!
-//! The health checker applies to persistent instances. Each instance is checked by one node (see the `naming` crate).
-//! Only instances without a checker accept a health status from clients (see `health`).
+//! The health checker applies to persistent instances. Each instance is checked by one node (see the `naming` crate). The
+//! health status can be set through the API only if the checker is `NONE` (see module `health`).
 
 use super::fields::{outcome, resource, success_response};
 use crate::{

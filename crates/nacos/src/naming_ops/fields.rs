@@ -24,8 +24,8 @@ pub(crate) struct ServiceFields {
     pub(crate) group_name: Option<String>,
 }
 
-/// Defines the struct of a gRPC request: the fields that identify a service, plus the given fields. This macro avoids serde's
-/// `flatten`, which would first buffer the whole request, with up to ten thousand instances.
+/// Defines the struct of a gRPC request: the fields that identify a service, plus the given fields. The macro is used instead
+/// of serde's `flatten`, because `flatten` buffers the whole request. A request can have ten thousand instances.
 macro_rules! request_of_service {
     ($(#[$about:meta])* struct $name:ident { $($(#[$how:meta])* $field:ident: $kind:ty,)* }) => {
         $(#[$about])*
@@ -150,8 +150,8 @@ request_of_service! {
     }
 }
 
-/// Parses `InstanceRequest`, which registers or deregisters an ephemeral instance. Its field `ephemeral` is ignored
-/// as in Nacos, because clients omit it when they deregister.
+/// Parses `InstanceRequest`, which registers or deregisters an ephemeral instance. As in Nacos, the field `ephemeral` is
+/// ignored, because clients omit it when they deregister.
 pub(crate) fn instance_request(body: &[u8]) -> Result<Operation, ApiError> {
     instance_operation(body, ServiceKind::Ephemeral)
 }
@@ -229,7 +229,7 @@ pub(crate) fn resource(service: &ServiceKey) -> Resource {
     }
 }
 
-/// Response to a successful change: the text `ok` over HTTP, or a body with `kind` in the field `type` over gRPC.
+/// Response to a successful change. Over HTTP, it is the text `ok`. Over gRPC, its field `type` is set to `kind`.
 pub(crate) fn success_response(transport: &Transport, kind: &'static str) -> Response {
     #[derive(serde::Serialize)]
     struct TypeField {

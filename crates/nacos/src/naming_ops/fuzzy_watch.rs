@@ -34,7 +34,7 @@ pub(crate) struct WatchServices {
     watch: Option<ClientState>,
 }
 
-/// State of the client: the names that it holds, and whether it is still waiting for the initial names.
+/// State of a watching client: the service names that it already knows, and whether it still waits for the initial list.
 #[derive(Debug)]
 struct ClientState {
     names: BTreeSet<ServiceKey>,

@@ -1,8 +1,8 @@
 //! Health status, for operators: `PUT /v1/ns/health`, `/v1/ns/health/instance`, `GET /v1/ns/health/server` and
 //! `/v1/ns/health/checkers`.
 //!
-//! As in Nacos, the health status of a persistent instance can only be set if the health checker of its cluster name
-//! is `NONE`. If the instance does not exist, Nacos answers `ok`, and Trine returns 404.
+//! As in Nacos, the health status of a persistent instance can be set only if health checks are off for its cluster name
+//! (checker `NONE`). For an unknown instance, Trine returns 404, whereas Nacos answers `ok`.
 
 use super::{
     cluster::CheckerInfo,

@@ -1,8 +1,8 @@
 //! Overrides properties of an instance, for operators: `PUT` and `PATCH /v1/ns/instance`.
 //!
-//! `PUT` sets weight, metadata and the enabled state, with defaults for missing parameters; the instance need not
-//! exist. `PATCH` only sets the given parameters. Official 2.5.1 resets the weight to 1.0 at the first `PATCH`
-//! without a weight; Trine does not.
+//! `PUT` sets weight, metadata and the enabled state, with defaults for missing parameters. It works even if the instance does
+//! not exist. `PATCH` sets only the given parameters. In official Nacos 2.5.1, the first `PATCH` without a weight resets the
+//! weight to 1.0. Trine keeps the weight.
 
 use super::{
     fields::{enabled, outcome, read_instance, resource, success_response},

@@ -25,9 +25,9 @@ enum Action {
 }
 
 impl ManageService {
-    /// Parses a v1 request to create a service. The first registration decides whether the service has ephemeral or persistent
-    /// instances. The parameter `ephemeral` is ignored, because some clients send it and then register persistent instances.
-    /// Nacos accepts these registrations.
+    /// Parses a v1 request to create a service. The parameter `ephemeral` is ignored: the first registration decides whether
+    /// the service is ephemeral or persistent. Some clients create a service as ephemeral and then register persistent
+    /// instances, which Nacos accepts.
     pub(crate) fn create(form: &Form) -> Result<Operation, ApiError> {
         let service = form.service()?;
         let metadata = read_metadata(form, form.non_blank("protectThreshold").unwrap_or("0"))?;

@@ -118,7 +118,8 @@ impl Operate for ListServiceClients {
                 .filter_map(|SubscribingClient { connection, subscriber, .. }| {
                     let (ip, port) = subscriber.address.rsplit_once(':').unwrap_or_default();
                     let port = port.parse().ok();
-                    // A filter for port 0 also matches, because the subscriber list shows connections with port 0, as in Nacos.
+                    // A request with `port=0` matches any port. As in Nacos, `/v1/ns/service/subscribers` shows port 0 for
+                    // every connection, so a user may search for that port.
                     (self.matches(ip, port) || self.matches(ip, Some(0))).then(|| ServiceClient {
                         client_id: format_client_id(&ClientName::Connection(*connection)),
                         ip: ip.to_owned(),

@@ -17,7 +17,7 @@ pub(crate) struct Subscribe {
     service: ServiceKey,
     selection: Selection,
     subscribe: bool,
-    /// Whether this request created the subscription. If the request fails, a subscription that it created is removed again.
+    /// Whether this request created the subscription. If so, the subscription is removed when the request fails.
     is_new: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Routes outside the versions of the Nacos API.
+//! Routes whose paths are not under `/v1`, `/v2` or `/v3`.
 
 use super::{Handler::*, Route};
 use crate::{ai_ops::*, naming_ops::*, server_ops::*};

@@ -1,4 +1,4 @@
-//! Routes of v3 for clients, and for users and their rights.
+//! Routes of v3: the client API, and the API for users and permissions.
 
 use super::{Handler::*, Route, reason};
 use crate::{access_ops::*, config_ops::*, naming_ops::*};

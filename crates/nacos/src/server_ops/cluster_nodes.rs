@@ -89,7 +89,7 @@ struct NodeInfo {
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct ExtendInfo {
-    /// The current time if the member is this node or has a connection to this node; otherwise absent.
+    /// Always the current time. Absent for a peer to which this node has no connection.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_refresh_time: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]

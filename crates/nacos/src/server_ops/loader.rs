@@ -3,9 +3,11 @@
 //! move clients are `POST`.
 //!
 //! A client that is asked to move gets the address of another node. SDKs connect there and restore their registrations and
-//! subscriptions. Each node counts its own clients, and reports the count on request. If a node does not reply, the response to
-//! `cluster` omits that node and sets `completed` to false. In the same case, `smartReloadCluster` balances only the other
-//! nodes, and returns a failure that lists the missing node.
+//! subscriptions.
+//!
+//! Each node counts its own clients, and reports the count on request. If a node does not reply:
+//! - `cluster` omits that node and sets `completed` to false.
+//! - `smartReloadCluster` balances the other nodes, and returns a failure that lists the missing node.
 
 use super::members;
 use crate::{
@@ -138,7 +140,7 @@ impl Operate for Loader {
     }
 }
 
-/// Success response without data: `null` in v3, `text` in v2.
+/// Success response without data. In v3, the data is `null`. In v2, the body is the argument `text`.
 fn success_response(context: &Context<'_>, text: &'static str) -> Response {
     if context.transport.has_envelope() { Response::json(&()) } else { Response::text(text) }
 }

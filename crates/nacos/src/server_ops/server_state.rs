@@ -53,8 +53,8 @@ impl Operate for ServerState {
             Login::Required | Login::Warn => "true",
             Login::Open => "false",
         };
-        // If this value is true, consoles offer to create the administrator. The value is false until the node has caught up,
-        // because until then an administrator may exist that the node does not know.
+        // If this value is true, consoles offer to create the administrator. The value stays false until the node has caught
+        // up, because the node may not yet know an existing administrator.
         let needs_administrator = context.facts.login != Login::Open
             && context.views.is_caught_up()
             && context.views.access().administrators().next().is_none();

@@ -102,7 +102,7 @@ impl Driver {
         (response.status().as_u16(), serde_json::from_slice(response.body()).unwrap())
     }
 
-    /// Like `http`, for a request that must succeed. Returns the content of the envelope.
+    /// Like `http`, for a request that must succeed. Returns the field `data` of the JSON response.
     fn data(&mut self, text: &str) -> Value {
         let (status, mut body) = self.http(text);
         assert_eq!((status, &body["code"]), (200, &json!(0)), "{text}: {body}");
@@ -213,7 +213,7 @@ fn mcp_versions_are_created_updated_and_removed() {
     }
 }
 
-/// All requests are planned before the first one is applied.
+/// Two concurrent requests change the same MCP server. Both read the old state before the first write is applied.
 #[test]
 fn concurrent_mcp_changes_are_serialized() {
     let mut driver = Driver::new(Login::Open);
@@ -249,7 +249,7 @@ fn mcp_server_migrated_from_nacos_is_found_by_name() {
     assert_eq!(driver.codes(&format!("POST {MCP} | {}", server("m", "2"))), (409, json!(50_002)));
 }
 
-/// The MCP API refuses an oversized server, but the config API can still store one.
+/// The MCP API refuses an oversized MCP server, but the config API can still store one. Other servers must still be listed.
 #[test]
 fn oversized_mcp_server_is_refused_and_hides_no_other() {
     let mut driver = Driver::new(Login::Open);
@@ -306,7 +306,7 @@ fn released_mcp_server_gets_endpoints_of_connection() {
     assert_eq!(found["backendEndpoints"], json!([{"address": "10.0.0.7", "port": 81}]));
     assert_eq!(driver.data("GET /nacos/v3/client/ai/mcp?mcpName=a/b"), *found);
 
-    // The endpoint is removed although its version is no longer the latest.
+    // Creates version 2. The endpoint that was registered for version 1 can still be deregistered.
     assert_eq!(driver.data(&format!("POST /nacos/v3/client/ai/mcp | {}", server("a/b", "2"))), id);
     assert_eq!(driver.endpoint("deregisterEndpoint")["type"], "deregisterEndpoint");
     assert_eq!(driver.instances(), ["mcp-endpoints@@a/b::2 10.0.0.5"]);

@@ -178,8 +178,8 @@ fn api_list_matches_router() {
 /// A `GET` with side effects must be marked in the routing table, because any web page can make a browser send a `GET`.
 #[test]
 fn get_with_write_permission_is_marked_as_side_effect() {
-    // These routes need the write permission but have no side effects. Some show clients of all namespaces, which only
-    // administrators may see. For the others, Nacos also requires the write permission.
+    // These routes need the write permission but have no side effects. Some of them show the clients of all namespaces, so they
+    // are for administrators only. The other routes need the write permission because Nacos requires it too.
     const SHOWS: [&str; 14] = [
         "/nacos/v2/core/loader/cluster",
         "/nacos/v2/core/loader/current",
@@ -271,8 +271,8 @@ fn api_list_names_existing_tests() {
     }
 }
 
-/// Sends a request to each route as each kind of user. Users without the required right get 403, and no plane gets a
-/// request.
+/// Sends a request to each route as each kind of user. A user without the required permission gets 403, and the refused request
+/// reaches no plane.
 #[test]
 fn each_route_refuses_users_outside_the_api_list() {
     let rights = [("nobody", ""), ("plain", ""), ("reader", "r"), ("writer", "rw"), ("root", "")];
@@ -317,7 +317,8 @@ fn each_route_refuses_users_outside_the_api_list() {
     assert!(request_count > 300, "{request_count}");
 }
 
-/// With `--auth warn`, clients without a login can do what SDKs do, and each of these requests is reported.
+/// With `--auth warn`, a client without a login can read and write services and configs, and use locks. Each such request is
+/// recorded as `Metric::Admitted`.
 #[test]
 fn warned_client_can_only_do_what_sdks_do() {
     for line in lines().iter().filter(|line| line.status == "served") {
@@ -368,7 +369,7 @@ fn request_as(test: &mut TestSession, line: &Line, user: &str) -> String {
     if login || !answer.starts_with("ask q1 Access(Attempt") {
         return answer;
     }
-    // Without a token, the name and the wrong password of the sample are used as the credential.
+    // The request has no token, so the session checks the user name and password from `SAMPLE`. This check fails.
     let answer = run_script(test, "answer q1 proceed\nanswer q2 verified no\nanswer q3 noted");
     answer.lines().last().unwrap().to_owned()
 }

@@ -1,5 +1,5 @@
-//! Catalog, clusters, clients and other pages for operators, and the client API of v3 for the registry. The answers
-//! were recorded on official 2.5.1, those of v3 on 3.0.3.
+//! Registry APIs for operators (catalog, clusters, clients and others), and the v3 registry API for clients. The expected
+//! responses were recorded from official Nacos: 3.0.3 for v3, and 2.5.1 for the rest.
 
 use super::{registry::Registry, *};
 
@@ -103,7 +103,7 @@ fn client_list_combines_partial_replies() {
     assert_eq!(list.matches("#true").count(), 1_100);
 }
 
-/// Clients can be in all namespaces, so listing them requires the permission to change the server.
+/// Only administrators may list clients, because the list covers all namespaces.
 #[test]
 fn client_list_and_switches_need_administrator() {
     for request in [

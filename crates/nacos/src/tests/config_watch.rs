@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// Client that confirms messages or ignores them, and tracks the names that it holds.
+/// Client with a fuzzy watch. Tracks the config names that it has received, and can confirm or ignore messages.
 struct Watcher {
     test: TestSession,
     held: std::collections::BTreeSet<String>,

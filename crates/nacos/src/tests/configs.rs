@@ -71,8 +71,9 @@ fn config_response_has_nacos_headers() {
     }
 }
 
-/// A poll is held until a key differs, until half a second before the client's timeout, or until the client
-/// disconnects. In each case the listener is removed from the plane, and later events have no effect.
+/// A long poll ends when the md5 of a config differs from the client's md5, or when the client disconnects. At the latest, it
+/// ends half a second before the client's timeout. In each case the listener is removed from the plane, and later events have no
+/// effect.
 #[test]
 fn long_poll_is_held_until_change_or_timeout() {
     let poll =

@@ -194,7 +194,7 @@ fn v1_service_accepts_persistent_instances() {
         let mut registry = Registry::new();
         assert_eq!(registry.http(&create), OK);
         assert_eq!(registry.http(instance.trim_end_matches("&ephemeral=false")), OK);
-        // In v2 the parameter `ephemeral` is effective.
+        // Unlike v1, v2 honors the service's parameter `ephemeral`: an ephemeral service refuses persistent instances.
         let mut registry = Registry::new();
         registry.http(&create.replace("v1", "v2"));
         let accepted = registry.http(instance) == OK;

@@ -67,8 +67,8 @@ fn config_read_satisfies_requested_consistency() {
     );
 }
 
-/// If a client sends the log index of a write with a later read, the read sees that write. On the connection that made the
-/// write, the read sees it even without this header.
+/// The response to a write contains a log index. A later read that sends this index in a header sees the write. A read on the
+/// same connection sees the write even without the header.
 #[test]
 fn config_write_returns_its_log_index() {
     check(

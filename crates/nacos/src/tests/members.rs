@@ -2,7 +2,8 @@
 
 use super::*;
 
-/// Removes the parts that are the same for all members. `own_node_response_matches_recording` tests them.
+/// Shortens a transcript by removing `raftMetaData` and `abilities`, which are the same for all members. The test
+/// `own_node_response_matches_recording` covers these fields.
 fn brief(transcript: &str) -> String {
     let cut = |text: &str, from: &str, to: &str| {
         let mut rest = text.split(from);

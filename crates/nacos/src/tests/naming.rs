@@ -21,8 +21,8 @@ fn only_clients_with_abilities_get_server_abilities() {
     );
 }
 
-/// After three changes during an unconfirmed push, only the newest view is sent, once. A confirmation with the wrong message
-/// type is accepted. A push that is never confirmed is repeated with the newest view.
+/// A service changes three times while a push is unconfirmed. Only one further push follows, with the newest view. A confirmation
+/// with the wrong message type is accepted. A push that is never confirmed is repeated with the newest view.
 #[test]
 fn pushes_are_conflated_and_repeated_until_confirmed() {
     let info = |version: u64, hosts: &str| {
@@ -259,8 +259,7 @@ fn ten_thousand_subscriptions_are_pushed_independently() {
     assert_eq!(sent(&mut test), many, "what is not confirmed is sent again");
 }
 
-/// If a second subscribe request fails, the first subscription remains. If the first request fails, there is no
-/// subscription.
+/// A failed subscribe request creates no subscription. It also does not remove an existing subscription to the same service.
 #[test]
 fn failed_subscribe_request_leaves_no_subscription() {
     let subscribe = r#"unary SubscribeServiceRequest {"serviceName":"s","subscribe":true}"#;

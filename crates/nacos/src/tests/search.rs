@@ -30,8 +30,8 @@ fn removal_by_ids_needs_permission_for_each_config() {
     );
 }
 
-/// The row of an update shows the previous content, so publishing this content reverts the update. Formal and gray
-/// versions have separate histories.
+/// The history row of an update shows the content before the update. Publishing that content again reverts the update. Formal and
+/// gray versions have separate histories.
 #[test]
 fn history_row_shows_replaced_content() {
     let key = r#"key: ConfigKey { namespace: "public", group: "G", data_id: "fx.yaml" }"#;

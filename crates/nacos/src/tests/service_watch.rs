@@ -164,7 +164,7 @@ fn service_watch_over_name_limit_sends_first_500_names() {
         transcript.contains(r#""totalBatch":5,"currentBatch":5"#) && transcript.contains(FINISHED)
     );
     assert!(!transcript.contains("g500"));
-    // When the watch has reached its limit of names, the client is notified of removed services, but not of new services.
+    // At the limit of 500 names, a new service is not reported. A removal is reported, and makes room for another name.
     create(&mut registry, "g501");
     let transcript = registry.run("c99 http DELETE /nacos/v1/ns/service?serviceName=g000");
     assert!(transcript.contains(&change_message(7, "g000", "DELETE")), "{transcript}");

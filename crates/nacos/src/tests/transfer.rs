@@ -360,7 +360,7 @@ fn import_ignores_files_of_tools() {
     assert_eq!(driver.published, published);
 }
 
-/// Covers an archive in which a user has packed the folder of an unpacked export, instead of the folder's content.
+/// A user has unpacked an export into a folder, and then zipped the folder itself. So the paths have an extra top-level folder.
 #[test]
 fn import_ignores_outer_folder() {
     let described = "metadata:\n- dataId: a.yml\n  group: G\n  type: json\n";

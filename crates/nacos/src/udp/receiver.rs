@@ -15,7 +15,7 @@ const SUPPORTED_CLIENTS: [(&str, [u32; 3]); 5] = [
     ("Nacos-DNS", [0, 4, 3]),
 ];
 
-/// UDP receiver of a client, according to its request.
+/// UDP port and other details of a client that wants pushes, read from its HTTP request for an instance list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Receiver {
     port: u16,
@@ -26,7 +26,7 @@ pub(crate) struct Receiver {
 }
 
 impl Receiver {
-    /// Reads the receiver from a list request. `None` if the client does not listen or does not understand pushes.
+    /// Reads the receiver from a list request. `None` if the request has no valid `udpPort`, or the SDK does not support pushes.
     pub(crate) fn from_form(form: &Form) -> Option<Self> {
         let port = form.non_blank("udpPort")?.parse().ok().filter(|port| *port > 0)?;
         let agent = form.header("user-agent").or_else(|| form.header("client-version"))?;
@@ -44,9 +44,8 @@ impl Receiver {
     /// Returns the destination of pushes, or `None` if the client must rely on polling. The destination is always `client`, the
     /// source address of the request, so that nobody can direct datagrams at other hosts.
     ///
-    /// If the client reports a different address, the result is `None`, because the client is then behind a proxy that
-    /// datagrams cannot pass. The exception is a client on this machine whose request was not forwarded by a proxy: it may
-    /// report any address.
+    /// Returns `None` if the reported `clientIP` differs from `client`. Such a client is behind a proxy, and datagrams cannot
+    /// reach it. This check is skipped if the request came from a loopback address and was not forwarded by a proxy.
     pub(crate) fn address(&self, client: IpAddr, is_forwarded: bool) -> Option<SocketAddr> {
         let is_own_address = self.reported.is_none_or(|reported| reported.to_canonical() == client);
         let is_local = client.is_loopback() && !is_forwarded;

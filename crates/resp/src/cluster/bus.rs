@@ -13,8 +13,7 @@ use std::{
     task::Waker,
 };
 
-/// Maximum total size of the outgoing Pub/Sub messages that are queued for the bus task. The same limit applies to the
-/// received messages that are queued for the store.
+/// Maximum total size of queued Pub/Sub messages. The limit applies separately to outgoing and to incoming messages.
 const PUBLISHED_BYTES_MAX: usize = 64 << 20;
 
 /// Slot map and write lease, which a store checks for each command with keys.
@@ -86,8 +85,8 @@ pub struct PendingOutputs {
 /// The cluster bus of a store, shared by the store's thread and the bus task, which runs the connections to other stores.
 pub struct ClusterBus {
     state: Mutex<State>,
-    /// Number of `CLUSTER` commands whose bus outputs have been carried out. The reply to a `CLUSTER` command is held back
-    /// until this count includes the command.
+    /// Number of `CLUSTER` commands whose bus outputs have been carried out. The store replies to the nth command only when this
+    /// number has reached n.
     carried_out: AtomicU64,
     /// Wakes the bus task.
     task: Waker,

@@ -56,10 +56,10 @@ pub(crate) struct Member {
     pub last_command: u64,
     /// Clients that have run a `CLUSTER` command on the bus in this turn.
     commanders: Vec<ClientId>,
-    /// Role change that is deferred until the store has loaded its files or its script has ended. `Some(Some(address))`
-    /// means: follow this primary. `Some(None)` means: become a primary.
+    /// Deferred role change. It waits while the store loads its files or runs a script. `Some(Some(address))` makes the store a
+    /// replica of `address`. `Some(None)` makes it a primary.
     pub next_role: Option<Option<(String, u16)>>,
-    /// Id of the primary that the cluster bus most recently instructed this store to follow.
+    /// Id of the primary that this store must replicate, as last reported by the cluster bus.
     pub primary: Option<slots::StoreId>,
     /// Slots that this store has lost. Their keys must be deleted.
     pub lost_slots: SlotSet,
@@ -114,8 +114,8 @@ impl Member {
         self.lost_slots.clone()
     }
 
-    /// Marks slots as lost, so that their keys are deleted. Skips any slot that the store meanwhile owns again or is
-    /// importing, because the keys in such a slot are new.
+    /// Marks slots as lost, so that their keys are deleted. Skips slots that the store now owns or imports again, because their
+    /// keys are new.
     pub fn lose_slots(&mut self, slots: &SlotSet) {
         let lost = slots - &self.served(slots);
         self.lost_slots = &self.lost_slots | &lost;
@@ -156,8 +156,8 @@ impl Server {
         }
     }
 
-    /// Reports to the cluster bus which slots contain keys after the store has loaded its files. The bus needs this report
-    /// because the store may no longer own some of these slots.
+    /// Tells the cluster bus which slots contain keys. Called after the store has loaded its files, because the files may contain
+    /// keys of slots that the store does not own.
     pub fn adopt_slots(&self) {
         let Some(member) = &self.cluster else { return };
         let slots = (0..SLOTS as u16).filter(|slot| self.store.slot_len(*slot) > 0).collect();
@@ -192,7 +192,7 @@ impl Clients {
     pub fn confirm_writes(&mut self, now: Instant) -> Vec<ClientId> {
         let Some(member) = &mut self.server.cluster else { return Vec::new() };
         let writers = std::mem::take(&mut member.writers);
-        // If a running script has written, its client stays in `writers`, because the script's reply is sent in a later turn.
+        // A running script replies in a later turn. So if it has written, its client stays in `writers`.
         member
             .writers
             .extend(self.server.scripts.client().filter(|client| writers.contains(client)));

@@ -32,8 +32,8 @@ impl Clients {
             Output::PauseWrites(until) => {
                 let pause = Pause { until, only_writes: true };
                 self.server.set_pause(PauseSource::Failover, Some(pause));
-                // Delays the next `PING` to replicas, because it would raise the replication offset. The offset must stay
-                // fixed, so that the replica that takes over in this manual failover can catch up with it.
+                // Delays the next `PING` to replicas, because it would raise the replication offset. During a manual failover,
+                // the offset must stay fixed so that the replica can catch up.
                 self.server.replication.delay_ping(until);
                 self.report_to_cluster();
             }
@@ -59,9 +59,10 @@ impl Clients {
         self.deliver();
     }
 
-    /// Makes this store a replica of `primary`, or a primary if `primary` is `None`. The change is deferred while the
-    /// store loads its own files. It is also deferred while a script runs, because the replication stream must contain
-    /// all changes of the script and of its transaction, or none.
+    /// Makes this store a replica of `primary`, or a primary if `primary` is `None`.
+    ///
+    /// The role change is deferred while the store loads its own files or runs a script. Otherwise, the replication stream could
+    /// contain only a part of the script's writes, or of the transaction that runs the script.
     fn take_role(&mut self, primary: Option<(String, u16)>) {
         let reads_files =
             self.server.persistence.loading.is_some() && self.server.replication.link.is_none();
@@ -91,8 +92,7 @@ impl Clients {
         // While a script or `MIGRATE` is running, the offset is not final, because both can still add changes to the stream.
         let is_final = !self.is_running_script() && self.server.migration.is_none();
         let pause = pause.filter(|pause| pause.until > now && is_final);
-        // During a manual failover, this store does not delete expired keys, just like a replica. The new primary will
-        // delete them.
+        // During a manual failover, this store leaves expired keys in place, as a replica does. The new primary will delete them.
         self.server.store.is_replica = status.is_replica || pause.is_some();
         let Some(member) = &self.server.cluster else { return };
         member.bus.report(StoreReport {

@@ -62,8 +62,8 @@ impl Number {
     }
 }
 
-/// Defines the setting for how long a script may run before other clients receive `BUSY` errors instead of waiting. `name`
-/// is a parameter because Redis has two names for this setting.
+/// Defines the setting `busy-reply-threshold`, or its alias `lua-time-limit`. While a script runs, other clients wait. If the
+/// script runs longer than this time, they receive `BUSY` errors instead.
 const fn busy_after(name: &'static str) -> Number {
     Number {
         name,
@@ -243,7 +243,7 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Names of the Redis and Valkey settings for the user and password with which a replica logs in to its primary.
+/// Redis and Valkey settings that hold the user and password of a replica. The replica uses them to log in to its primary.
 const PRIMARY_LOGIN: [&str; 4] = ["masterauth", "masteruser", "primaryauth", "primaryuser"];
 const PRIMARY_LOGIN_ADVICE: &str =
     "set `primary_user` and `primary_password_file` in the section `cache`, and restart the node";

@@ -172,8 +172,8 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
         ("evicted_keys", context.server.store.evicted_keys.to_string()),
         ("total_error_replies", context.server.errors.total.to_string()),
         ("longest_turn_cpu_usec", context.server.timing.longest_turn.as_micros().to_string()),
-        // Trine does not fork. This field instead shows how long the last snapshot blocked the store, because monitoring
-        // tools read the field as that blocking time.
+        // Monitoring tools read this field as the time for which the last snapshot blocked the store. Trine does not fork, so it
+        // reports that time directly.
         ("latest_fork_usec", context.server.timing.latest_snapshot.as_micros().to_string()),
         // Always 0, because each `MIGRATE` opens its own connection.
         ("migrate_cached_sockets", "0".to_owned()),
@@ -193,8 +193,7 @@ fn cpu(context: &Context<'_, '_>) -> Fields {
     vec![("used_cpu_sys", seconds(usage.system_time)), ("used_cpu_user", seconds(usage.user_time))]
 }
 
-/// Formats the section `Commandstats`. The durations are estimates, because only a sample of the calls of fast commands is
-/// measured.
+/// Formats the section `Commandstats`. The durations are estimates: for fast commands, only some calls are timed.
 fn command_statistics(context: &Context<'_, '_>) -> String {
     let all = command::all().iter().zip(&context.server.timing.commands);
     let used = all.filter(|(_, counts)| counts.calls + counts.rejected > 0);

@@ -144,7 +144,7 @@ pub fn command_table() -> String {
     text
 }
 
-/// Maximum number of bytes that an error message quotes from a text that the client has sent.
+/// Maximum number of bytes of client input that an error message quotes.
 const SHOWN_BYTES_MAX: usize = 128;
 
 fn shown(text: &[u8]) -> String {
@@ -166,7 +166,7 @@ fn unknown(name: &[u8], args: Arguments<'_>) -> CommandError {
     )
 }
 
-/// Whether a command runs immediately, instead of being queued, if it is sent between `MULTI` and `EXEC`.
+/// Whether a command runs immediately between `MULTI` and `EXEC`. All other commands are queued.
 pub(crate) fn runs_in_transaction(name: &str) -> bool {
     ["exec", "discard", "multi", "watch", "quit", "reset"].contains(&name)
 }

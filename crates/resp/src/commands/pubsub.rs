@@ -24,8 +24,8 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("pubsub|numpat", patterns),
 ];
 
-/// Returns the first word of the reply to a subscribe or unsubscribe command, such as `psubscribe`. The result is `word`
-/// with the prefix for `kind`.
+/// Adds the prefix for `kind` to `word`. For example, `subscribe` becomes `psubscribe` for a pattern. Replies begin with this
+/// word.
 fn prefixed(kind: Subscription, word: &str) -> String {
     let prefix = match kind {
         Subscription::Channel => "",

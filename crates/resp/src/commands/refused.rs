@@ -2,7 +2,7 @@
 
 use cache::{CommandError, command::Command};
 
-/// Reason that a store outside a cluster gives when it refuses a `CLUSTER` command that needs a cluster.
+/// Reason for refusing a `CLUSTER` command when the store is not in a cluster.
 pub(super) const SINGLE_NODE: &str = "the cache has one node, which owns all slots";
 
 /// Reasons for refusing commands, each with the commands or command groups that it applies to. The reason for a command

@@ -52,8 +52,8 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             }
             "ip-address" => replica(context).address = format!("{value}:0"),
             "capa" if value.eq_ignore_ascii_case("eof") => replica(context).accepts_mark = true,
-            // Both options are ignored. This store uses no capability other than `eof`. A tool that sends `rdb-only`
-            // closes the connection itself after it has received the RDB file.
+            // Ignores all other capabilities, because this store uses only `eof`. Also ignores `rdb-only`, because a tool that
+            // sends it closes the connection itself after receiving the RDB file.
             "capa" | "rdb-only" => {}
             // Only Valkey sends its version.
             "version" => {

@@ -14,8 +14,8 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("script|exists", exists),
     ("script|flush", flush),
     ("script|kill", kill),
-    // Redis functions are not supported. These subcommands behave as on a server without functions, because clients and
-    // tests list or flush functions, and `redis-cli` copies functions to new members of a cluster.
+    // Redis functions are not supported. These subcommands reply like a Redis server that has no functions. They are needed
+    // because clients and tests list or flush functions. Also, `redis-cli` copies functions to new cluster members.
     ("function|dump", |context| {
         context.reply.bulk(&NO_FUNCTIONS);
         Ok(())
@@ -99,8 +99,8 @@ fn run(
     Ok(())
 }
 
-/// Refuses a script that may write if a read-only command such as `EVAL_RO` calls it. Here, a script counts as writing if
-/// it has a `#!` line without the flag `no-writes`.
+/// Returns an error if a read-only command, such as `EVAL_RO`, calls a script that declares writes.
+/// A script declares writes if it has a `#!` line without the flag `no-writes`.
 fn check_flags(flags: ScriptFlags, only_reads: bool) -> Result<(), CommandError> {
     if only_reads && flags.are_declared && !flags.is_read_only {
         return Err("ERR Can not execute a script with write flag using *_ro command.".into());

@@ -64,8 +64,7 @@ impl Clients {
 }
 
 impl Server {
-    /// Returns a redirect if this store does not serve the key of an operator's request. Uses the same routing as for
-    /// Redis clients.
+    /// Returns a redirect if an operator requests a key that this store does not serve. Routing is the same as for Redis clients.
     pub(super) fn redirect_operator(&mut self, request: &CacheRequest) -> Option<KeyRedirect> {
         let Member { bus, view, .. } = self.cluster.as_ref()?;
         let (key, writes) = match request {

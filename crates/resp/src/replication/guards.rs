@@ -7,8 +7,8 @@ use cache::CommandError;
 /// Conditions under which a store refuses commands. With the default values, it refuses none.
 #[derive(Debug)]
 pub(crate) struct Guards {
-    /// `min-replicas-to-write`: a primary refuses writes while fewer than this number of replicas are up to date, as
-    /// defined by `lag_max`.
+    /// `min-replicas-to-write`: number of up-to-date replicas that a primary needs to accept writes.
+    /// `lag_max` defines when a replica is up to date.
     pub replicas_min: usize,
     /// `min-replicas-max-lag`: an online replica counts as up to date if its last message is at most this old. Zero
     /// disables the check of `replicas_min`.

@@ -39,9 +39,9 @@ enum Question {
     Ping,
     /// An option of `REPLCONF`. An error reply is ignored, because old servers do not know all options.
     Option,
-    /// `CLUSTER MYID`, which verifies that the peer is the expected primary. A different store can have the primary's
-    /// address, for example after the primary has lost its disk. A full synchronisation with that empty store would delete
-    /// this replica's keys, which may be the last copy.
+    /// `CLUSTER MYID`, which verifies that the peer is the expected primary. If the primary loses its disk, a new, empty store
+    /// can start at the same address. A full synchronisation with that store would delete this replica's keys, which may be
+    /// the last copy.
     Id(StoreId),
     Sync,
 }
@@ -50,12 +50,12 @@ enum Question {
 enum State {
     /// Connects again at this time.
     Waiting(Instant),
-    /// The store has refused a command from the primary. The store does not reconnect until [`Clients::follow`] sets the
-    /// primary again, so it keeps its keys. A full synchronisation would delete the keys, and would probably fail on the
-    /// same unsupported data.
+    /// The store has refused a command from the primary, and stays disconnected to keep its keys. Reconnecting would start a
+    /// full synchronisation, which deletes the keys and would probably fail on the same unsupported data.
+    /// This state ends when [`Clients::follow`] is called.
     Stopped,
     Connecting,
-    /// Waits for the replies to these commands. The first reply belongs to the last element.
+    /// Waits for the replies to these handshake commands. The list is in reverse order: the next reply is for the last element.
     Greeting(Vec<Question>),
     /// Receives the file with all keys.
     Receiving(Box<Transfer>),
@@ -65,8 +65,8 @@ enum State {
 /// Progress in applying the replication stream that arrives on the current connection.
 struct Stream {
     reader: LogReader,
-    /// Number of bytes at the beginning of `Link::input` that `reader` has parsed but not applied, because they belong to a
-    /// transaction that has not fully arrived.
+    /// Number of bytes at the start of `Link::input` that are parsed but not applied yet.
+    /// These bytes belong to a transaction whose end has not arrived.
     read: usize,
     /// Value of `reader.offset()` that corresponds to the first byte of `Link::input`. Earlier bytes were applied and removed.
     applied: u64,
@@ -350,7 +350,7 @@ impl Server {
             Question::Option => {}
             // The reply has two lines. Skips the first line, which contains only the length of the id.
             Question::Id(_) if line.starts_with('$') => return Ok(()),
-            // `NOPERM` is accepted, because a user who may replicate can still lack the right to send `CLUSTER MYID`.
+            // `NOPERM` is accepted, because the replication user may lack the permission for `CLUSTER MYID`.
             Question::Id(id) if line == id.to_string() || line.starts_with("-NOPERM") => {}
             Question::Id(id) => return Err(format!("it is not the store {id}, but {line}").into()),
             Question::Login if line.starts_with('+') => {}
@@ -358,7 +358,7 @@ impl Server {
             Question::Ping if line.starts_with("-NOAUTH") => {
                 return Err("it needs a login: set `primary_user` and `primary_password_file` in the section `cache`".into());
             }
-            // `NOPERM` is accepted, because a user who may replicate can still lack the right to send `PING`.
+            // `NOPERM` is accepted, because the replication user may lack the permission for `PING`.
             Question::Ping if line.starts_with('+') || line.starts_with("-NOPERM") => {}
             Question::Ping => return Err(format!("it is not ready: {line}").into()),
         }
@@ -410,8 +410,8 @@ impl Server {
             let Some(line) = take_line(&mut link.input)? else { return Ok(false) };
             transfer.begin(&line)?;
             store.clear();
-            // The store refuses client commands until it has loaded a complete RDB file. This also holds if the current
-            // file is rejected at its first bytes.
+            // The old keys are gone, so the store refuses most client commands until it has loaded a complete RDB file.
+            // This is set before the file is parsed, because parsing can fail at the first bytes.
             store.is_loading = true;
             persistence.loading = Some(transfer.progress());
             replication.replaces_files = true;

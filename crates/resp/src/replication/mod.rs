@@ -97,7 +97,7 @@ pub(crate) struct Replication {
     rng: Rng,
     /// Id of the stream, with 40 hexadecimal digits.
     pub id: String,
-    /// Id that the stream had before its last change of id, and the offset up to which that id is still valid.
+    /// Previous id of the stream, and the offset up to which that id is still valid.
     pub former: Option<(String, u64)>,
     pub backlog: Backlog,
     /// Newest bytes of the stream, which are not passed to replicas yet.
@@ -116,8 +116,8 @@ pub(crate) struct Replication {
     /// Whether `SELECT 0` must precede the next command in the stream. Replicas expect a `SELECT` after the RDB file.
     needs_select: bool,
     pub guards: Guards,
-    /// Role change that a `REPLICAOF` in the running transaction has requested: the new primary, or `Some(None)` for
-    /// `NO ONE`. The role changes after the last command of the transaction.
+    /// Role change requested by a `REPLICAOF` inside the running transaction. It takes effect after the last command.
+    /// `Some(Some(..))` is the host and port of the new primary. `Some(None)` means `REPLICAOF NO ONE`.
     pub role_after_exec: Option<Option<(String, u16)>>,
     /// Whether the replicas must be asked for their offsets, because a client is blocked in `WAIT`.
     wants_offsets: bool,
@@ -233,7 +233,8 @@ fn new_id(rng: &mut Rng) -> String {
 }
 
 impl Server {
-    /// Moves the effects of all completed commands to the stream.
+    /// Takes the log records of all completed commands from the store. On a primary with an active stream, also appends
+    /// them to the stream.
     pub(crate) fn flush_log(&mut self) {
         let Self { replication, store, .. } = self;
         let start = replication.taken.len();
@@ -338,7 +339,7 @@ impl Clients {
         self.deliver();
     }
 
-    /// Takes over the replication role and the login of `former`, the store that this store replaces after a panic.
+    /// Copies the replication role and the login from `former`. Used when this store replaces `former` after a panic.
     pub(crate) fn continue_replication(&mut self, former: &Self) {
         let Server { replication, cluster, .. } = &former.server;
         self.server.replication.login = replication.login.clone();
@@ -370,9 +371,8 @@ impl Clients {
         self.server.replication.events.pop_front()
     }
 
-    /// Whether a full synchronisation is replacing the keys. If so, the caller must not append log records to the store's
-    /// files until [`Self::begin_replacement`] returns true. The records apply to the new keys, but the files still contain
-    /// the old keys.
+    /// Whether a full synchronisation has begun and the store's files still contain the old keys. New log records apply only
+    /// to the new keys. So the caller must not append them to the files until [`Self::begin_replacement`] returns true.
     #[must_use]
     pub fn replaces_files(&self) -> bool {
         self.server.replication.replaces_files
@@ -399,7 +399,7 @@ impl Clients {
         }
     }
 
-    /// Earliest time at which replication has work to do, so that a turn must begin.
+    /// Time at which replication next has work to do. The store must begin a turn by then.
     pub(crate) fn replication_deadline(&self) -> Option<Instant> {
         let replication = &self.server.replication;
         let has_listeners = replication.writes_stream() && !replication.replicas.is_empty();

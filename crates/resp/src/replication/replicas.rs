@@ -23,8 +23,8 @@ pub(crate) enum ReplicaState {
     Requested,
     /// The replica receives the file.
     Receiving,
-    /// The file was sent, and the replica is loading it. This state ends with the replica's first `REPLCONF ACK`. Until
-    /// then, the stream is held back, because a replica detects the end of the file only if no data follows the file.
+    /// The file was sent, and the replica is loading it. The primary holds back the stream until the replica's first
+    /// `REPLCONF ACK`. If the stream followed at once, the replica could miss the end of the file.
     Loading,
     /// The replica is ready for the stream. `accept_offsets` sends the held-back part of the stream next.
     Loaded,
@@ -41,8 +41,8 @@ pub(crate) struct Replica {
     /// Whether the replica has sent `SYNC` instead of `PSYNC`, as tools like `redis-cli --rdb` do. If so, the file is
     /// sent without a preceding `FULLRESYNC` reply.
     pub is_tool: bool,
-    /// Whether the replica has sent `REPLCONF capa eof`. If so, the primary does not announce the file's length, and
-    /// instead ends the file with a *mark*: a random text.
+    /// Whether the replica has sent `REPLCONF capa eof`. If so, the primary does not announce the file's length. Instead, it
+    /// sends a random string, the *mark*, before and after the file.
     pub accepts_mark: bool,
     /// Offset up to which the replica has applied the stream.
     pub offset: u64,
@@ -89,7 +89,7 @@ pub struct FullSync {
     pub client: ClientId,
     /// The file.
     pub snapshot: SnapshotWriter,
-    /// Bytes that follow the file, so that the replica finds its end. Empty if the length precedes the file.
+    /// Random string that must be sent after the file to mark its end. Empty if the file's length is announced instead.
     pub mark: String,
 }
 
@@ -249,12 +249,13 @@ impl Clients {
         self.server.replication.replicas.contains_key(&client)
     }
 
-    /// Closes the connections of replicas that have neither read a part of their file nor sent anything within `TIMEOUT`.
+    /// Disconnects replicas that have been inactive for longer than `TIMEOUT`. A replica is active when it sends data or reads
+    /// a part of the file.
     pub(super) fn check_replicas(&mut self, now: Instant) {
         let Server { replication, sessions, .. } = &mut self.server;
         let is_silent = |client: &ClientId, replica: &Replica| {
-            // Any received bytes count as activity, because a Redis replica sends only empty lines while it loads the
-            // file.
+            // While a Redis replica loads the file, it sends only empty lines. So all received bytes count as activity, not
+            // just commands.
             let session = sessions.get(client).and_then(Option::as_ref);
             let received = session.map_or(now, |session| session.last_active.instant);
             // A client that uses `SYNC` may stay silent, because the old `SYNC` protocol has no offset reports.

@@ -8,12 +8,12 @@ use std::fmt;
 /// Length of the mark: a random text that follows the file if the primary has not announced the file's length.
 const MARK_BYTES: usize = 40;
 
-/// Way to detect the end of the file.
+/// Method by which the replica detects the end of the file.
 #[derive(Debug)]
 enum End {
     /// The file ends after this number of further bytes.
     Length(u64),
-    /// The loader detects the end from the RDB format. This mark must follow the file.
+    /// The length is unknown, so the RDB parser finds the end of the file. The next bytes must then equal this mark.
     Mark(String),
 }
 

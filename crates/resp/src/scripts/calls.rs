@@ -114,8 +114,8 @@ fn admit(
     if running.is_read_only && (command.is_write || REPLICATED.contains(&command.name)) {
         return Err("ERR Write commands are not allowed from read-only scripts.".into());
     }
-    // `min-replicas-to-write` and the memory limit apply only until the script's first write, because a script that has
-    // written must be able to finish.
+    // A script that has written must be able to finish. So `min-replicas-to-write` and the memory limit are not checked after
+    // its first write.
     if command.is_write && !running.has_written {
         server.replication.check_replicas_min(server.store.now().instant)?;
     }
@@ -125,8 +125,8 @@ fn admit(
     Ok(command)
 }
 
-/// Checks whether this store serves the keys of a command that a script calls. Also checks that all keys of the script are
-/// in one slot, unless `allows_slots` is set.
+/// Checks that this store serves the keys of one command of the running script. All commands of the script must use the same
+/// slot, unless `allows_slots` is set.
 fn check_slot(
     session: &Session,
     server: &mut Server,

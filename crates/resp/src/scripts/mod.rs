@@ -44,10 +44,10 @@ pub(crate) struct Running {
     pub slot: Option<u16>,
     /// Whether the script may use keys of several slots.
     pub allows_slots: bool,
-    /// Reply to the command that the script called last, until this reply is passed to the interpreter.
+    /// Next input for the interpreter: the reply to the script's last command.
     pub next: Option<Input>,
-    /// The `EVAL` or similar command that runs the script, with its start time. Set once the script needs more than one
-    /// turn.
+    /// The command that started the script, such as `EVAL`, with its arguments and start time. `None` unless the script needs
+    /// more than one turn.
     pub command: Option<(&'static Command, OwnedArguments, Instant)>,
 }
 
@@ -176,8 +176,7 @@ impl Scripts {
         self.running.as_ref().map(|running| running.client)
     }
 
-    /// Checks how long the script has been running. Returns true only on the first call after the running time has reached
-    /// `busy_after`.
+    /// Marks the running script as overdue once it has run for `busy_after`. Returns true only if this call has marked it.
     pub fn check_time(&mut self, now: Instant) -> bool {
         let Some(running) = self.running.as_mut().filter(|running| !running.is_overdue) else {
             return false;

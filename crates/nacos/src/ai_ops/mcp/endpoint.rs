@@ -30,7 +30,7 @@ pub(crate) struct ChangeMcpEndpoint {
     remaining: BTreeSet<ServiceKey>,
 }
 
-/// Whether an address can be put into a URL without changing the other parts of the URL.
+/// Whether `address` has only characters of a host name or IP address. Others, such as `/`, could change the meaning of a URL.
 pub(super) fn is_host(address: &str) -> bool {
     address.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:[]".contains(c))
 }
@@ -125,8 +125,8 @@ impl ChangeMcpEndpoint {
 }
 
 impl Operate for ChangeMcpEndpoint {
-    /// Requires only the permission to read the MCP server, because the service of its endpoints is not known yet. The method
-    /// `services` later checks the permission to write that service.
+    /// Requires only read permission for the MCP server, because the service that holds its endpoints is not known yet. Write
+    /// permission for that service is checked later, in the method `services`.
     fn requirement(&self) -> Requirement {
         self.target.requirement(Action::Read)
     }

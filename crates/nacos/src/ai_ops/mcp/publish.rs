@@ -38,8 +38,8 @@ const PROTOCOLS: [&str; 6] = [STDIO, "mcp-sse", "mcp-streamable", "http", "https
 enum Mode {
     /// Creates an MCP server. Fails if the server already exists.
     Create,
-    /// Updates an MCP server that must already exist. If `overrides` is true, the endpoints that were previously given by
-    /// address (type `DIRECT`) for this version are deregistered.
+    /// Updates an existing MCP server. If `overrides` is true and the request gives an address (type `DIRECT`), this address
+    /// replaces the earlier addresses of the version.
     Update { is_latest: bool, overrides: bool },
     /// Adds a version that must not exist yet. If the request has no endpoint, the server's instances register themselves
     /// later.
@@ -234,8 +234,8 @@ impl PublishMcpServer {
         };
         let (version, release_date) = (self.version.clone(), Some(dates::iso(unix_ms)));
         let detail = Version { version, release_date, is_latest: None };
-        // The new release date changes the md5 of the index even if the version is already listed. So concurrent changes of
-        // this version conflict.
+        // Concurrent changes of the same version must conflict, so each must change the md5 of the index. The new release date
+        // does that, even if the version is already listed.
         match index.version_details.iter_mut().find(|known| known.version == self.version) {
             Some(known) => known.clone_from(&detail),
             None => index.version_details.push(detail.clone()),

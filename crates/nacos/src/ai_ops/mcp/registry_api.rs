@@ -24,8 +24,8 @@ const SCHEMA: &str = "https://static.modelcontextprotocol.io/schemas/2025-09-29/
 const LIMIT_DEFAULT: usize = 30;
 /// Maximum number of servers per page. A larger `limit` in a request is reduced to this number.
 const LIMIT_MAX: usize = 100;
-/// Size limit of a response. It is checked between entries, so the last entry can exceed it. If a page of servers exceeds the
-/// limit, the page ends early. If a list of versions exceeds it and more versions remain, the request fails.
+/// Size limit of a response. The last entry may cross it. Once the limit is exceeded, a page of servers ends early. A request for
+/// all versions of a server fails instead, if versions remain.
 const PAGE_BYTES_MAX: usize = 8 << 20;
 
 #[derive(Debug)]
@@ -38,15 +38,14 @@ enum Selection {
     Version(Target, String),
 }
 
-/// A page with one version of each server whose name contains `search`.
+/// Filter for one page of servers. It selects the servers whose name contains `search`, and one version of each.
 #[derive(Debug)]
 struct ServerFilter {
     namespace: Arc<str>,
     search: String,
     /// Wanted version; `None` means the latest one.
     version: Option<String>,
-    /// Only versions released at or after this date are listed. It has the format of the stored release dates. If it is empty,
-    /// the date is not checked.
+    /// Earliest release date to list, in the format of the stored release dates. Empty means any date.
     updated_since: String,
     /// Id of the last server of the previous page. An id is used instead of an offset, so that concurrent changes cannot shift
     /// a page.

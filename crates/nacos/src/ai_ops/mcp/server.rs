@@ -22,23 +22,23 @@ const INDEX_BYTES_MAX: usize = 128 << 10;
 /// Maximum number of versions in a stored index. It is higher than the limit for adding versions, because a server that was
 /// migrated from Nacos can have more versions.
 const STORED_VERSIONS_MAX: usize = 1_000;
-/// Maximum total size of the endpoints of a version. A limit is needed because the path, protocol and headers of each
-/// `FrontEndpoint` are copied for every instance of the service.
+/// Maximum total size of the endpoints of a version. The total can grow quickly, because every instance of the service gets its
+/// own copy of the path, protocol and headers of a `FrontEndpoint`.
 const ENDPOINTS_BYTES_MAX: usize = 4 << 20;
-/// Size of an endpoint without its path, protocol and headers.
+/// Bytes counted for each endpoint, in addition to its path, protocol and headers.
 const ENDPOINT_BYTES: usize = 256;
 
 const INDEX_GROUP: &str = "mcp-server-versions";
 const ENDPOINT_GROUP: &str = "mcp-endpoints";
 const TAG: &str = "nacos.internal.config=mcp";
 
-/// Config groups for the specification, tools and resources of a version. Each data id ends with `GROUP.json`.
+/// Config groups for the specification, tools and resources of a version. Each data id ends with the group name and `.json`.
 pub(super) const SPECIFICATION: &str = "mcp-server";
 pub(super) const TOOLS: &str = "mcp-tools";
 pub(super) const RESOURCES: &str = "mcp-resources";
 
-/// Id of a new server, in the format of a UUID. The id depends only on the name, so that concurrent requests to create the
-/// same name conflict on the same index config.
+/// Id of a new server, in the format of a UUID. The id depends only on the name. So two concurrent requests that create the same
+/// server write the same index config, and one of them gets a conflict.
 fn id_of(name: &str) -> String {
     let hex = format!("{:032x}", u128::from_be_bytes(Md5::digest(name).into()));
     format!("{}-{}-3{}-8{}-{}", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
@@ -127,7 +127,7 @@ pub(super) struct Server {
 
 impl Server {
     fn of(entry: &Entry) -> Result<Self, ApiError> {
-        // Checks the limits on every read, because the config API can store any content in an index.
+        // Checks the limits on every read, because a user can overwrite an index with any content through the config API.
         if entry.content.len() > INDEX_BYTES_MAX {
             return Err(store::damaged(&entry.key, "it is too large"));
         }
@@ -236,8 +236,8 @@ pub(super) fn deregistrations(
 struct Budget(usize);
 
 impl Budget {
-    /// Subtracts the size of `count` endpoints that each contain `texts`, and fails if the budget is exceeded. Call this
-    /// before creating the endpoints.
+    /// Subtracts the size of `count` endpoints, and fails if too few bytes remain. `texts` are the strings copied into each
+    /// endpoint. Call this before creating the endpoints.
     fn spend(&mut self, count: usize, texts: &impl serde::Serialize) -> Result<(), ApiError> {
         let bytes = count.max(1).saturating_mul(ENDPOINT_BYTES + store::to_text(texts).len());
         self.0 = self.0.checked_sub(bytes).ok_or_else(|| {

@@ -20,8 +20,8 @@ pub(crate) struct DownloadSkill {
     /// Requested version. If it is set, `label` is ignored.
     version: Option<String>,
     label: String,
-    /// MD5 that the client got in an earlier response. It is the MD5 of the stored Base64 config, so a 304 can be answered
-    /// without decoding the archive.
+    /// MD5 that the client got in an earlier response. If it equals the MD5 of the config that stores the archive, the response
+    /// is 304. The Base64 content is then not decoded.
     md5: Option<String>,
 }
 

@@ -31,7 +31,7 @@ pub(crate) struct EditSkill {
 enum Edit {
     /// Removes the given version and its labels. `None` removes all versions.
     Remove(Option<String>),
-    /// Replaces all labels. The label `latest` keeps its version unless the new labels contain `latest`.
+    /// Replaces all labels. If the new labels lack `latest`, the old `latest` is kept.
     Labels(BTreeMap<String, String>),
 }
 

@@ -57,7 +57,7 @@ pub(super) fn check_name(name: &str) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// Key of the index of the skill whose name is in `parameter`.
+/// Key of a skill's index config. `parameter` is the HTTP parameter that holds the skill's name.
 pub(super) fn key_of_form(form: &Form, parameter: &str) -> Result<ConfigKey, ApiError> {
     key(&form::canonical(form.get("namespaceId")), form.required(parameter)?)
 }

@@ -11,7 +11,7 @@ const SKILL_FILES_MAX: usize = 500;
 /// Maximum size of `SKILL.md`. The file is read before the permission for the skill is checked, because the check needs the
 /// skill's name from this file.
 const MANIFEST_BYTES_MAX: u64 = 1 << 20;
-/// Maximum number of characters of a description or a commit message that a list shows.
+/// Descriptions and commit messages are cut to this number of characters. Lists of skills show the shortened text.
 const TEXT_CHARS_MAX: usize = 1024;
 /// Folder with file attributes that macOS adds to the archives it creates.
 const MACOS_FOLDER: &str = "__MACOSX/";
@@ -91,7 +91,7 @@ fn check_portable(paths: impl Iterator<Item = String>) -> Result<(), ApiError> {
         if folded.contains(':') {
             return refuse(&path, "has a colon");
         }
-        // Git would run the hooks in such a folder. `git~1` is its short name on Windows.
+        // Refuses `.git` folders, because Git would run the hooks in them. `git~1` is the short name of `.git` on Windows.
         if folded.split('/').any(|part| part == ".git" || part == "git~1") {
             return refuse(&path, "belongs to `.git`");
         }

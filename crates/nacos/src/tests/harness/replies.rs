@@ -55,8 +55,8 @@ fn lock_reply(outcome: lock::Outcome) -> edge::Reply {
     edge::Reply::Lock(lock::Reply::Outcome(outcome))
 }
 
-/// Parses client counts per node: `1=8` is node 1 with 8 clients, `1=8*` adds the load of its machine, and `1` is a
-/// node that does not reply.
+/// Parses client counts per node. `1=8` means that node 1 has 8 clients. With `1=8*`, the node also reports its machine load. `1`
+/// alone means that node 1 does not reply.
 fn client_counts(text: &str) -> (Vec<cluster::ClientCount>, Vec<NodeId>) {
     let node = |text: &str| NodeId(text.parse().unwrap());
     let (replied, silent): (Vec<&str>, _) =

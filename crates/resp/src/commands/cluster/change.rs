@@ -1,5 +1,5 @@
-//! `CLUSTER` commands that change the cluster. The next command already sees a change, but the reply waits until the
-//! change is durable.
+//! `CLUSTER` commands that change the cluster. Later commands see a change at once. The command that made the change is answered
+//! only when the change is durable.
 
 use super::{Context, member, parse_id, parse_slot, refuse};
 use cache::{Arguments, CommandError};
@@ -18,8 +18,8 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
     let is_reset = matches!(command, Command::Reset { .. });
     let changed = member(context)?.run(client, now, command, keys).map_err(refuse)?;
     if is_reset {
-        // `CLUSTER RESET` deletes all keys of a replica. The deletion is not spread over several turns, because the next
-        // commands may already write new keys.
+        // `CLUSTER RESET` deletes all keys of a replica. They are deleted at once, because a gradual deletion could also remove
+        // keys that later commands write.
         context.server.run_internally(&[b"flushall"]);
     }
     context.server.clear_regained_slots();
@@ -42,7 +42,7 @@ fn read_slots(args: Arguments<'_>) -> Result<SlotSet, CommandError> {
     Ok(slots)
 }
 
-/// Reads the pairs of first and last slots of `ADDSLOTSRANGE` and `DELSLOTSRANGE`.
+/// Reads the slot ranges of `ADDSLOTSRANGE` and `DELSLOTSRANGE`. Each range is two arguments: its first and its last slot.
 fn read_ranges(args: Arguments<'_>, name: &'static str) -> Result<SlotSet, CommandError> {
     if !args.len().is_multiple_of(2) {
         return Err(CommandError::Arity(name));

@@ -10,7 +10,7 @@ pub(super) fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Local IP address at which the client has reached this store. The client can use the same address for further connections.
+/// IP address of this store that the client has connected to. The client can use it for further connections.
 fn host(context: &Context<'_, '_>) -> String {
     let address = &context.session.local_address;
     address

@@ -41,7 +41,7 @@ impl Backlog {
         (self.end, self.is_active) = (offset, true);
     }
 
-    /// Appends the stream from `offset` to its end to `output`. Returns false if `offset` is outside the backlog.
+    /// Appends all bytes from `offset` onward to `output`. Returns false if `offset` is outside the backlog.
     pub fn copy_from(&self, offset: u64, output: &mut Vec<u8>) -> bool {
         if !self.is_active || !(self.start()..=self.end).contains(&offset) {
             return false;

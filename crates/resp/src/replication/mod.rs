@@ -202,8 +202,9 @@ impl Replication {
         self.next_ping = until;
     }
 
-    /// Returns the stream after `offset`. Leaves out `unsent`, because all online replicas receive those bytes at the
-    /// end of this turn. Returns `None` if `id` belongs to another stream, or if the backlog is too short.
+    /// Returns the stream after `offset`, for a replica that reconnects. Leaves out the bytes in `self.unsent`, because the
+    /// replica receives them at the end of this turn, like every online replica.
+    /// Returns `None` if `id` belongs to another stream, or if the backlog is too short.
     pub fn stream_after(&self, id: &[u8], offset: u64) -> Option<Vec<u8>> {
         let is_former = |(former, end): &(String, u64)| id == former.as_bytes() && offset <= *end;
         if id != self.id.as_bytes() && !self.former.as_ref().is_some_and(is_former) {

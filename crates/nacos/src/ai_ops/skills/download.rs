@@ -20,8 +20,8 @@ pub(crate) struct DownloadSkill {
     /// Requested version. If it is set, `label` is ignored.
     version: Option<String>,
     label: String,
-    /// MD5 that the client got in an earlier response. If it equals the MD5 of the config that stores the archive, the response
-    /// is 304. The Base64 content is then not decoded.
+    /// MD5 of the skill's archive, as the client got it in an earlier response. If the archive is unchanged, the response is 304.
+    /// The MD5 is computed over the stored Base64 text, not over the ZIP file.
     md5: Option<String>,
 }
 

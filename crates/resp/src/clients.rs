@@ -312,8 +312,8 @@ impl Clients {
         }
     }
 
-    /// Connections whose next commands are delayed until [`Self::resume`] is called. [`Self::pause`] pauses a connection. A
-    /// connection is also paused automatically if its requests or replies in one turn are too large.
+    /// Connections whose next commands wait until [`Self::resume`] is called. A connection is paused by [`Self::pause`], or
+    /// automatically if its requests or replies in one turn are too large.
     pub fn paused(&self) -> impl Iterator<Item = ClientId> {
         self.paused.iter().copied()
     }
@@ -328,8 +328,8 @@ impl Clients {
     pub fn resume(&mut self, client: ClientId) {
         if self.paused.remove(&client) {
             self.step(client, |session, server, scratch, output| {
-                // The connection may now be waiting for something other than its output, so only `Waits::Output` is cleared. This
-                // happens if a partly received command was completed and started during the pause.
+                // A partly received command can be completed and started during the pause. The connection may then wait for that
+                // command. So only the wait for output is cleared here.
                 if session.waits == Some(Waits::Output) {
                     session.waits = None;
                 }
@@ -372,8 +372,8 @@ impl Clients {
 
     /// Applies new users and permissions. Closes all connections of deleted users.
     ///
-    /// If a user loses a permission, closes those connections of the user that are replicas, subscribers or blocked on a key.
-    /// Rights are checked only when a command runs, but these connections receive data without sending further commands.
+    /// If a user loses a permission, also closes that user's replica connections, subscribers and clients blocked on a key.
+    /// They receive data without sending commands, and rights are checked only when a command runs.
     pub fn set_access(&mut self, view: Arc<access::View>) {
         self.server.access = Some(view);
         if !self.server.facts.login {
@@ -406,7 +406,8 @@ impl Clients {
         self.replies.extend(clients.iter().map(|client| (*client, 0..0)));
     }
 
-    /// Calls `step` with the session of `client`. During the call, the session's entry in `server.sessions` is `None`.
+    /// Runs the closure `step` on the session of `client`. The session is taken out of `server.sessions` for this call, so its
+    /// entry there is `None`.
     pub(crate) fn step(
         &mut self,
         client: ClientId,
@@ -442,8 +443,8 @@ impl Clients {
         }
     }
 
-    /// Adds pending replies to blocked commands, Pub/Sub messages and `CLIENT TRACKING` invalidations to the output. Also closes
-    /// killed connections.
+    /// Adds pending data to the output: replies for blocked clients, Pub/Sub messages and `CLIENT TRACKING` invalidations.
+    /// Also closes killed connections.
     pub(crate) fn deliver(&mut self) {
         self.accept_offsets();
         if mem::take(&mut self.server.has_pause_ended) {
@@ -540,7 +541,7 @@ fn write_invalidation(
     session: &Session,
     output: &mut Vec<u8>,
 ) {
-    // Leaves out keys that the user may not read. A prefix that the client tracks can match such keys.
+    // Leaves out keys that the user may not read. Such keys can occur if the client tracks all keys with a given prefix.
     let is_readable = |key: &&[u8]| session.caller.rights.allow(key, Use::READ);
     let keys: Option<Vec<&[u8]>> =
         keys.as_ref().map(|keys| keys.iter().map(|key| &**key).filter(is_readable).collect());

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-/// Maximum number of different error codes; `CODE_BYTES_MAX` is the maximum length of a code. The limits are needed
-/// because scripts can return arbitrary codes. An error beyond these limits is counted only in the total.
+/// Limits on the number of different error codes and on the length of a code. They are needed because scripts can return
+/// arbitrary codes. If a code exceeds a limit, its errors are counted only in `total`.
 const CODES_MAX: usize = 128;
 const CODE_BYTES_MAX: usize = 32;
 
@@ -24,8 +24,8 @@ impl ErrorCounts {
         }
     }
 
-    /// Records an error reply that a script has received from a command. Ignores other replies.
-    /// The error waits in `script_error`. It is counted later, at the next error or by `end_script`.
+    /// Keeps an error reply that a script has received from a command. Ignores other replies.
+    /// The error is counted later: when the script receives another error, or in `end_script`.
     pub fn observe_script_call(&mut self, reply: &[u8]) {
         if reply.first() == Some(&b'-') {
             let earlier = std::mem::replace(&mut self.script_error, reply.to_vec());
@@ -33,8 +33,8 @@ impl ErrorCounts {
         }
     }
 
-    /// Counts the error in `script_error` when a script ends. Skips the error if the script returns it as its `result`.
-    /// The result is counted as the reply to the client, so the error would be counted twice.
+    /// Counts `script_error` when a script ends, unless the script returns that same error as its `result`.
+    /// A returned error is already counted as the reply to the client.
     pub fn end_script(&mut self, result: &[u8]) {
         let error = std::mem::take(&mut self.script_error);
         if !result.starts_with(error.trim_ascii_end()) {

@@ -15,8 +15,8 @@ use cache::{
 /// requests can be prefetched into the CPU cache together.
 const BATCH_MAX: usize = 32;
 
-/// Limit per client and turn. It applies separately to the bytes of requests and to the bytes of replies.
-/// Above the limit, the client's next commands wait until its replies are sent.
+/// Maximum bytes of requests that one client may run in a turn. The same limit applies to the bytes of its replies.
+/// When either limit is exceeded, the client's next commands wait until its replies are sent.
 /// So a long pipeline needs little memory and does not delay other clients.
 const TURN_BYTES: usize = 1024 * 1024;
 
@@ -196,7 +196,7 @@ impl Session {
     }
 
     /// Runs parsed requests until a request has to wait or the output exceeds `output_max`.
-    /// Returns two totals for the requests that have run: their bytes and their arguments.
+    /// Returns the number of input bytes and the number of arguments that were consumed.
     fn run_batch(
         &mut self,
         input: &[u8],

@@ -219,9 +219,8 @@ impl Clients {
             for (key, _) in keys.iter().zip(confirmed).filter(|(_, reply)| reply.is_ok()) {
                 self.server.run_internally(&[b"unlink", key]);
             }
-            // `serve_waiting` is called for its side effect: it marks the log records of the deletions as complete.
-            // The append-only file and the replicas receive only complete records. So this call lets them receive the
-            // deletions in this turn.
+            // `serve_waiting` also marks the deletions as complete. Only complete changes go to the append-only file and to
+            // the replicas, so this call is needed to send the deletions in this turn.
             self.server.store.serve_waiting();
         }
         self.server.set_pause(PauseSource::Migration, None);

@@ -54,8 +54,8 @@ pub struct FilesStatus {
 /// The most recently started save task of one `SaveRequest` type.
 #[derive(Clone, Copy, Debug, Default)]
 struct SaveTask {
-    /// Sequence number of the task, starting at 1. Each `SaveRequest` type has its own sequence and runs one task at a time.
-    /// So the task has ended when [`SaveStatus::ended`] reaches this number.
+    /// Sequence number of the task, starting at 1. Tasks of the same `SaveRequest` type run one after another, and each type is
+    /// numbered separately. This task has ended when [`SaveStatus::ended`] reaches this number.
     number: u64,
     started: Instant,
     /// Value of `Store::changes` when the task began.
@@ -137,7 +137,7 @@ impl Persistence {
     }
 }
 
-/// Functions for the thread of the store.
+/// Methods that the `server` crate calls on the store's thread.
 impl crate::Clients {
     /// Marks the store as loading its keys from files. Until [`Self::end_loading`], most commands are refused. `sync`
     /// is the value of Redis's setting `appendfsync`.
@@ -178,7 +178,7 @@ impl crate::Clients {
         self.server.store.changes()
     }
 
-    /// Whether a file with all keys is being written.
+    /// Whether a file of this type is being written or has been requested.
     #[must_use]
     pub fn is_saving(&self, request: SaveRequest) -> bool {
         self.server.persistence.is_saving(request)

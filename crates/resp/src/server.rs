@@ -24,7 +24,7 @@ use std::{
 
 /// Maximum number of lines that scripts can log with `redis.log` in one turn. Further lines are dropped.
 const LOG_LINES_MAX: usize = 100;
-/// Time within which a client must log in. If the time runs out during the check of the client's password, the timer restarts.
+/// A client must log in within this time. The timeout restarts if it expires while the password is being checked.
 pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Answer to a write on a replica.
@@ -79,7 +79,7 @@ pub(crate) struct Server {
     pub access: Option<Arc<access::View>>,
     /// All connections. An entry is `None` while the connection runs a command.
     pub sessions: BTreeMap<ClientId, Option<Box<Session>>>,
-    /// Requests to check a password, which wait to be sent to the node.
+    /// Password checks that have not been sent to the node yet.
     pub account_requests: VecDeque<AccountRequest>,
     /// Login deadlines of connections, the earliest first. A connection is closed if it has not logged in by its
     /// deadline. An entry stays in the queue until its deadline, even if the client logs in earlier.
@@ -91,7 +91,7 @@ pub(crate) struct Server {
     /// Asks the operating system for the usage of resources. In simulations, it returns zeros.
     pub read_usage: Box<dyn Fn() -> ResourceUsage>,
     pub errors: ErrorCounts,
-    /// Values that clients have set with `CONFIG SET` for Redis settings that have no effect in Trine.
+    /// Values from `CONFIG SET` for the Redis settings that Trine accepts but ignores.
     pub overrides: Overrides,
     pub persistence: Persistence,
     pub replication: Replication,
@@ -101,7 +101,7 @@ pub(crate) struct Server {
     /// The pause in effect: all entries of `pauses`, merged into one.
     pub pause: Option<Pause>,
     pub pauses: BTreeMap<PauseSource, Pause>,
-    /// Whether `pause` has ended or changed, so that `Clients::deliver` must wake the paused clients.
+    /// Whether `pause` has ended or changed. If so, `Clients::deliver` must wake the paused clients.
     pub has_pause_ended: bool,
     /// The running `MIGRATE`.
     pub migration: Option<Migration>,
@@ -151,7 +151,8 @@ impl Server {
         (self.read_usage)()
     }
 
-    /// Whether the store is in a state in which it may refuse commands. This quick check runs for every command.
+    /// Whether the store might refuse commands at present. This check is cheap and runs for every command, before the full check
+    /// in `check_state`.
     pub fn refuses_commands(&self) -> bool {
         self.persistence.refuses_commands()
             || self.replication.link.is_some()
@@ -200,8 +201,8 @@ impl Server {
         }
     }
 
-    /// Creates invalidations for the keys that have changed since the last call. `client` is the client whose commands
-    /// changed these keys.
+    /// Creates `CLIENT TRACKING` invalidations for the keys that have changed since the last call.
+    /// `client` is the client that ran the commands.
     pub fn report_changes(&mut self, client: ClientId) {
         if !self.tracking.is_idle() {
             let changes = std::iter::from_fn(|| self.store.take_change());

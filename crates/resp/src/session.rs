@@ -59,7 +59,7 @@ pub(crate) enum Waits {
     Script,
     /// The check of a password by `AUTH`.
     Auth,
-    /// The check of a password by `HELLO`, which then replies with a description of the server.
+    /// The check of a password by `HELLO`. Unlike for `AUTH`, the reply is a description of the server.
     Hello,
     /// The end of a `SAVE`.
     Save,
@@ -77,7 +77,7 @@ pub(crate) enum Asking {
     #[default]
     No,
     Next,
-    /// `ASKING` applies to the current command, including all commands that its script calls.
+    /// `ASKING` applies to the current command. If that command runs a script, it also applies to the script's commands.
     Present,
 }
 
@@ -367,8 +367,8 @@ impl Session {
         }
     }
 
-    /// Remembers the keys that a command has read, if the client uses `CLIENT TRACKING`. If a script has read any key, all keys
-    /// in the arguments of its `EVAL` count as read.
+    /// Remembers the keys that a command has read, if the client uses `CLIENT TRACKING`.
+    /// For a script that has called a read command, all keys passed to `EVAL` are remembered.
     fn remember_keys(&self, command: &Command, args: Arguments<'_>, server: &mut Server) {
         if !self.tracking.as_ref().is_some_and(|tracking| tracking.remembers_reads())
             || server.scripts.running.is_some()
@@ -442,7 +442,7 @@ impl Session {
                 server.replication.check_freshness()?;
             }
         }
-        // Checks the memory limit for transactions. For other commands, the store checks the limit when it runs them.
+        // Inside a transaction, the memory limit is checked here. Otherwise, the store checks it when it runs the command.
         if let Some(transaction) = &self.transaction {
             let queued = transaction.commands.iter().map(|(command, _)| *command);
             let is_exec = command.name == "exec";

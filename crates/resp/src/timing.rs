@@ -1,7 +1,7 @@
 //! Duration of commands: the slow log, latency events and histograms.
 //!
-//! For a fast command such as `GET`, only one in [`SAMPLED`] calls is measured, because reading the clock twice costs a
-//! tenth of the time of a `GET`. If the threshold of the slow log is very low, all calls are measured.
+//! For a fast command such as `GET`, only one in [`SAMPLED`] calls is measured. Measuring reads the clock twice, which makes a
+//! `GET` about 10% slower. If the threshold of the slow log is very low, all calls are measured.
 
 use base::{Duration, Instant, Now};
 use cache::{
@@ -28,7 +28,7 @@ pub(crate) const SLOW_ENTRIES_MAX: usize = 100_000;
 const SHOWN_ARGUMENTS: usize = 32;
 const SHOWN_BYTES: usize = 128;
 
-/// Maximum number of samples of a latency event. Each sample is the longest duration within one second.
+/// Maximum number of samples kept for each latency event. There is at most one sample per second.
 const LATENCY_SAMPLES: usize = 160;
 
 /// An entry of the slow log.
@@ -71,8 +71,8 @@ impl CommandStatistics {
         self.duration.as_secs_f64() * 1e6 / self.measured.max(1) as f64
     }
 
-    /// Returns the cumulative histogram: pairs of a duration in microseconds and the number of calls that took at most
-    /// this long. The numbers of calls are extrapolated from the measured calls.
+    /// Returns the cumulative histogram as pairs `(micros, count)`: `count` calls took at most `micros` microseconds.
+    /// The counts are estimates, because only some calls may have been measured.
     pub fn distribution(&self) -> Vec<(u64, u64)> {
         let mut sum = 0;
         let mut shown = Vec::new();
@@ -85,8 +85,8 @@ impl CommandStatistics {
     }
 }
 
-/// History of one event of the latency monitor. Holds one sample for each second in which the event occurred: the longest
-/// duration in that second.
+/// History of one event of the latency monitor. If the event occurs several times in one second, only the longest duration is
+/// kept.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LatencyEvent {
     /// Pairs of a Unix time in seconds and a duration in milliseconds.
@@ -159,8 +159,8 @@ impl Timing {
 
     #[cold]
     fn count_error(&mut self, command: &Command, arguments: usize, reply: &[u8]) {
-        // Redis checks arity, rights and memory before it counts a call. Here, `begin` has already counted the call. So a call
-        // that failed one of these checks is moved from `calls` to `rejected`.
+        // Redis counts a call as `rejected` if it fails the check of arity, rights or memory. `begin` has already added such a
+        // call to `calls`, so that is undone here.
         let is_refused = reply.starts_with(b"-NOPERM") || reply.starts_with(b"-OOM");
         let statistics = &mut self.commands[command.number];
         if command.is_built() && (is_refused || !command.accepts(arguments)) {

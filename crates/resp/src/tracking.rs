@@ -42,8 +42,8 @@ pub(crate) struct TrackingOptions {
     /// Whether the client in `redirect` has disconnected.
     pub is_redirect_broken: bool,
     pub prefixes: BTreeSet<Box<[u8]>>,
-    /// Whether the client has sent `CLIENT CACHING` for its next command. In `OptIn` mode, this turns tracking on for that
-    /// command. In `OptOut` mode, it turns tracking off.
+    /// Whether the client has sent `CLIENT CACHING`, which applies only to its next command.
+    /// In `OptIn` mode, the reads of that command are remembered. In `OptOut` mode, they are not.
     pub has_exception: bool,
 }
 
@@ -73,8 +73,8 @@ pub(crate) struct Invalidation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Receiver {
     skips_own: bool,
-    /// Whether the client is in broadcast mode. `Tracking::readers` may still list the client from an earlier mode. In
-    /// broadcast mode, these entries are ignored.
+    /// Whether the client is in broadcast mode. If so, its entries in `Tracking::readers` are ignored.
+    /// Such entries can be left over from an earlier mode.
     is_broadcast: bool,
 }
 
@@ -88,7 +88,7 @@ pub(crate) struct Tracking {
     /// Clients that use tracking.
     clients: BTreeMap<ClientId, Receiver>,
     pub keys_max: usize,
-    /// The key that `enforce_limit` removed last. The next removal takes the following key, so removals cycle through all keys.
+    /// The key that `enforce_limit` removed last. It continues with the next key in sorted order, and wraps around at the end.
     last_forgotten: Box<[u8]>,
     pub messages: VecDeque<Invalidation>,
 }
@@ -130,8 +130,7 @@ impl Tracking {
     pub fn disable(&mut self, client: ClientId, options: &TrackingOptions) {
         self.clients.remove(&client);
         if self.clients.is_empty() {
-            // Clears `readers`, because it would become outdated: key changes are not recorded while no client has
-            // tracking enabled.
+            // Key changes are not recorded while no client uses tracking. So `readers` would become outdated.
             (self.readers, self.items) = (BTreeMap::new(), 0);
         }
         for prefix in &options.prefixes {
@@ -195,7 +194,7 @@ impl Tracking {
     }
 
     /// Creates invalidations for the clients in broadcast mode. Each client receives the changed keys that match its prefixes.
-    /// `changes` maps each changed key to whether a command of `client` changed it.
+    /// The keys of `changes` are the changed keys. A value is true if a command of `client` made the change.
     fn broadcast(&mut self, changes: &BTreeMap<Box<[u8]>, bool>, client: ClientId) {
         for (prefix, receivers) in &self.prefixes {
             let matching = || {

@@ -49,7 +49,8 @@ impl Store {
 /// The two stores, and the connections between them.
 struct Cluster {
     stores: [Store; 2],
-    /// Pairs the two ends of each connection: maps (store index, link id at that store) to the link id at the other store.
+    /// Maps one end of a connection to its other end. The key is a store index and the link id at that store.
+    /// The value is the link id at the other store.
     links: BTreeMap<(usize, LinkId), LinkId>,
     now: Now,
 }
@@ -61,7 +62,7 @@ impl Cluster {
             links: BTreeMap::new(),
             now: Now::START,
         };
-        // Advances the time past the period in which a store refuses commands after a restart.
+        // After a restart, a store refuses commands for a while. This skips that period.
         cluster.advance(Duration::from_secs(20));
         cluster
     }
@@ -245,7 +246,7 @@ fn writes_without_lease_are_refused() {
     assert_eq!(cluster.ask(0, &format!("get {MINE}")), "$1 1");
     cluster.advance(Duration::from_secs(10));
     assert_eq!(cluster.ask(0, &format!("set {MINE} 3")), "+OK");
-    // Simulates a process that is suspended between the command and its reply, until the write lease has expired.
+    // Simulates a process that is suspended after a write. The write lease expires before the reply is sent.
     let Store { clients, client, .. } = &mut cluster.stores[0];
     clients.begin_turn(cluster.now);
     clients.receive(*client, format!("set {MINE} 4\r\n").as_bytes());

@@ -303,8 +303,8 @@ fn wait_returns_when_replica_has_the_change() {
     panic!("no reply");
 }
 
-/// The replica stops at an unsupported command and keeps its keys. If it skipped the command, its keys would differ from
-/// the primary's keys. A full synchronisation would not help, because it would deliver the same unsupported data type.
+/// Replication stops at an unsupported command, and the replica keeps its keys. Skipping the command would make the replica
+/// differ from the primary. A full synchronisation would fail too, because the RDB file would contain the unsupported data.
 #[test]
 fn unsupported_command_stops_replication() {
     let mut pair = Pair::new(1);
@@ -330,7 +330,8 @@ fn unsupported_command_stops_replication() {
     assert_eq!(pair.primary.info("sync_full"), "2");
 }
 
-/// The first bytes of the RDB file contain a valid key, followed by a key of a type that the store does not support.
+/// The RDB file contains a valid key, and then a key of an unsupported type. The replica refuses the file.
+/// Clients must not see the valid key, although it was read first.
 #[test]
 fn keys_of_refused_file_are_never_served() {
     let mut store = Store::new(1);

@@ -76,7 +76,7 @@ struct State {
 
 /// Outputs of the bus that the caller must carry out in order.
 pub struct PendingOutputs {
-    /// The outputs.
+    /// Oldest first.
     pub outputs: Vec<Output>,
     /// Number of `CLUSTER` commands that have run so far. Pass it to [`ClusterBus::carried_out`] after carrying out `outputs`.
     pub commands: u64,
@@ -85,8 +85,8 @@ pub struct PendingOutputs {
 /// The cluster bus of a store, shared by the store's thread and the bus task, which runs the connections to other stores.
 pub struct ClusterBus {
     state: Mutex<State>,
-    /// Number of `CLUSTER` commands whose bus outputs have been carried out. The store replies to the nth command only when this
-    /// number has reached n.
+    /// Number of `CLUSTER` commands whose bus outputs have been carried out. The commands are numbered from 1. The reply to a
+    /// command waits until this count reaches the command's number.
     carried_out: AtomicU64,
     /// Wakes the bus task.
     task: Waker,
@@ -207,8 +207,8 @@ impl ClusterBus {
         read(&self.state().bus)
     }
 
-    /// Sends a message to the subscribers of other stores. The message is dropped if too many bytes already wait for
-    /// the bus task, for example because the disk hangs.
+    /// Sends a message to the subscribers of other stores. Drops the message if too many bytes are already queued for the
+    /// bus task. This can happen while the bus task waits for a slow disk.
     pub(crate) fn publish(&self, now: Now, publication: Publication, is_sharded: bool) {
         let mut state = self.state();
         state.published_bytes +=

@@ -105,8 +105,7 @@ impl Member {
         result
     }
 
-    /// Slots whose keys must be deleted. Empty on a replica, because a replica replaces its keys with those of its new
-    /// primary anyway.
+    /// Lost slots whose keys must be deleted. Always empty on a replica, because replication replaces all its keys anyway.
     pub fn foreign_slots(&self) -> SlotSet {
         if self.view.map.primary.is_some() || self.lost_slots.is_empty() {
             return SlotSet::default();
@@ -114,8 +113,8 @@ impl Member {
         self.lost_slots.clone()
     }
 
-    /// Marks slots as lost, so that their keys are deleted. Skips slots that the store now owns or imports again, because their
-    /// keys are new.
+    /// Marks slots as lost, so that their keys are deleted. Skips a slot if the store already owns it again or is importing it.
+    /// The keys in such a slot were written after the loss and must be kept.
     pub fn lose_slots(&mut self, slots: &SlotSet) {
         let lost = slots - &self.served(slots);
         self.lost_slots = &self.lost_slots | &lost;
@@ -186,13 +185,13 @@ impl Clients {
         self.server.store.is_in_cluster = true;
     }
 
-    /// Checks the write lease at the end of a turn, and returns the clients that have written in this turn. If the lease
-    /// has expired, closes the connections of these clients without a reply, because another store may have taken over the
-    /// slots.
+    /// Checks the write lease at the end of a turn. Returns the clients that have written in this turn.
+    /// If the lease has expired, another store may have taken over the slots. These clients are then disconnected
+    /// without a reply.
     pub fn confirm_writes(&mut self, now: Instant) -> Vec<ClientId> {
         let Some(member) = &mut self.server.cluster else { return Vec::new() };
         let writers = std::mem::take(&mut member.writers);
-        // A running script replies in a later turn. So if it has written, its client stays in `writers`.
+        // If a running script has written, its client stays in `writers`, because the reply is sent in a later turn.
         member
             .writers
             .extend(self.server.scripts.client().filter(|client| writers.contains(client)));

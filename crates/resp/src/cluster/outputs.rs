@@ -61,8 +61,9 @@ impl Clients {
 
     /// Makes this store a replica of `primary`, or a primary if `primary` is `None`.
     ///
-    /// The role change is deferred while the store loads its own files or runs a script. Otherwise, the replication stream could
-    /// contain only a part of the script's writes, or of the transaction that runs the script.
+    /// The role change is deferred while the store loads its own files or runs a script. A change during a script could leave
+    /// only some of the script's writes in the replication stream.
+    /// The same holds for a transaction that contains the script.
     fn take_role(&mut self, primary: Option<(String, u16)>) {
         let reads_files =
             self.server.persistence.loading.is_some() && self.server.replication.link.is_none();

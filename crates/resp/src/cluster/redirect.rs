@@ -41,8 +41,7 @@ impl From<Redirect> for CommandError {
 struct Request<'a> {
     keys: Vec<&'a [u8]>,
     access: KeyAccess,
-    /// Whether `keys` contains sharded Pub/Sub channels instead of keys. Such a channel exists on the primary and on its
-    /// replicas.
+    /// Whether `keys` contains sharded Pub/Sub channels instead of keys. Both the primary and its replicas serve such channels.
     has_channels: bool,
 }
 

@@ -172,8 +172,8 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
         ("evicted_keys", context.server.store.evicted_keys.to_string()),
         ("total_error_replies", context.server.errors.total.to_string()),
         ("longest_turn_cpu_usec", context.server.timing.longest_turn.as_micros().to_string()),
-        // Monitoring tools read this field as the time for which the last snapshot blocked the store. Trine does not fork, so it
-        // reports that time directly.
+        // Time for which the last snapshot blocked the store. In Redis, this is the duration of `fork`. Trine does not fork, but
+        // keeps the field name for monitoring tools.
         ("latest_fork_usec", context.server.timing.latest_snapshot.as_micros().to_string()),
         // Always 0, because each `MIGRATE` opens its own connection.
         ("migrate_cached_sockets", "0".to_owned()),

@@ -74,8 +74,7 @@ const FAMILIES: [&[(&str, Handler)]; 16] = [
     transaction::COMMANDS,
 ];
 
-/// Returns the handler of a command, or `None` if `cache` implements it. This crate implements the commands that
-/// concern connections.
+/// Returns this crate's handler for a command. `None` if there is none, for example because the crate `cache` runs the command.
 pub(crate) fn handler(command: &Command) -> Option<Handler> {
     static HANDLERS: LazyLock<Vec<Option<Handler>>> = LazyLock::new(|| {
         let find = |command: &Command| {

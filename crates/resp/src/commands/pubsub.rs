@@ -4,8 +4,8 @@ use super::{Context, Handler};
 use cache::{CommandError, Subscription, Use};
 use slots::Publication;
 
-/// Maximum combined size of a channel name and a message in a cluster. The limit leaves room for the rest of the cluster
-/// bus frame.
+/// Maximum combined size of a channel name and a message in a cluster. Both must fit into one frame of the cluster bus,
+/// together with the frame's other fields.
 const MESSAGE_BYTES_MAX: usize = slots::PUBLISH_BYTES_MAX - (1 << 20);
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
@@ -87,7 +87,7 @@ fn unsubscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), 
     Ok(())
 }
 
-/// `PUBLISH CHANNEL MESSAGE` returns the number of clients that receive it.
+/// `PUBLISH CHANNEL MESSAGE` returns the number of this store's clients that receive the message.
 fn publish(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), CommandError> {
     let (channel, message) = (&context.args[1], &context.args[2]);
     if !context.session.caller.rights.allow(channel, Use { reads: false, writes: true }) {

@@ -5,8 +5,8 @@ use cache::{CommandError, command::Command};
 /// Reason for refusing a `CLUSTER` command when the store is not in a cluster.
 pub(super) const SINGLE_NODE: &str = "the cache has one node, which owns all slots";
 
-/// Reasons for refusing commands, each with the commands or command groups that it applies to. The reason for a command
-/// also applies to its subcommands.
+/// Each entry lists commands or command groups, and the reason why they are refused. An entry for a command also covers
+/// its subcommands.
 const REASONS: &[(&[&str], &str)] = &[
     (&["stream"], "streams are not available yet"),
     (&["function", "fcall", "fcall_ro"], "functions are not supported"),

@@ -52,8 +52,8 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             }
             "ip-address" => replica(context).address = format!("{value}:0"),
             "capa" if value.eq_ignore_ascii_case("eof") => replica(context).accepts_mark = true,
-            // Ignores all other capabilities, because this store uses only `eof`. Also ignores `rdb-only`, because a tool that
-            // sends it closes the connection itself after receiving the RDB file.
+            // `eof` is the only capability that this store uses. `rdb-only` asks for the RDB file alone. It needs no handling,
+            // because the sender closes the connection after receiving the file.
             "capa" | "rdb-only" => {}
             // Only Valkey sends its version.
             "version" => {

@@ -14,8 +14,8 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("script|exists", exists),
     ("script|flush", flush),
     ("script|kill", kill),
-    // Redis functions are not supported. These subcommands reply like a Redis server that has no functions. They are needed
-    // because clients and tests list or flush functions. Also, `redis-cli` copies functions to new cluster members.
+    // Redis functions (`FUNCTION`) are not supported, but clients and tests send these subcommands. So does `redis-cli` when it
+    // adds a member to a cluster. The replies are those of a Redis server with no functions loaded.
     ("function|dump", |context| {
         context.reply.bulk(&NO_FUNCTIONS);
         Ok(())
@@ -27,7 +27,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     }),
 ];
 
-/// Reply to `FUNCTION DUMP` of a Redis 7.0 without functions: the version of the format, and a checksum.
+/// Reply of Redis 7.0 to `FUNCTION DUMP` when no functions are loaded. It contains only the format version and a checksum.
 const NO_FUNCTIONS: [u8; 10] = [10, 0, 0x5d, 0x9b, 0x5c, 0x40, 0x0f, 0x7f, 0xa2, 0xda];
 
 /// `FUNCTION RESTORE DUMP [POLICY]` accepts only a dump without functions.
@@ -99,8 +99,8 @@ fn run(
     Ok(())
 }
 
-/// Returns an error if a read-only command, such as `EVAL_RO`, calls a script that declares writes.
-/// A script declares writes if it has a `#!` line without the flag `no-writes`.
+/// Returns an error if `EVAL_RO` or `EVALSHA_RO` calls a script that is declared as writing.
+/// Such a script begins with a `#!` line that lacks the flag `no-writes`.
 fn check_flags(flags: ScriptFlags, only_reads: bool) -> Result<(), CommandError> {
     if only_reads && flags.are_declared && !flags.is_read_only {
         return Err("ERR Can not execute a script with write flag using *_ro command.".into());

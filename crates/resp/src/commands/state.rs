@@ -108,8 +108,8 @@ fn time(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `FUNCTION FLUSH [ASYNC | SYNC]` deletes nothing, because functions are not supported. Tools send it to empty a
-/// server.
+/// `FUNCTION FLUSH [ASYNC | SYNC]` does nothing, because Redis functions are not supported. The command is accepted because
+/// tools send it when they clear a server.
 fn flush_functions(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let is_valid = match context.args.len() {
         2 => true,

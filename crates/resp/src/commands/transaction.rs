@@ -45,8 +45,8 @@ fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Continues a transaction after one of its scripts has ended. During the script, the store may have lost its primary role,
-/// its write lease, or the slot of the transaction's keys. In that case, the remaining commands are refused.
+/// Continues a transaction that was waiting for a script to end. Refuses the remaining commands if the store may no longer run
+/// them. For example, the store may have lost its primary role, its write lease or the keys' slot during the script.
 pub(crate) fn resume_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8>) {
     if !session.is_waiting()
         && !session.executing.is_empty()
@@ -81,8 +81,8 @@ fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8
     if !session.is_waiting()
         && let Some(primary) = server.replication.role_after_exec.take()
     {
-        // `serve_waiting` is called for its side effect: it marks the transaction's log records as complete.
-        // This must happen before the role changes, because these records belong to the stream of the current role.
+        // `serve_waiting` also marks the transaction's changes as complete, so that they can be sent to replicas.
+        // This must happen before `follow` changes the store's role, because a replica does not send changes of its own.
         server.store.serve_waiting();
         server.follow(primary);
     }

@@ -73,8 +73,8 @@ impl Server {
             _ => return None,
         };
         let (slot, is_here) = (slots::slot(key), self.store.contains(key));
-        // An operator's request is sent to all stores. A store that is importing the slot answers only if the request
-        // is a read and the key has already been migrated to this store.
+        // An operator's request is sent to all stores, including a store that is importing the slot.
+        // The importing store serves only reads, and only for keys that it has already received.
         let access = KeyAccess { slot, writes, asking: is_here && !writes, ..KeyAccess::default() };
         let present = || if is_here { KeysPresent::All } else { KeysPresent::None };
         let other = |id| find(&bus.read(Bus::nodes), id);

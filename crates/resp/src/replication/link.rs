@@ -50,9 +50,8 @@ enum Question {
 enum State {
     /// Connects again at this time.
     Waiting(Instant),
-    /// The store has refused a command from the primary, and stays disconnected to keep its keys. Reconnecting would start a
-    /// full synchronisation, which deletes the keys and would probably fail on the same unsupported data.
-    /// This state ends when [`Clients::follow`] is called.
+    /// The store could not apply a command from the primary, and stays disconnected until [`Clients::follow`] is called.
+    /// Reconnecting would start a full synchronisation. That would delete the store's keys, and then probably fail, too.
     Stopped,
     Connecting,
     /// Waits for the replies to these handshake commands. The list is in reverse order: the next reply is for the last element.
@@ -68,7 +67,7 @@ struct Stream {
     /// Number of bytes at the start of `Link::input` that are parsed but not applied yet.
     /// These bytes belong to a transaction whose end has not arrived.
     read: usize,
-    /// Value of `reader.offset()` that corresponds to the first byte of `Link::input`. Earlier bytes were applied and removed.
+    /// Number of bytes that were applied on this connection and removed from `Link::input`.
     applied: u64,
 }
 
@@ -411,7 +410,7 @@ impl Server {
             transfer.begin(&line)?;
             store.clear();
             // The old keys are gone, so the store refuses most client commands until it has loaded a complete RDB file.
-            // This is set before the file is parsed, because parsing can fail at the first bytes.
+            // `is_loading` is set before parsing starts, so that commands are also refused if parsing fails at once.
             store.is_loading = true;
             persistence.loading = Some(transfer.progress());
             replication.replaces_files = true;

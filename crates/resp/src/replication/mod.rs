@@ -102,8 +102,8 @@ pub(crate) struct Replication {
     pub backlog: Backlog,
     /// Newest bytes of the stream, which are not passed to replicas yet.
     unsent: Vec<u8>,
-    /// Log records that `flush_log` has taken from the store. They stay here until `Clients::take_log` hands them to the
-    /// caller, which writes them to disk.
+    /// Encoded changes for the append-only file. `flush_log` moves them here from the store. `Clients::take_log` then passes
+    /// them to the caller, which writes them to disk.
     taken: Vec<u8>,
     /// Pub/Sub messages that clients have published and that are not in the stream yet.
     messages: Vec<u8>,
@@ -234,8 +234,8 @@ fn new_id(rng: &mut Rng) -> String {
 }
 
 impl Server {
-    /// Takes the log records of all completed commands from the store. On a primary with an active stream, also appends
-    /// them to the stream.
+    /// Moves the recorded changes of all completed commands from the store to `Replication::taken`. If this store is a primary
+    /// and its backlog is active, also appends the changes to the replication stream.
     pub(crate) fn flush_log(&mut self) {
         let Self { replication, store, .. } = self;
         let start = replication.taken.len();
@@ -250,7 +250,8 @@ impl Server {
     /// Changes the interval of `PING` in the stream.
     pub(crate) fn set_ping_interval(&mut self, interval: Duration) {
         self.replication.ping_interval = interval;
-        // During a manual failover, the next `PING` stays delayed, because the stream must not grow.
+        // A manual failover has postponed the next `PING`, so that the offset stays fixed while the replica catches up.
+        // In that case, `next_ping` must not change.
         if !self.pauses.contains_key(&PauseSource::Failover) {
             self.replication.next_ping = self.store.now().instant.after(interval);
         }
@@ -284,8 +285,8 @@ impl Server {
         self.killed.extend(self.replication.replicas.keys());
         let now = self.store.now().instant;
         let has_partial_keys = self.replication.replaces_files && self.store.is_loading;
-        // Whether the store's keys are exactly the state at some offset of the stream. False if only a part of a
-        // transaction or of an RDB file was applied.
+        // Whether the store's keys match a known offset of the stream, as a partial synchronisation requires.
+        // False if the store has applied only a part of a transaction or of an RDB file.
         let fits_stream = !has_partial_keys
             && self.replication.link.as_ref().is_none_or(|link| link.can_continue);
         match primary {
@@ -372,8 +373,8 @@ impl Clients {
         self.server.replication.events.pop_front()
     }
 
-    /// Whether a full synchronisation has begun and the store's files still contain the old keys. New log records apply only
-    /// to the new keys. So the caller must not append them to the files until [`Self::begin_replacement`] returns true.
+    /// Whether the store's files are outdated, because a full synchronisation has replaced the keys or is replacing them.
+    /// While this is true, the caller must not append changes to the files. [`Self::begin_replacement`] resets it.
     #[must_use]
     pub fn replaces_files(&self) -> bool {
         self.server.replication.replaces_files

@@ -6,13 +6,13 @@ use base::{Duration, Instant};
 use cache::{ClientId, Dialect, Reply, SnapshotWriter};
 use std::mem;
 
-/// Time without a message from a replica after which its connection is closed. As in Redis.
+/// A replica is disconnected after it has been inactive for this long, as in Redis.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Maximum size of the stream that is kept for a replica while it receives the file with all keys.
+/// Maximum number of stream bytes that are buffered for a replica during its full synchronisation.
 const PENDING_BYTES_MAX: usize = 256 << 20;
-/// Assumed maximum growth of a replication stream, in bytes per millisecond. In a cluster, the first offset of a new stream
-/// is `unix_ms * STREAM_BYTES_PER_MS`. So a restarted store has higher offsets than before its restart. The resulting
-/// offsets fit into 63 bits.
+/// Assumed maximum growth of a replication stream, in bytes per millisecond.
+/// In a cluster, a new stream starts at offset `unix_ms * STREAM_BYTES_PER_MS`, which fits into 63 bits.
+/// The stream grows more slowly than this value, so a restarted store starts above all its earlier offsets.
 const STREAM_BYTES_PER_MS: u64 = 1 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,8 +47,7 @@ pub(crate) struct Replica {
     /// Offset up to which the replica has applied the stream.
     pub offset: u64,
     pub last_message: Instant,
-    /// Part of the stream that was written after the snapshot for the file was taken. It is sent after the replica has
-    /// loaded the file.
+    /// Stream bytes written since the snapshot was taken. They are sent after the replica has loaded the file.
     pending: Vec<u8>,
 }
 
@@ -119,9 +118,9 @@ impl Server {
     pub(crate) fn begin_stream(&mut self) {
         self.flush_log();
         if !self.replication.backlog.is_active {
-            // In a cluster, the first offset is derived from the clock, so that a restarted primary continues above its old
-            // offsets. Otherwise, a replica that still has an offset from before the restart could appear the most up to
-            // date and win a failover election.
+            // In a cluster, the first offset comes from the clock, so a restarted primary continues above its old offsets.
+            // This matters because a failover prefers the replica with the highest offset. A replica with data from before the
+            // restart must not appear to be the newest.
             let is_member = self.cluster.is_some();
             let start = if is_member { self.store.now().unix_ms * STREAM_BYTES_PER_MS } else { 0 };
             self.replication.backlog.restart(start);
@@ -138,7 +137,8 @@ impl Clients {
         log.append(&mut server.replication.taken);
         let start = log.len();
         server.store.take_log(log);
-        // During a manual failover, no `REPLCONF GETACK` is sent, because the stream must not grow.
+        // `REPLCONF GETACK` is part of the stream. It is not sent during a manual failover, because the offset must stay fixed
+        // while the replica catches up.
         let may_ask = !server.pauses.contains_key(&PauseSource::Failover);
         let replication = &mut server.replication;
         if replication.writes_stream() {
@@ -238,7 +238,7 @@ impl Clients {
         self.server.replication.drop_replica(client);
     }
 
-    /// Next connection of a replica that must be closed at once.
+    /// Takes the next replica that was dropped. The caller must close its connection at once.
     pub fn take_dropped_replica(&mut self) -> Option<ClientId> {
         self.server.replication.dropped.pop()
     }

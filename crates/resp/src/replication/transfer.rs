@@ -11,9 +11,9 @@ const MARK_BYTES: usize = 40;
 /// Method by which the replica detects the end of the file.
 #[derive(Debug)]
 enum End {
-    /// The file ends after this number of further bytes.
+    /// Number of bytes of the file that have not arrived yet.
     Length(u64),
-    /// The length is unknown, so the RDB parser finds the end of the file. The next bytes must then equal this mark.
+    /// The file must be followed by this mark. Its length is unknown, so the RDB parser detects where it ends.
     Mark(String),
 }
 

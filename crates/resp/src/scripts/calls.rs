@@ -11,8 +11,8 @@ use crate::{
 use cache::{Arguments, CommandError, OwnedArguments, Protocol, Reply, command::Command};
 use lua::{Input, Output};
 
-/// Maximum number of commands that a script runs in one turn. Between turns, the thread serves other clients, so that it
-/// can receive `SCRIPT KILL`, for example.
+/// Maximum number of commands that a script runs in one turn. The limit lets the store read the requests of other clients, such
+/// as `SCRIPT KILL`, while the script runs.
 const CALLS_PER_TURN: usize = 200;
 
 /// Continues the running script of this session until it ends or pauses.

@@ -46,8 +46,8 @@ pub(crate) struct Running {
     pub allows_slots: bool,
     /// Next input for the interpreter: the reply to the script's last command.
     pub next: Option<Input>,
-    /// The command that started the script, such as `EVAL`, with its arguments and start time. `None` unless the script needs
-    /// more than one turn.
+    /// The command that started the script, such as `EVAL`, with its arguments and start time.
+    /// Only set if the script runs for more than one turn.
     pub command: Option<(&'static Command, OwnedArguments, Instant)>,
 }
 
@@ -88,7 +88,7 @@ impl Scripts {
         self.known.contains_key(&id)
     }
 
-    /// Whether the script of an `EVAL` or `EVALSHA` has the flag `no-writes`.
+    /// Whether the script has the flag `no-writes`. `args` are the arguments of its `EVAL` or `EVALSHA`.
     pub fn only_reads(&self, args: Arguments<'_>) -> bool {
         let text = args.get(1).unwrap_or_default();
         let known = ScriptId::parse(text).and_then(|id| self.flags(id));
@@ -176,7 +176,7 @@ impl Scripts {
         self.running.as_ref().map(|running| running.client)
     }
 
-    /// Marks the running script as overdue once it has run for `busy_after`. Returns true only if this call has marked it.
+    /// Sets `is_overdue` once the script has run for `busy_after`. Returns true if this call has set the flag.
     pub fn check_time(&mut self, now: Instant) -> bool {
         let Some(running) = self.running.as_mut().filter(|running| !running.is_overdue) else {
             return false;
@@ -186,7 +186,7 @@ impl Scripts {
         running.is_overdue
     }
 
-    /// Whether other clients must wait for the script instead of receiving errors.
+    /// Whether a script is running and has not reached `busy_after` yet. Other clients then wait and get no `BUSY` error.
     pub fn blocks_silently(&self) -> bool {
         self.running.as_ref().is_some_and(|running| !running.is_overdue)
     }

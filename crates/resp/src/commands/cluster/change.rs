@@ -9,7 +9,7 @@ use std::net::IpAddr;
 /// If `CLUSTER MEET` gives no bus port, the bus port is the client port plus this offset.
 const BUS_PORT_OFFSET: u16 = 10_000;
 
-/// Runs a command on the cluster bus. Returns `false` only if the command is `BumpEpoch` and has left the epoch unchanged.
+/// Runs a command on the cluster bus. For `BumpEpoch`, returns whether the epoch was raised. Other commands return `true`.
 fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandError> {
     let store = &context.server.store;
     let in_slot = if let Command::SetSlot(slot, _) = command { store.slot_len(slot) } else { 0 };

@@ -65,7 +65,7 @@ impl ClusterView {
 
 struct State {
     bus: Bus,
-    /// The newest view that the store may use.
+    /// Latest view published to the store. Its slot map can lag behind `bus` until [`ClusterBus::publish_slot_map`] runs.
     view: Arc<ClusterView>,
     /// Number of `CLUSTER` commands that have run on the bus.
     commands: u64,

@@ -23,8 +23,8 @@ pub(crate) enum ReplicaState {
     Requested,
     /// The replica receives the file.
     Receiving,
-    /// The file was sent, and the replica is loading it. The primary holds back the stream until the replica's first
-    /// `REPLCONF ACK`. If the stream followed at once, the replica could miss the end of the file.
+    /// The RDB file was sent, and the replica is loading it. The primary holds back the stream until the replica's first
+    /// `REPLCONF ACK`. The replica looks for the file's end mark only in the last bytes received, so stream data could hide it.
     Loading,
     /// The replica is ready for the stream. `accept_offsets` sends the held-back part of the stream next.
     Loaded,

@@ -32,6 +32,7 @@ const OPEN: &[&str] = &[
     "/nacos/v3/admin/core/state",
     "/nacos/v3/admin/core/state/liveness",
     "/nacos/v3/admin/core/state/readiness",
+    "/nacos/v3/admin/core/ops/readiness",
     "/nacos/v1/core/cluster/health",
     "/nacos/v1/core/cluster/simple/nodes",
     "/nacos/v2/core/cluster/node/self/health",

@@ -1,13 +1,22 @@
 //! Authorization: decides which user may do what.
 
-use crate::{ADMINISTRATOR_ROLE, Action, Permission, Principal, Resource, View, pattern};
+use crate::{
+    ADMINISTRATOR_ROLE, Action, Permission, Principal, Resource, View, cache_user::RULES_PREFIX,
+    pattern,
+};
 use std::sync::Arc;
 
 /// Resource name of all locks in Nacos.
 const ALL_LOCKS: &str = "grpc/lock";
 
-/// Patterns of keys, and whether the user may read and write them.
-pub type CachePermissions<'a> = Vec<(&'a str, bool, bool)>;
+/// Permissions for the cache that the roles of a user have.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct CachePermissions<'a> {
+    /// Permissions for `cache/PATTERN`: each pattern, whether it allows reads, and whether it allows writes.
+    pub patterns: Vec<(&'a str, bool, bool)>,
+    /// Permissions for `cache-acl/RULES`: the ACL rules of each.
+    pub rules: Vec<&'a str>,
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Denied {
@@ -60,27 +69,20 @@ impl View {
         if allowed { Ok(()) } else { Err(Denied::NotPermitted) }
     }
 
-    /// Patterns of the keys and channels in the cache that a user may read or write: permissions for `cache/PATTERN`.
-    /// `None` means all, for administrators.
-    ///
-    /// # Errors
-    /// If the user does not exist, or has no such permission.
-    pub fn cache_permissions(&self, user: &str) -> Result<Option<CachePermissions<'_>>, Denied> {
-        if !self.users.contains_key(user) {
-            return Err(Denied::NotLoggedIn);
-        }
-        if self.is_administrator(user) {
-            return Ok(None);
-        }
+    /// Collects a user's permissions for the cache. An administrator needs none, see [`Self::is_administrator`].
+    #[must_use]
+    pub fn cache_permissions(&self, user: &str) -> CachePermissions<'_> {
+        let mut found = CachePermissions::default();
         let roles = self.roles.get(user).into_iter().flatten();
-        let rights = roles.filter_map(|role| self.permissions.get(role)).flatten();
-        let patterns: Vec<_> = rights
-            .filter_map(|right| {
-                let pattern = right.resource.strip_prefix("cache/")?;
-                Some((pattern, includes(right, Action::Read), includes(right, Action::Write)))
-            })
-            .collect();
-        if patterns.is_empty() { Err(Denied::NotPermitted) } else { Ok(Some(patterns)) }
+        for right in roles.filter_map(|role| self.permissions.get(role)).flatten() {
+            if let Some(pattern) = right.resource.strip_prefix("cache/") {
+                let (reads, writes) =
+                    (includes(right, Action::Read), includes(right, Action::Write));
+                found.patterns.push((pattern, reads, writes));
+            }
+            found.rules.extend(right.resource.strip_prefix(RULES_PREFIX));
+        }
+        found
     }
 
     #[must_use]

@@ -2,7 +2,7 @@
 
 use crate::{
     ADMINISTRATOR, ADMINISTRATOR_ROLE, Access, Applied, Change, Command, Namespace, Outcome,
-    Output, Permission, User, View, edit::Edit,
+    Output, Permission, User, View, cache_user, edit::Edit,
 };
 use base::LogIndex;
 use std::{collections::BTreeSet, sync::Arc};
@@ -16,7 +16,7 @@ pub const PERMISSIONS_MAX: usize = 10_000;
 pub const NAMESPACES_MAX: usize = 10_000;
 
 /// Edits that carry out a change (none if it has no effect), or the outcome that refuses it.
-type Decision = Result<Vec<Edit>, Outcome>;
+pub(crate) type Decision = Result<Vec<Edit>, Outcome>;
 
 impl Access {
     /// Applies a committed command. Poll the outputs before reporting the outcome, so that the client can read its own
@@ -83,6 +83,9 @@ fn decide(view: &View, change: &Change) -> Decision {
         Change::RemoveNamespace { id } => {
             let drop = view.namespaces.contains_key(id).then(|| Edit::DropNamespace(id.clone()));
             Ok(drop.into_iter().collect())
+        }
+        Change::ReplaceCacheUser { name, before, after } => {
+            cache_user::replace(view, name, before.as_ref(), after.as_ref())
         }
     }
 }
@@ -189,6 +192,6 @@ fn update_namespace(view: &View, id: &Arc<str>, namespace: &Namespace) -> Decisi
     Ok((current != namespace).then(put).into_iter().collect())
 }
 
-fn check_limit(len: usize, what: &'static str, limit: usize) -> Result<(), Outcome> {
+pub(crate) fn check_limit(len: usize, what: &'static str, limit: usize) -> Result<(), Outcome> {
     if len >= limit { Err(Outcome::Full { what, limit }) } else { Ok(()) }
 }

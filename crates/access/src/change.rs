@@ -67,6 +67,12 @@ impl fmt::Debug for Change {
             Self::RemoveNamespace { id } => {
                 f.debug_struct("RemoveNamespace").field("id", id).finish()
             }
+            Self::ReplaceCacheUser { name, before, after } => f
+                .debug_struct("ReplaceCacheUser")
+                .field("name", name)
+                .field("before", before)
+                .field("after", after)
+                .finish(),
         }
     }
 }
@@ -83,6 +89,7 @@ impl Change {
             Self::CreateUser { name, .. }
             | Self::SetPassword { name, .. }
             | Self::RemoveUser { name }
+            | Self::ReplaceCacheUser { name, .. }
             | Self::Grant { user: name, .. }
             | Self::Revoke { user: Some(name), .. } => name,
             Self::Revoke { user: None, role }

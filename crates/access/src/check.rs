@@ -1,6 +1,10 @@
 //! Validation of changes, independent of the state.
 
-use crate::{Change, Namespace, PUBLIC_NAMESPACE, Permission, means_public};
+use crate::{
+    Change, Namespace, PUBLIC_NAMESPACE, Permission,
+    cache_user::{self, RULES_PREFIX},
+    means_public,
+};
 
 /// Length of the token key in bytes: the output size of HMAC-SHA256.
 pub const TOKEN_KEY_BYTES: usize = 32;
@@ -44,6 +48,12 @@ pub fn change(change: &Change) -> Result<(), String> {
         }
         Change::Permit { role: of, permission: right } => {
             role(of)?;
+            if right.resource.starts_with(RULES_PREFIX) {
+                return Err(format!(
+                    "resource {}: only the cache can validate ACL rules, so set them with `ACL SETUSER`",
+                    shown(&right.resource)
+                ));
+            }
             permission(right)
         }
         // Any stored permission can be removed, even if it would not be accepted today.
@@ -59,6 +69,13 @@ pub fn change(change: &Change) -> Result<(), String> {
             namespace(content)
         }
         Change::RemoveNamespace { id } => namespace_id(id),
+        Change::ReplaceCacheUser { name, before: _, after } => {
+            user(name)?;
+            let Some(after) = after else { return Ok(()) };
+            role(&cache_user::role_of(name))?;
+            bcrypt_hash(&after.password_hash)?;
+            permission(&after.permission())
+        }
     }
 }
 

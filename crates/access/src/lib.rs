@@ -65,6 +65,7 @@
 mod access;
 mod allow;
 mod apply;
+mod cache_user;
 mod change;
 mod check;
 mod denial;
@@ -82,6 +83,7 @@ mod token;
 pub use access::{Access, Settings};
 pub use allow::{CachePermissions, Denied};
 pub use apply::{NAMESPACES_MAX, PERMISSIONS_MAX, ROLES_MAX, USERS_MAX};
+pub use cache_user::{CacheUser, NO_PASSWORD};
 pub use check::{TOKEN_KEY_BYTES, bcrypt_hash as check_bcrypt_hash, change as check_change};
 pub use denial::{Denial, DeniedRequest};
 pub use failures::{DELAY_MAX, FAILURES_MAX, SOURCES_MAX, WINDOW};

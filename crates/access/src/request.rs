@@ -1,6 +1,6 @@
 //! Requests, replicated commands and replies of the access plane.
 
-use crate::{Namespace, Permission, Secret};
+use crate::{CacheUser, Namespace, Permission, Secret};
 use serde::{Deserialize, Serialize};
 use std::{sync::Arc, time::Duration};
 
@@ -91,6 +91,14 @@ pub enum Change {
     RemoveNamespace {
         id: Arc<str>,
     },
+    /// Create, change or remove a user together with its ACL rules, as a compare-and-swap.
+    ReplaceCacheUser {
+        name: Arc<str>,
+        /// Expected state of the user. `None` if the user must not exist.
+        before: Option<CacheUser>,
+        /// New state of the user. `None` removes the user.
+        after: Option<CacheUser>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -112,6 +120,8 @@ pub enum Outcome {
     Unknown(&'static str),
     /// Nothing changed, because there must always be an administrator.
     LastAdministrator,
+    /// Nothing changed, because the user is not in the state that `ReplaceCacheUser` expects.
+    Conflict,
     /// Nothing changed, because there are already as many items of this kind as allowed.
     Full {
         /// Kind of the items, such as `users`.
@@ -148,7 +158,8 @@ impl Reply {
                 | Outcome::Unchanged
                 | Outcome::Exists(_)
                 | Outcome::Unknown(_)
-                | Outcome::LastAdministrator,
+                | Outcome::LastAdministrator
+                | Outcome::Conflict,
             )
             | Self::Proceed
             | Self::KnownWrong

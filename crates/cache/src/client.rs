@@ -1,6 +1,6 @@
-//! The client that sends a command, and its rights.
+//! The client that sends a command.
 
-use crate::{arguments::Arguments, command::Command, error::CommandError, glob, reply::Protocol};
+use crate::{reply::Protocol, rights::Rights};
 use std::sync::Arc;
 
 /// Number of a connection of the store. A number is never used for another connection.
@@ -21,69 +21,12 @@ impl Use {
     pub const READ: Self = Self { reads: true, writes: false };
     /// Replaces the value without reading the former one.
     pub(crate) const WRITE: Self = Self { reads: false, writes: true };
-}
+    /// Reads and changes the value.
+    pub(crate) const BOTH: Self = Self { reads: true, writes: true };
 
-/// Rights of a user to keys and channels.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Rights {
-    /// Whether the user may run every command on every key.
-    pub is_administrator: bool,
-    /// Patterns of keys and channels, and the allowed access to each.
-    pub patterns: Vec<(Box<[u8]>, Use)>,
-}
-
-impl Rights {
-    /// Returns the rights of an administrator. All users have them if no login is required.
-    #[must_use]
-    pub fn all() -> Arc<Self> {
-        Arc::new(Self { is_administrator: true, patterns: Vec::new() })
-    }
-
-    /// Whether these rights contain every permission of `other`.
-    #[must_use]
-    pub fn include(&self, other: &Self) -> bool {
-        self.is_administrator
-            || !other.is_administrator && other.patterns.iter().all(|it| self.patterns.contains(it))
-    }
-
-    /// Checks whether the user may run a command at all.
-    ///
-    /// # Errors
-    /// If only administrators may run it.
-    pub fn check_command(&self, command: &Command) -> Result<(), CommandError> {
-        if self.is_administrator || !command.needs_administrator {
-            return Ok(());
-        }
-        let name = command.name;
-        Err(CommandError::Other(format!("NOPERM only an administrator may run '{name}'").into()))
-    }
-
-    /// Checks whether the user may run a command with its keys.
-    ///
-    /// # Errors
-    /// If only administrators may run the command, or if the rights do not cover one of its keys.
-    pub fn check(&self, command: &Command, args: Arguments<'_>) -> Result<(), CommandError> {
-        if self.is_administrator {
-            return Ok(());
-        }
-        self.check_command(command)?;
-        let denied = |(number, usage): &(usize, Use)| !self.allow(&args[*number], *usage);
-        match command.keys_in(args).iter().find(|key| denied(key)) {
-            Some((number, _)) => Err(CommandError::no_key_right(&args[*number])),
-            None => Ok(()),
-        }
-    }
-
-    /// Whether the user has this access to a key or channel.
-    #[must_use]
-    pub fn allow(&self, name: &[u8], needed: Use) -> bool {
-        let covers =
-            |allowed: Use| (allowed.reads || !needed.reads) && (allowed.writes || !needed.writes);
-        self.is_administrator
-            || self
-                .patterns
-                .iter()
-                .any(|(pattern, allowed)| covers(*allowed) && glob::matches(pattern, name))
+    /// Whether a permission for this access also allows the access `needed`.
+    pub(crate) fn covers(self, needed: Self) -> bool {
+        (self.reads || !needed.reads) && (self.writes || !needed.writes)
     }
 }
 

@@ -39,8 +39,6 @@ pub struct Command {
     pub is_container: bool,
     /// Whether the name has two parts. Clients send them as two arguments.
     pub is_subcommand: bool,
-    /// Whether only an administrator may run the command, because it concerns all keys or other clients.
-    pub needs_administrator: bool,
     /// Whether the command changes keys.
     pub is_write: bool,
     /// Whether a call with few arguments takes about a microsecond.
@@ -75,7 +73,6 @@ impl Command {
         let keys: Vec<i32> = next()?.split(' ').filter_map(|number| number.parse().ok()).collect();
         let &[first, last, step] = keys.as_slice() else { return None };
         let categories = list(next()?);
-        let needs_administrator = needs_administrator(name, &categories);
         Some(Self {
             number,
             name,
@@ -83,7 +80,6 @@ impl Command {
             arity,
             keys: KeyRange { first: first as usize, last, step: step as usize },
             categories,
-            needs_administrator,
             tips: list(next()?),
             key_specs: list(next()?).into_iter().filter_map(KeySpec::parse).collect(),
             is_container: TABLE.contains(&format!("\n{name}|")),
@@ -117,6 +113,10 @@ impl Command {
         if self.name == "migrate" && args.get(3) == Some(b"") {
             // The keys follow the word `KEYS`.
             keys.retain(|(number, _)| *number != 3);
+        }
+        if self.name == "set" && !args.iter_from(3).any(|arg| arg.eq_ignore_ascii_case(b"get")) {
+            // `SET` reads the former value only with the option `GET`.
+            keys.iter_mut().for_each(|(_, usage)| *usage = Use::WRITE);
         }
         if self.name == "sort" {
             keys.extend(families::sort_target(args).map(|number| (number, Use::WRITE)));
@@ -194,16 +194,30 @@ pub fn find(name: &[u8]) -> Option<&'static Command> {
     LONG.get(name.as_str()).copied()
 }
 
-/// Follows the categories of Redis, with exceptions.
-fn needs_administrator(name: &str, categories: &[&str]) -> bool {
-    match name {
-        // These reveal no keys, or check the rights to their keys themselves.
-        "info" | "role" | "psync" | "replconf" | "sync" | "sort" | "sort_ro" => false,
-        // These concern the keys or scripts of all users.
-        "randomkey" | "script|flush" | "function|flush" | "function|restore" => true,
-        _ => categories.contains(&"admin") || categories.contains(&"dangerous"),
-    }
-}
+/// Names of all ACL categories, in the order of `ACL CAT` in Redis.
+pub const CATEGORIES: [&str; 21] = [
+    "keyspace",
+    "read",
+    "write",
+    "set",
+    "sortedset",
+    "list",
+    "hash",
+    "string",
+    "bitmap",
+    "hyperloglog",
+    "geo",
+    "stream",
+    "pubsub",
+    "admin",
+    "fast",
+    "slow",
+    "blocking",
+    "dangerous",
+    "connection",
+    "transaction",
+    "scripting",
+];
 
 /// Returns a name in lower case as one integer, or `None` if it has more than 16 bytes.
 fn short_name(name: &[u8]) -> Option<u128> {

@@ -42,6 +42,14 @@ pub enum CommandError {
 }
 
 impl CommandError {
+    /// The user has no right to a command.
+    #[must_use]
+    pub fn no_command_right(name: &str) -> Self {
+        Self::Other(
+            format!("NOPERM this user has no permissions to run the '{name}' command").into(),
+        )
+    }
+
     /// The user has no right to a key.
     #[must_use]
     pub fn no_key_right(key: &[u8]) -> Self {

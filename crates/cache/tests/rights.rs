@@ -2,7 +2,7 @@
 #![allow(missing_docs)]
 
 use base::{Now, Rng};
-use cache::{Caller, ClientId, OwnedArguments, Rights, Store, Use, command};
+use cache::{Caller, ClientId, OwnedArguments, Rights, Selector, Store, Use, command};
 use std::sync::Arc;
 
 fn run(store: &mut Store, rights: &Arc<Rights>, line: &str) -> String {
@@ -21,11 +21,11 @@ fn scan_returns_only_keys_that_the_user_may_read() {
     for key in ["app:1", "app:2", "other:1", "write:1"] {
         run(&mut store, &Rights::all(), &format!("set {key} x"));
     }
-    let patterns = vec![
-        (b"app:*"[..].into(), Use { reads: true, writes: false }),
-        (b"write:*"[..].into(), Use { reads: false, writes: true }),
+    let patterns = [
+        ("app:*", Use { reads: true, writes: false }),
+        ("write:*", Use { reads: false, writes: true }),
     ];
-    let user = Arc::new(Rights { is_administrator: false, patterns });
+    let user = Arc::new(Selector::for_patterns(patterns).into());
     let found = run(&mut store, &user, "scan 0 count 100");
     assert!(found.contains("app:1") && found.contains("app:2"), "{found}");
     assert!(!found.contains("other") && !found.contains("write"), "{found}");
@@ -36,8 +36,8 @@ fn scan_returns_only_keys_that_the_user_may_read() {
 #[test]
 fn georadius_stores_only_in_a_checked_key() {
     let mut store = Store::new(Now::START, Rng::from_seed([1; 32]));
-    let patterns = vec![(b"app:*"[..].into(), Use { reads: true, writes: true })];
-    let user = Arc::new(Rights { is_administrator: false, patterns });
+    let patterns = [("app:*", Use { reads: true, writes: true })];
+    let user = Arc::new(Selector::for_patterns(patterns).into());
     run(&mut store, &user, "geoadd app:1 1 1 here");
     let mut search =
         |options| run(&mut store, &user, &format!("georadius app:1 1 1 1 km {options}"));

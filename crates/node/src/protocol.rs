@@ -51,6 +51,7 @@ fn of_access(change: &access::Change) -> u16 {
         | C::CreateNamespace { .. }
         | C::UpdateNamespace { .. }
         | C::RemoveNamespace { .. } => 1,
+        C::ReplaceCacheUser { .. } => 2,
     }
 }
 

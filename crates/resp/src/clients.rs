@@ -5,21 +5,19 @@
 //! no buffers.
 
 use crate::{
-    accounts::{AccountReply, AccountRequest},
     input::Scratch,
     server::{Facts, LOGIN_TIMEOUT, ResourceUsage, Server},
     session::{Replies, Session, Waits},
     tracking::{ForgottenKeys, Invalidation},
 };
 use base::{Duration, Instant, Now, Rng};
-use cache::{ClientId, EvictionPolicy, Message, Protocol, Reply, Rights, Store, Subscription, Use};
+use cache::{ClientId, EvictionPolicy, Message, Protocol, Reply, Store, Subscription, Use};
 use edge::CacheStatus;
 use lua::{Input, LogLevel};
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeSet, VecDeque},
     mem,
     ops::Range,
-    sync::Arc,
 };
 
 /// Maximum capacity that the output buffer keeps between turns, in bytes. A larger buffer is shrunk.
@@ -339,20 +337,6 @@ impl Clients {
         }
     }
 
-    /// Next request to check a password. The caller sends it to the node.
-    pub fn take_account_request(&mut self) -> Option<AccountRequest> {
-        self.server.account_requests.pop_front()
-    }
-
-    /// Handles the reply to an [`AccountRequest`].
-    pub fn end_login(&mut self, client: ClientId, reply: AccountReply) {
-        self.step(client, |session, server, scratch, output| {
-            session.end_login(reply, server, output);
-            session.receive(&[], server, scratch, output);
-        });
-        self.deliver();
-    }
-
     /// Answers a client that has sent `SAVE`.
     pub(crate) fn end_save(&mut self, client: ClientId, has_failed: bool) {
         self.step(client, |session, server, scratch, output| {
@@ -367,36 +351,6 @@ impl Clients {
             session.waits = None;
             session.receive(&[], server, scratch, output);
         });
-        self.deliver();
-    }
-
-    /// Applies new users and permissions. Closes all connections of deleted users.
-    ///
-    /// If a user loses a permission, also closes that user's replica connections, subscribers and clients blocked on a key.
-    /// They receive data without sending commands, and rights are checked only when a command runs.
-    pub fn set_access(&mut self, view: Arc<access::View>) {
-        self.server.access = Some(view);
-        if !self.server.facts.login {
-            return;
-        }
-        let mut known: BTreeMap<Arc<str>, Option<Arc<Rights>>> = BTreeMap::new();
-        let mut sessions = mem::take(&mut self.server.sessions);
-        for session in sessions.values_mut().flatten() {
-            let Some(user) = &session.user else { continue };
-            let rights = known.entry(user.clone()).or_insert_with(|| self.server.rights(user));
-            let receives_data = session.is_replica
-                || session.waits == Some(Waits::Key)
-                || !session.subscriptions.is_empty();
-            match rights.as_ref().filter(|it| !receives_data || it.include(&session.caller.rights))
-            {
-                Some(rights) => session.caller.rights = rights.clone(),
-                None => {
-                    session.close();
-                    self.server.killed.push(session.caller.client);
-                }
-            }
-        }
-        self.server.sessions = sessions;
         self.deliver();
     }
 
@@ -587,6 +541,7 @@ fn write_message(message: &Message, reply: &mut Reply<'_>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::AccountReply;
 
     fn clients(login: bool) -> Clients {
         let facts = Facts { login, ..Facts::default() };
@@ -599,7 +554,7 @@ mod tests {
         let silent = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
         let user = clients.connect("10.0.0.9:2", "10.0.0.1:6379");
         clients.receive(user, b"auth a b\r\n");
-        clients.end_login(user, AccountReply::Right("a".into()));
+        clients.end_account_request(user, AccountReply::Right("a".into()));
         let at = |ms| Now::START.after(Duration::from_millis(ms));
         clients.begin_turn(at(4_999));
         assert_eq!(clients.take_output(), None);
@@ -631,7 +586,7 @@ mod tests {
         let facts = clients.server.facts.clone();
         let mut next = clients.successor(Now::START, Rng::from_seed([2; 32]), facts);
         let after = next.connect("10.0.0.9:2", "10.0.0.1:6379");
-        next.end_login(before, AccountReply::Right("a".into()));
+        next.end_account_request(before, AccountReply::Right("a".into()));
         next.receive(after, b"get k\r\n");
         let denied: &[u8] = b"-NOAUTH Authentication required.\r\n";
         assert_eq!(next.take_output(), Some((after, denied)));

@@ -23,7 +23,8 @@ mod timing;
 mod tracking;
 
 pub use accounts::{
-    AccountReply, AccountRequest, DEFAULT_USER, LoginInput, LoginOutput, LoginSession,
+    AccountInput, AccountOperation, AccountOutput, AccountReply, AccountRequest, AccountSession,
+    DEFAULT_USER,
 };
 pub use clients::Clients;
 pub use cluster::{ClusterBus, LinkTraffic, PendingOutputs, PreferredEndpoint};

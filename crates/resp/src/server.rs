@@ -79,7 +79,7 @@ pub(crate) struct Server {
     pub access: Option<Arc<access::View>>,
     /// All connections. An entry is `None` while the connection runs a command.
     pub sessions: BTreeMap<ClientId, Option<Box<Session>>>,
-    /// Password checks that have not been sent to the node yet.
+    /// Logins and changes of users that have not been sent to the node yet.
     pub account_requests: VecDeque<AccountRequest>,
     /// Login deadlines of connections, the earliest first. A connection is closed if it has not logged in by its
     /// deadline. An entry stays in the queue until its deadline, even if the client logs in earlier.
@@ -217,7 +217,7 @@ impl Server {
         due
     }
 
-    /// Rights of a user. `None` if the user does not exist.
+    /// Rights of a user. `None` if the user does not exist or is disabled.
     pub fn rights(&self, user: &str) -> Option<Arc<Rights>> {
         accounts::rights(self.access.as_ref()?, user)
     }

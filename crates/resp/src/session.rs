@@ -1,7 +1,7 @@
 //! State of one connection.
 
 use crate::{
-    accounts::{AccountReply, DEFAULT_USER},
+    accounts::DEFAULT_USER,
     commands::{self, Context},
     input::Unhandled,
     scripts::continue_script,
@@ -61,6 +61,10 @@ pub(crate) enum Waits {
     Auth,
     /// The check of a password by `HELLO`. Unlike for `AUTH`, the reply is a description of the server.
     Hello,
+    /// The commit of an `ACL SETUSER`.
+    SetUser,
+    /// The commit of an `ACL DELUSER`.
+    RemoveUsers,
     /// The end of a `SAVE`.
     Save,
     /// The end of a `MIGRATE`.
@@ -416,6 +420,10 @@ impl Session {
         if !command.accepts(args.len()) {
             return Err(CommandError::Arity(command.name));
         }
+        // A missing right must fail the whole transaction, as in Redis. The rights are checked again when the command runs.
+        if self.transaction.is_some() {
+            self.caller.rights.check(command, args)?;
+        }
         if self.protocol() == Protocol::V2
             && !self.subscriptions.is_empty()
             && !commands::allowed_with_subscriptions(command.name)
@@ -493,32 +501,6 @@ impl Session {
         commands::transaction::resume_exec(self, server, output);
         if !self.is_waiting() {
             self.suppress(start, output);
-        }
-    }
-
-    /// Completes `AUTH` or `HELLO` with the result of the password check, and writes the reply.
-    pub fn end_login(&mut self, answer: AccountReply, server: &Server, output: &mut Vec<u8>) {
-        let waits = self.waits.take();
-        let mut reply = Reply::new(output, self.protocol());
-        let user = match answer {
-            AccountReply::Right(user) => user,
-            AccountReply::Wrong => {
-                return reply
-                    .error(&"WRONGPASS invalid username-password pair or user is disabled.");
-            }
-            AccountReply::Starting => {
-                return reply.error(&"LOADING the node is starting: try again in a moment");
-            }
-            AccountReply::Unavailable(problem) => {
-                return reply.error(&format_args!("ERR the password cannot be checked: {problem}"));
-            }
-        };
-        self.caller.rights = server.rights(&user).unwrap_or_default();
-        self.user = Some(user);
-        if waits == Some(Waits::Hello) {
-            commands::hello::show_server(self.caller.client, server, &mut reply);
-        } else {
-            reply.ok();
         }
     }
 

@@ -254,10 +254,13 @@ impl Timing {
 fn shorten(args: Arguments<'_>) -> Vec<Vec<u8>> {
     let more = args.len().saturating_sub(SHOWN_ARGUMENTS);
     let shown = args.len().min(SHOWN_ARGUMENTS - usize::from(more > 0));
+    let public = count_public_arguments(args);
     let mut arguments: Vec<Vec<u8>> = args
         .iter_from(0)
         .take(shown)
-        .map(|argument| match argument.len().checked_sub(SHOWN_BYTES) {
+        .enumerate()
+        .map(|(number, argument)| match argument.len().checked_sub(SHOWN_BYTES) {
+            _ if number >= public => b"(redacted)".to_vec(),
             Some(rest @ 1..) => {
                 let note = format!("... ({rest} more bytes)");
                 [&argument[..SHOWN_BYTES], note.as_bytes()].concat()
@@ -269,4 +272,16 @@ fn shorten(args: Arguments<'_>) -> Vec<Vec<u8>> {
         arguments.push(format!("... ({} more arguments)", args.len() - shown).into_bytes());
     }
     arguments
+}
+
+/// Returns the number of leading arguments that cannot contain a password. The slow log hides all further arguments.
+fn count_public_arguments(args: Arguments<'_>) -> usize {
+    let markers: &[&str] = match args[0].to_ascii_lowercase().as_slice() {
+        b"auth" | b"hello" | b"migrate" => &["auth", "auth2"],
+        b"acl" => &["setuser"],
+        b"config" => &["masterauth", "requirepass"],
+        _ => return args.len(),
+    };
+    let is_marker = |arg: &[u8]| markers.iter().any(|it| arg.eq_ignore_ascii_case(it.as_bytes()));
+    args.iter_from(0).position(is_marker).map_or(args.len(), |marker| marker + 1)
 }

@@ -2,7 +2,8 @@
 #![allow(missing_docs)]
 
 use base::{Now, Rng};
-use resp::{AccountReply, Clients, Facts};
+use edge::Password;
+use resp::{AccountOperation, AccountReply, Clients, Facts};
 
 fn reply_to_login(answer: AccountReply) -> String {
     let facts = Facts { login: true, ..Facts::default() };
@@ -11,9 +12,10 @@ fn reply_to_login(answer: AccountReply) -> String {
     let client = clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
     clients.receive(client, b"HELLO 3 AUTH bob secret\r\n");
     let request = clients.take_account_request().expect("a password to check");
-    assert_eq!((request.user.as_str(), request.password.as_str()), ("bob", "secret"));
+    let login = AccountOperation::Login { user: "bob".into(), password: Password("secret".into()) };
+    assert_eq!(request.operation, login);
     assert!(clients.take_output().is_none());
-    clients.end_login(client, answer);
+    clients.end_account_request(client, answer);
     let (_, output) = clients.take_output().expect("a reply");
     String::from_utf8_lossy(output).into_owned()
 }

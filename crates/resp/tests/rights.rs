@@ -45,7 +45,7 @@ impl Store {
         let client = self.clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
         self.ask(client, &format!("HELLO 3 AUTH {user} secret"));
         self.clients.take_account_request().expect("a password to check");
-        self.clients.end_login(client, AccountReply::Right(user.into()));
+        self.clients.end_account_request(client, AccountReply::Right(user.into()));
         assert!(self.take(client).contains("proto"));
         client
     }

@@ -5,7 +5,7 @@
 use base::{Duration, Now, Rng};
 use cache::{ClientId, EvictionPolicy};
 use fuzz::replies;
-use resp::{AccountReply, Clients, Facts};
+use resp::{AccountOperation, AccountReply, Clients, Facts};
 
 /// Memory of keys and values. A reply can repeat a value for each argument.
 const MEMORY_BYTES: usize = 256 * 1024;
@@ -79,11 +79,14 @@ impl Connection {
 
     fn check_passwords(&mut self) {
         while let Some(request) = self.clients.take_account_request() {
-            let reply = match request.password.as_str() {
-                "right" => AccountReply::Right(request.user.into()),
-                _ => AccountReply::Wrong,
+            let reply = match request.operation {
+                AccountOperation::Login { user, password } if password.0 == "right" => {
+                    AccountReply::Right(user.into())
+                }
+                AccountOperation::Login { .. } => AccountReply::Wrong,
+                _ => AccountReply::Failed("this target has no node".to_owned()),
             };
-            self.clients.end_login(request.client, reply);
+            self.clients.end_account_request(request.client, reply);
         }
     }
 

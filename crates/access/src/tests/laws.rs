@@ -2,8 +2,8 @@
 
 use super::{hash, key, namespace, permission};
 use crate::{
-    ADMINISTRATOR, ADMINISTRATOR_ROLE, Access, Change, Command, Input, Namespace, Outcome, Output,
-    Permission, Secret, View,
+    ADMINISTRATOR, ADMINISTRATOR_ROLE, Access, CacheUser, Change, Command, Input, Namespace,
+    Outcome, Output, Permission, Secret, View,
 };
 use base::{LogIndex, Now, Revision, Row};
 use proptest::prelude::*;
@@ -16,11 +16,15 @@ fn pick(texts: &'static [&'static str]) -> impl Strategy<Value = Arc<str>> + Clo
 
 fn changes() -> impl Strategy<Value = Vec<Change>> {
     let user = pick(&["nacos", "ann", "bob"]);
-    let role = pick(&["ROLE_ADMIN", "devs", "ops"]);
+    let role = pick(&["ROLE_ADMIN", "devs", "ops", "cache:bob"]);
     let password_hash = pick(&["x", "y"]).prop_map(|seed| hash(&seed));
     let right = (pick(&["*", "a:*"]), pick(&["r", "w"])).prop_map(|(r, a)| permission(&r, &a));
     let id = pick(&["n", "m"]);
     let content = pick(&["one", "two"]).prop_map(|name| namespace(&name));
+    let cache_user = (password_hash.clone(), pick(&["+get", "+set"]));
+    let cache_user =
+        cache_user.prop_map(|(password_hash, rules)| CacheUser { password_hash, rules });
+    let cache_user = proptest::option::of(cache_user);
     let change = prop_oneof![
         (1..3u8, proptest::option::of(password_hash.clone())).prop_map(|(byte, password_hash)| {
             Change::Initialize { token_key: key(byte), password_hash }
@@ -34,7 +38,7 @@ fn changes() -> impl Strategy<Value = Vec<Change>> {
             .prop_map(|(name, password_hash)| Change::SetPassword { name, password_hash }),
         user.clone().prop_map(|name| Change::RemoveUser { name }),
         (user.clone(), role.clone()).prop_map(|(user, role)| Change::Grant { user, role }),
-        (proptest::option::weighted(0.8, user), role.clone())
+        (proptest::option::weighted(0.8, user.clone()), role.clone())
             .prop_map(|(user, role)| Change::Revoke { user, role }),
         (role.clone(), right.clone())
             .prop_map(|(role, permission)| Change::Permit { role, permission }),
@@ -43,6 +47,8 @@ fn changes() -> impl Strategy<Value = Vec<Change>> {
             .prop_map(|(id, namespace)| Change::CreateNamespace { id, namespace }),
         (id.clone(), content).prop_map(|(id, namespace)| Change::UpdateNamespace { id, namespace }),
         id.prop_map(|id| Change::RemoveNamespace { id }),
+        (user, cache_user.clone(), cache_user)
+            .prop_map(|(name, before, after)| Change::ReplaceCacheUser { name, before, after }),
     ];
     proptest::collection::vec(change, 1..80)
 }
@@ -145,8 +151,26 @@ impl Model {
                 stored.ok_or(Outcome::Unknown("namespace"))?.1 = namespace;
             }
             Change::RemoveNamespace { id } => self.namespaces.retain(|(other, _)| *other != id),
+            Change::ReplaceCacheUser { name, before, after } => {
+                unless(self.view(0).cache_user(&name) != Ok(before.clone()), Outcome::Conflict)?;
+                if before != after {
+                    self.replace_cache_user(name, after);
+                }
+            }
         }
         Ok(())
+    }
+
+    fn replace_cache_user(&mut self, name: Arc<str>, after: Option<CacheUser>) {
+        let role: Arc<str> = format!("cache:{name}").into();
+        self.users.retain(|(user, _)| *user != name);
+        self.roles.retain(|(user, _)| *user != name);
+        self.rights.retain(|(other, _)| *other != role);
+        if let Some(CacheUser { password_hash, rules }) = after {
+            self.users.push((name.clone(), password_hash));
+            self.roles.push((name, role.clone()));
+            self.rights.push((role, permission(&format!("cache-acl/{rules}"), "rw")));
+        }
     }
 
     fn view(&self, revision: u64) -> View {

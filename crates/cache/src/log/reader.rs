@@ -2,10 +2,11 @@
 
 use crate::{
     arguments::{Arguments, OwnedArguments, Span},
-    client::{Caller, ClientId, Rights},
+    client::{Caller, ClientId},
     command,
     pubsub::Subscription,
     request::{self, Parsed, Progress, RequestLimits},
+    rights::Rights,
     store::Store,
 };
 use std::mem;

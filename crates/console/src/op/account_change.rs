@@ -79,6 +79,13 @@ pub(super) fn respond(outcome: &Outcome) -> Result<Next, Problem> {
                 "`trine user list` lists all users",
             ));
         }
+        Outcome::Conflict => {
+            return Err(Problem::conflict(
+                "nothing was changed",
+                "another client changed this user at the same moment",
+                "try again if needed",
+            ));
+        }
         Outcome::LastAdministrator => {
             return Err(Problem::conflict(
                 "nothing was changed",

@@ -34,7 +34,10 @@ impl Operation for NamespaceDelete {
                 Ok(HttpResponse::json(&WriteResult { revision: None, changed: true }))
             }
             Outcome::Unchanged | Outcome::Unknown(_) => Err(no_namespace(&self.id)),
-            other @ (Outcome::Exists(_) | Outcome::LastAdministrator | Outcome::Full { .. }) => {
+            other @ (Outcome::Exists(_)
+            | Outcome::LastAdministrator
+            | Outcome::Conflict
+            | Outcome::Full { .. }) => {
                 unexpected_reply(&Some(edge::Reply::Access(access::Reply::Outcome(other))))
             }
         }

@@ -72,7 +72,7 @@ impl Operation for NamespacePut {
                 format!("there are {limit} {what} already"),
                 "remove namespaces that are no longer used",
             )),
-            other @ Outcome::LastAdministrator => {
+            other @ (Outcome::LastAdministrator | Outcome::Conflict) => {
                 unexpected_reply(&Some(edge::Reply::Access(access::Reply::Outcome(other))))
             }
         }

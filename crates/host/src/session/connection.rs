@@ -33,8 +33,8 @@ impl fmt::Display for TransportId {
 /// Message from the node to a store of the cache.
 #[derive(Debug)]
 pub enum StoreMail {
-    /// Result of `Arrival::CacheLogin`.
-    Login(ClientId, resp::AccountReply),
+    /// Result of `Arrival::CacheAccount`.
+    Account(ClientId, resp::AccountReply),
     /// Users and permissions, after `Arrival::WatchAccess` and after each change.
     Access(Arc<access::View>),
 }

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use edge::{CallId, Login, SessionEvent};
 use nacos::Payload;
 use node::Input;
-use resp::{LoginInput, LoginSession};
+use resp::{AccountInput, AccountSession};
 use std::{
     net::{IpAddr, SocketAddr},
     sync::{Arc, atomic::Ordering},
@@ -45,8 +45,8 @@ pub enum Arrival {
     StreamClosed,
     /// The client no longer waits for this call.
     Dropped(CallId),
-    /// A client of the cache logs in.
-    CacheLogin(resp::AccountRequest),
+    /// A client of the cache logs in or changes a user.
+    CacheAccount(resp::AccountRequest),
     /// A store of the cache needs the users and permissions.
     WatchAccess,
 }
@@ -144,11 +144,11 @@ impl Host {
             Arrival::StreamClosed => {
                 self.receive::<nacos::Session>(now, transport, nacos::Input::StreamClosed)
             }
-            Arrival::CacheLogin(request) => {
-                self.receive::<LoginSession>(now, transport, LoginInput::Check(request));
+            Arrival::CacheAccount(request) => {
+                self.receive::<AccountSession>(now, transport, AccountInput::Request(request));
             }
             Arrival::WatchAccess => {
-                self.receive::<LoginSession>(now, transport, LoginInput::Watch);
+                self.receive::<AccountSession>(now, transport, AccountInput::Watch);
             }
             Arrival::Dropped(call) => {
                 let open = lock(&self.connections).get(&transport).cloned();

@@ -1,5 +1,5 @@
-//! Sessions through which the stores of the cache check logins and receive the users and permissions. Redis clients have no
-//! session in the host, because they connect directly to a store.
+//! Sessions through which the stores of the cache check logins, change users, and receive the users and permissions. Redis
+//! clients have no session in the host, because they connect directly to a store.
 
 use super::{
     Connection, Sending, StoreMail,
@@ -8,31 +8,31 @@ use super::{
 use crate::{Host, mutex::lock};
 use base::{ConnectionId, Now};
 use edge::{Session as _, SessionEvent};
-use resp::{LoginOutput, LoginSession};
+use resp::{AccountOutput, AccountSession};
 use std::sync::Arc;
 
-impl HostedSession for LoginSession {
+impl HostedSession for AccountSession {
     type Metrics = ();
 
-    fn begin(_: &Host, _: &Connection, _: ConnectionId) -> Self {
-        Self::default()
+    fn begin(host: &Host, _: &Connection, _: ConnectionId) -> Self {
+        Self::new(host.settings.limits.nacos.password_chars_min)
     }
 
     fn among(sessions: &mut Sessions) -> &mut Option<Arc<Slot<Self>>> {
-        &mut sessions.login
+        &mut sessions.account
     }
 
     fn carry_out(host: &Host, _: Now, slot: &Slot<Self>, state: &mut SessionState<Self>) {
         while let Some(output) = state.session.poll() {
             match output {
-                LoginOutput::Request { id, request } => host.request(slot, id, *request),
-                LoginOutput::Reply(client, reply) => {
-                    slot.connection().send(Sending::Store(StoreMail::Login(client, reply)));
+                AccountOutput::Request { id, request } => host.request(slot, id, *request),
+                AccountOutput::Reply(client, reply) => {
+                    slot.connection().send(Sending::Store(StoreMail::Account(client, reply)));
                 }
-                LoginOutput::Access(view) => {
+                AccountOutput::Access(view) => {
                     slot.connection().send(Sending::Store(StoreMail::Access(view)));
                 }
-                LoginOutput::WatchAccess => {
+                AccountOutput::WatchAccess => {
                     lock(&host.access_watchers).insert(slot.id());
                     slot.post(SessionEvent::AccessChanged);
                 }

@@ -33,15 +33,15 @@ pub(crate) trait HostedSession: Session<Input: Send> + Sized + Send + 'static {
 pub(crate) struct Sessions {
     pub(crate) nacos: Option<Arc<Slot<nacos::Session>>>,
     pub(crate) console: Option<Arc<Slot<console::Session>>>,
-    pub(crate) login: Option<Arc<Slot<resp::LoginSession>>>,
+    pub(crate) account: Option<Arc<Slot<resp::AccountSession>>>,
 }
 
 impl Sessions {
     pub(crate) fn all(&self) -> impl Iterator<Item = Arc<dyn AnySlot>> + use<> {
         let nacos = self.nacos.clone().map(|slot| slot as Arc<dyn AnySlot>);
         let console = self.console.clone().map(|slot| slot as Arc<dyn AnySlot>);
-        let login = self.login.clone().map(|slot| slot as Arc<dyn AnySlot>);
-        nacos.into_iter().chain(console).chain(login)
+        let account = self.account.clone().map(|slot| slot as Arc<dyn AnySlot>);
+        nacos.into_iter().chain(console).chain(account)
     }
 }
 

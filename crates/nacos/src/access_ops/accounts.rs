@@ -154,7 +154,7 @@ impl Operate for ChangeAccount {
                 }
             })),
             Ok(Outcome::Unknown(kind)) => Step::Fail(change_error(format!("{kind} not exist!"))),
-            Ok(Outcome::LastAdministrator | Outcome::Full { .. }) => {
+            Ok(Outcome::LastAdministrator | Outcome::Conflict | Outcome::Full { .. }) => {
                 unreachable!("`outcome` converts these to errors")
             }
             Err(error) => Step::Fail(error),

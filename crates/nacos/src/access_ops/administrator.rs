@@ -80,6 +80,7 @@ impl Operate for CreateAdministrator {
                 | Outcome::Exists(_)
                 | Outcome::Unknown(_)
                 | Outcome::LastAdministrator
+                | Outcome::Conflict
                 | Outcome::Full { .. },
             ) => conflict(api),
             Err(error) => Step::Fail(error),

@@ -244,6 +244,7 @@ impl Operate for ChangeNamespace {
                 Outcome::Exists(_)
                 | Outcome::Unknown(_)
                 | Outcome::LastAdministrator
+                | Outcome::Conflict
                 | Outcome::Full { .. },
             ) => Step::Respond(Response::json(&false)),
             Err(error) => Step::Fail(error),

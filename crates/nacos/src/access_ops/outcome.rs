@@ -20,6 +20,7 @@ pub(crate) fn outcome(event: Event) -> Result<Outcome, ApiError> {
             Outcome::LastAdministrator => Err(change_error(
                 "the last administrator cannot be removed: make another one first",
             )),
+            Outcome::Conflict => Err(change_error("another client changed the user: try again")),
             Outcome::Full { what, limit } => {
                 Err(change_error(format!("there are {limit} {what} already: nothing was changed")))
             }

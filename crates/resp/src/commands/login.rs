@@ -2,10 +2,11 @@
 
 use super::{Context, Handler};
 use crate::{
-    accounts::{AccountRequest, DEFAULT_USER},
+    accounts::{AccountOperation, AccountRequest, DEFAULT_USER},
     session::Waits,
 };
 use cache::CommandError;
+use edge::Password;
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[("auth", auth)];
 
@@ -28,8 +29,21 @@ pub(super) fn begin(
     password: String,
     waits: Waits,
 ) -> Result<(), CommandError> {
+    send_to_node(context, AccountOperation::Login { user, password: Password(password) }, waits)
+}
+
+/// Sends a request about users to the node, and makes the connection wait for the reply.
+pub(super) fn send_to_node(
+    context: &mut Context<'_, '_>,
+    operation: AccountOperation,
+    waits: Waits,
+) -> Result<(), CommandError> {
+    // Other clients run commands while this connection waits, so a transaction would not be atomic.
+    if !context.session.caller.may_wait {
+        return Err("ERR logins and changes of users are not available in transactions".into());
+    }
     let (client, address) = (context.session.caller.client, context.session.address.clone());
-    context.server.account_requests.push_back(AccountRequest { client, address, user, password });
+    context.server.account_requests.push_back(AccountRequest { client, address, operation });
     context.session.waits = Some(waits);
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! Commands that concern the connection or the server. The crate `cache` implements the commands that use keys.
 
+mod acl;
 mod client;
 mod cluster;
 mod command;
@@ -55,7 +56,8 @@ impl Context<'_, '_> {
     }
 }
 
-const FAMILIES: [&[(&str, Handler)]; 16] = [
+const FAMILIES: [&[(&str, Handler)]; 17] = [
+    acl::COMMANDS,
     client::COMMANDS,
     cluster::COMMANDS,
     command::COMMANDS,

@@ -1,7 +1,7 @@
 //! Channels: subscriptions, messages, and `PUBSUB`.
 
 use super::{Context, Handler};
-use cache::{CommandError, Subscription, Use};
+use cache::{CommandError, Subscription};
 use slots::Publication;
 
 /// Maximum combined size of a channel name and a message in a cluster. Both must fit into one frame of the cluster bus,
@@ -43,12 +43,6 @@ fn count(context: &Context<'_, '_>, of: Subscription) -> i64 {
 }
 
 fn subscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), CommandError> {
-    let needed = Use { reads: true, writes: false };
-    if let Some(name) =
-        context.args.iter_from(1).find(|name| !context.session.caller.rights.allow(name, needed))
-    {
-        return Err(CommandError::no_channel_right(name));
-    }
     for name in context.args.iter_from(1) {
         let client = context.session.caller.client;
         context.server.store.pubsub.subscribe(client, kind, name);
@@ -90,9 +84,6 @@ fn unsubscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), 
 /// `PUBLISH CHANNEL MESSAGE` returns the number of this store's clients that receive the message.
 fn publish(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), CommandError> {
     let (channel, message) = (&context.args[1], &context.args[2]);
-    if !context.session.caller.rights.allow(channel, Use { reads: false, writes: true }) {
-        return Err(CommandError::no_channel_right(channel));
-    }
     let is_member = context.server.cluster.is_some();
     if is_member && channel.len() + message.len() > MESSAGE_BYTES_MAX {
         return Err(

@@ -12,7 +12,7 @@ const REASONS: &[(&[&str], &str)] = &[
     (&["function", "fcall", "fcall_ro"], "functions are not supported"),
     (&["scripting"], "scripts cannot be debugged"),
     (&["module"], "modules are not supported"),
-    (&["acl"], "users and permissions belong to Trine: use `trine user` and `trine role`"),
+    (&["acl"], "it is not supported: `ACL HELP` lists the supported subcommands"),
     (&["failover"], "it is not available yet: use `REPLICAOF`"),
     (&["config"], "it is not available: settings belong to the settings file of Trine"),
     (&["shutdown", "debug", "monitor", "lolwut", "pfdebug", "pfselftest"], "it is not supported"),

@@ -21,10 +21,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
 
 /// Checks that the user may read all keys, because a replica receives all keys.
 fn check_rights(context: &Context<'_, '_>) -> Result<(), CommandError> {
-    let rights = &context.session.caller.rights;
-    let reads_all =
-        rights.patterns.iter().any(|(pattern, usage)| **pattern == *b"*" && usage.reads);
-    if rights.is_administrator || reads_all {
+    if context.session.caller.rights.allow_reading_all_keys(&context.args[0]) {
         return Ok(());
     }
     Err("NOPERM a replica needs the right to read all keys: add the permission `cache/*`".into())
@@ -264,7 +261,7 @@ pub(super) fn info(context: &Context<'_, '_>) -> Vec<(&'static str, String)> {
 mod tests {
     use crate::{Clients, Facts};
     use base::{Now, Rng};
-    use cache::{Rights, Use};
+    use cache::{Selector, Use};
     use std::sync::Arc;
 
     /// Replicas receive all keys, so a user who may read only some keys must be refused.
@@ -278,9 +275,8 @@ mod tests {
             let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
             let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
             let session = clients.server.sessions.get_mut(&client).and_then(Option::as_mut);
-            let patterns = vec![(pattern.as_bytes().into(), usage)];
             session.expect("a session").caller.rights =
-                Arc::new(Rights { is_administrator: false, patterns });
+                Arc::new(Selector::for_patterns([(pattern, usage)]).into());
             for command in ["replconf capa eof", "psync ? -1", "sync"] {
                 clients.begin_turn(Now::START);
                 clients.receive(client, format!("{command}\r\n").as_bytes());

@@ -1,14 +1,14 @@
 //! Clients of the cache.
 //!
 //! Each store has its own thread with an event loop (`mio`), so commands do not wait for locks or tasks of the node.
-//! Only a slow disk can delay them. The thread and the node exchange only messages (`Mail`). A task passes logins to
-//! the node, and users and permissions to the thread.
+//! Only a slow disk can delay them. The thread and the node exchange only messages (`Mail`). A task passes logins and
+//! changes of users to the node, and users and permissions to the thread.
 
+mod accounts;
 mod bus;
 mod connection;
 mod disk;
 mod files;
-mod logins;
 mod metrics;
 mod migrations;
 mod operators;

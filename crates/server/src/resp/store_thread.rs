@@ -110,7 +110,7 @@ pub(crate) struct StoreContext {
 
 /// Receivers of requests that the store itself cannot handle, because they wait for others.
 pub(crate) struct Requests {
-    pub(crate) logins: tokio::sync::mpsc::UnboundedSender<AccountRequest>,
+    pub(crate) accounts: tokio::sync::mpsc::UnboundedSender<AccountRequest>,
     pub(crate) migrations: tokio::sync::mpsc::UnboundedSender<MigrationRequest>,
 }
 
@@ -411,8 +411,8 @@ impl Loop {
                 return false;
             };
             match mail {
-                Mail::Node(StoreMail::Login(client, reply)) => {
-                    self.clients.end_login(client, reply)
+                Mail::Node(StoreMail::Account(client, reply)) => {
+                    self.clients.end_account_request(client, reply)
                 }
                 Mail::Node(StoreMail::Access(view)) => self.clients.set_access(view),
                 Mail::Settings(settings) => self.apply(settings),
@@ -461,7 +461,7 @@ impl Loop {
     fn pass_requests(&mut self) {
         // The receivers are gone when the server stops.
         while let Some(request) = self.clients.take_account_request() {
-            let _ = self.requests.logins.send(request);
+            let _ = self.requests.accounts.send(request);
         }
         if let Some(request) = self.clients.take_migration() {
             let _ = self.requests.migrations.send(request);

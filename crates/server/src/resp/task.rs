@@ -2,8 +2,8 @@
 //! cache.
 
 use super::{
-    CacheListener, Mail, Mailbox, StoreContext, StoreSettings, StoreThread, bus::PreparedBus,
-    logins::accounts, migrations, store_thread::Requests,
+    CacheListener, Mail, Mailbox, StoreContext, StoreSettings, StoreThread, accounts,
+    bus::PreparedBus, migrations, store_thread::Requests,
 };
 use crate::{BusSettings, phase::Phase, waker};
 use base::NodeId;
@@ -136,9 +136,9 @@ impl CacheTask {
             None => CacheListener::bind(self.address)?,
         };
         let bus = listener.bus.take().map(|bus| self.prepare_bus(bus)).transpose()?;
-        let (logins, login_requests) = unbounded_channel();
+        let (accounts, account_requests) = unbounded_channel();
         let (migrations, migration_requests) = unbounded_channel();
-        let requests = Requests { logins, migrations };
+        let requests = Requests { accounts, migrations };
         let (host, clock) = (self.context.host.clone(), self.context.clock);
         self.context.settings = *self.settings.borrow_and_update();
         let cluster = bus.as_ref().map(|bus| bus.member.clone());
@@ -147,9 +147,9 @@ impl CacheTask {
         // The thread changes this if it cannot use its files.
         self.context.state.send_replace(CacheState::Running);
         let thread = StoreThread::start(listener, context, requests, self.closing.take())?;
-        let accounts = accounts(host, clock, self.address, thread.mailbox.clone());
+        let accounts = accounts::accounts(host, clock, self.address, thread.mailbox.clone());
         let mut tasks = JoinSet::new();
-        tasks.spawn(accounts.run(login_requests, phase.clone()));
+        tasks.spawn(accounts.run(account_requests, phase.clone()));
         let mailbox = thread.mailbox.clone();
         tasks.spawn(migrations::run(migration_requests, mailbox, phase.clone()));
         if let Some(bus) = bus {

@@ -11,14 +11,14 @@ use tokio::{
     net::TcpStream,
 };
 
-fn settings() -> Settings {
+pub(crate) fn settings() -> Settings {
     let listen = Some(SocketAddr::from(([127, 0, 0, 1], 0)));
     let cache = CacheSettings { cluster: CacheCluster::Single, listen, ..Default::default() };
     Settings { cache, ..Settings::in_memory(PASSWORD, Limits::default()) }
 }
 
 /// Sends a command as a line and returns its reply, which must be a line.
-async fn ask(socket: &mut TcpStream, command: &str) -> String {
+pub(crate) async fn ask(socket: &mut TcpStream, command: &str) -> String {
     socket.write_all(format!("{command}\r\n").as_bytes()).await.expect("sent");
     let mut reply = Vec::new();
     while !reply.ends_with(b"\r\n") {
@@ -27,7 +27,7 @@ async fn ask(socket: &mut TcpStream, command: &str) -> String {
     String::from_utf8_lossy(&reply).trim_end().to_owned()
 }
 
-async fn log_in(target: &Target) -> TcpStream {
+pub(crate) async fn log_in(target: &Target) -> TcpStream {
     let mut socket = connect(target.running.redis().expect("open")).await;
     assert_eq!(ask(&mut socket, &format!("auth nacos \"{PASSWORD}\"")).await, "+OK");
     socket
@@ -63,7 +63,7 @@ async fn redis_clients_log_in_with_accounts_of_the_cluster() {
         ["flushall", "keys *", "script flush", "config set maxmemory 1", "client kill id 1"]
     {
         let reply = ask(&mut reader, command).await;
-        assert!(reply.starts_with("-NOPERM only an administrator"), "{command}: {reply}");
+        assert!(reply.starts_with("-NOPERM this user has no permissions"), "{command}: {reply}");
     }
     assert_eq!(
         ask(&mut reader, "get b").await,

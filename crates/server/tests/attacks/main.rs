@@ -5,6 +5,7 @@
 mod archives;
 mod bodies;
 mod cache;
+mod cache_users;
 mod connections;
 mod floods;
 mod grpc;

@@ -362,7 +362,7 @@ fn describe_arrival(arrival: &Arrival) -> String {
         Arrival::StreamPayload(payload) => format!("~ {}", payload::shown(payload)),
         Arrival::StreamClosed => "ends its stream".to_owned(),
         Arrival::Dropped(call) => format!("{} dropped", call.0),
-        Arrival::CacheLogin(_) | Arrival::WatchAccess => "asks for accounts".to_owned(),
+        Arrival::CacheAccount(_) | Arrival::WatchAccess => "asks for accounts".to_owned(),
     }
 }
 

@@ -126,8 +126,7 @@ fn check_slots(store: &Store, options: &Options<'_>) -> Result<(), CommandError>
 /// `BY` and `GET` patterns can refer to any key, so they require permission to read all keys.
 fn check_rights(call: &Call<'_, '_>, options: &Options<'_>) -> Result<(), CommandError> {
     let rights = &call.caller.rights;
-    let reads_all = rights.is_administrator
-        || rights.patterns.iter().any(|(pattern, usage)| **pattern == *b"*" && usage.reads);
+    let reads_all = rights.allow_reading_all_keys(&call.args[0]);
     if !reads_all && options.by.is_some() && !options.keeps_order() {
         return Err("ERR BY option of SORT denied due to insufficient ACL permissions.".into());
     }

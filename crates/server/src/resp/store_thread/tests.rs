@@ -62,9 +62,9 @@ async fn panic_restarts_only_the_store() {
     let metrics = context.metrics.clone();
     let listener = CacheListener::bind(([127, 0, 0, 1], 0).into()).expect("a free port");
     let address = listener.address;
-    let (logins, _logins) = tokio::sync::mpsc::unbounded_channel();
+    let (accounts, _accounts) = tokio::sync::mpsc::unbounded_channel();
     let (migrations, _migrations) = tokio::sync::mpsc::unbounded_channel();
-    let requests = Requests { logins, migrations };
+    let requests = Requests { accounts, migrations };
     let store =
         StoreThread::start_with(listener, context, requests, None, broken_turn).expect("a thread");
     let talk = tokio::task::spawn_blocking(move || {
@@ -97,9 +97,9 @@ async fn unsaved_cluster_command_delays_only_its_client() {
     let context = StoreContext { clock, cluster, ..context(&server) };
     let listener = CacheListener::bind(([127, 0, 0, 1], 0).into()).expect("a free port");
     let address = listener.address;
-    let (logins, _logins) = tokio::sync::mpsc::unbounded_channel();
+    let (accounts, _accounts) = tokio::sync::mpsc::unbounded_channel();
     let (migrations, _migrations) = tokio::sync::mpsc::unbounded_channel();
-    let requests = Requests { logins, migrations };
+    let requests = Requests { accounts, migrations };
     let store = StoreThread::start(listener, context, requests, None).expect("a thread");
     let mailbox = store.mailbox.clone();
     let talk = tokio::task::spawn_blocking(move || {

@@ -1,5 +1,5 @@
-//! Connects a store to the accounts of its node: the node checks the passwords of Redis clients, and sends users and
-//! permissions to the store.
+//! Connects a store to the accounts of its node: the node checks the passwords of Redis clients, changes users for them, and
+//! sends users and permissions to the store.
 
 use super::{Mail, Mailbox};
 use crate::{clock::Clock, phase::Phase, waker};
@@ -11,8 +11,8 @@ use tokio::{
     task::JoinSet,
 };
 
-/// Time for the node to check one password.
-const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for the node to answer one request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Gives a store access to the accounts of its node.
 #[derive(Clone)]
@@ -40,14 +40,14 @@ impl Accounts {
         mut requests: UnboundedReceiver<AccountRequest>,
         mut phase: watch::Receiver<Phase>,
     ) {
-        let mut logins = JoinSet::new();
-        logins.spawn(self.clone().watch_access());
+        let mut tasks = JoinSet::new();
+        tasks.spawn(self.clone().watch_access());
         loop {
             tokio::select! {
                 biased;
                 () = Phase::Stopped.reached(&mut phase) => return,
-                Some(_) = logins.join_next() => {}
-                Some(request) = requests.recv() => drop(logins.spawn(self.clone().check(request))),
+                Some(_) = tasks.join_next() => {}
+                Some(request) = requests.recv() => drop(tasks.spawn(self.clone().pass(request))),
             }
         }
     }
@@ -62,18 +62,18 @@ impl Accounts {
         }
     }
 
-    /// Checks a password. Each check has its own connection to the node, which counts failed logins by the address of
-    /// the client.
-    async fn check(self, request: AccountRequest) {
+    /// Passes a request to the node, and its reply to the store. Each request has its own connection to the node, because
+    /// the node counts failed logins by the address of the client.
+    async fn pass(self, request: AccountRequest) {
         let client = request.client;
         let mut mail = self.open(request.address.parse().unwrap_or(self.address));
-        mail.deliver(Arrival::CacheLogin(request));
+        mail.deliver(Arrival::CacheAccount(request));
         let failed =
-            |reason: &str| StoreMail::Login(client, AccountReply::Unavailable(reason.to_owned()));
-        let reply = match tokio::time::timeout(LOGIN_TIMEOUT, mail.next()).await {
+            |reason: &str| StoreMail::Account(client, AccountReply::Failed(reason.to_owned()));
+        let reply = match tokio::time::timeout(REQUEST_TIMEOUT, mail.next()).await {
             Ok(Some(Sending::Store(reply))) => reply,
-            Ok(_) => failed("the node is stopping"),
-            Err(_) => failed("the node did not answer in time"),
+            Ok(_) => failed("the node is stopping, so the outcome is unknown"),
+            Err(_) => failed("the node did not answer in time, so the outcome is unknown"),
         };
         self.mailbox.send(Mail::Node(reply));
     }
@@ -114,6 +114,6 @@ impl NodeConnection {
 
 impl Drop for NodeConnection {
     fn drop(&mut self) {
-        self.host.close(self.clock.now(), self.id, "login of a cache client ended");
+        self.host.close(self.clock.now(), self.id, "request of a cache client ended");
     }
 }

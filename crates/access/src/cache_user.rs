@@ -1,0 +1,99 @@
+//! Users that Redis clients manage with `ACL SETUSER`.
+//!
+//! Such a user is an ordinary user with a single role, `cache:NAME`. This role has a single permission, `cache-acl/RULES`.
+//! The access plane stores the rules as text; only the cache interprets them.
+
+use crate::{
+    Outcome, PERMISSIONS_MAX, Permission, USERS_MAX, User, View,
+    apply::{Decision, check_limit},
+    edit::Edit,
+};
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeSet, fmt, sync::Arc};
+
+/// Prefix of the resource of a permission that contains ACL rules.
+pub(crate) const RULES_PREFIX: &str = "cache-acl/";
+
+/// Hash of a user who has no password and cannot log in. Salt and digest are all zeros, and no known password has this digest.
+pub const NO_PASSWORD: &str = "$2b$10$.....................................................";
+
+/// Password and ACL rules of a user. `Debug` does not print the hash.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CacheUser {
+    /// Bcrypt hash, or [`NO_PASSWORD`].
+    pub password_hash: Arc<str>,
+    /// Rules such as `~app:* +@read`. Empty if the user has no permission yet.
+    pub rules: Arc<str>,
+}
+
+impl fmt::Debug for CacheUser {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("CacheUser").field("rules", &self.rules).finish_non_exhaustive()
+    }
+}
+
+impl CacheUser {
+    pub(crate) fn permission(&self) -> Permission {
+        Permission { resource: format!("{RULES_PREFIX}{}", self.rules).into(), action: "rw".into() }
+    }
+}
+
+/// Name of the role that holds the ACL rules of a user.
+pub(crate) fn role_of(user: &str) -> Arc<str> {
+    format!("cache:{user}").into()
+}
+
+impl View {
+    /// Returns the password hash and the ACL rules of a user, or `None` if the user does not exist.
+    ///
+    /// # Errors
+    /// The name of a role that gives the user further permissions. `ACL` commands must not change such a user, because the
+    /// rules would not describe all its rights.
+    pub fn cache_user(&self, name: &str) -> Result<Option<CacheUser>, &Arc<str>> {
+        let Some(User { password_hash }) = self.users.get(name) else { return Ok(None) };
+        let mut rules = "";
+        for role in self.roles.get(name).into_iter().flatten() {
+            if *role != role_of(name) {
+                return Err(role);
+            }
+            for permission in self.permissions.get(role).into_iter().flatten() {
+                rules = permission.resource.strip_prefix(RULES_PREFIX).ok_or(role)?;
+            }
+        }
+        Ok(Some(CacheUser { password_hash: password_hash.clone(), rules: rules.into() }))
+    }
+}
+
+/// Decides `Change::ReplaceCacheUser`.
+pub(crate) fn replace(
+    view: &View,
+    name: &Arc<str>,
+    before: Option<&CacheUser>,
+    after: Option<&CacheUser>,
+) -> Decision {
+    if view.cache_user(name) != Ok(before.cloned()) {
+        return Err(Outcome::Conflict);
+    }
+    if before == after {
+        return Ok(Vec::new());
+    }
+    // The role can have permissions although the user does not exist, because `RemoveUser` keeps them.
+    let role = role_of(name);
+    let former = view.permissions.get(&role).into_iter().flatten();
+    let mut edits: Vec<Edit> = former.map(|it| Edit::Forbid(role.clone(), it.clone())).collect();
+    let Some(after) = after else {
+        edits.extend([Edit::Revoke { user: name.clone(), role }, Edit::DropUser(name.clone())]);
+        return Ok(edits);
+    };
+    if before.is_none() {
+        check_limit(view.users.len(), "users", USERS_MAX)?;
+    }
+    let permissions: usize = view.permissions.values().map(BTreeSet::len).sum();
+    check_limit(permissions - edits.len(), "permissions", PERMISSIONS_MAX)?;
+    edits.extend([
+        Edit::PutUser(name.clone(), User { password_hash: after.password_hash.clone() }),
+        Edit::Grant { user: name.clone(), role: role.clone() },
+        Edit::Permit(role, after.permission()),
+    ]);
+    Ok(edits)
+}

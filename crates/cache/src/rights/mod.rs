@@ -1,0 +1,82 @@
+//! Rights of a user to commands, keys and channels, modelled on the access control lists (ACL) of Redis 7.0.
+
+mod commands;
+mod selector;
+#[cfg(test)]
+mod tests;
+
+pub use selector::{RuleError, Selector};
+
+use crate::{
+    arguments::Arguments,
+    client::Use,
+    command::{self, Command},
+    error::CommandError,
+};
+use std::sync::Arc;
+
+/// Rights of a user. The default allows only the commands that need no login, such as `AUTH`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Rights {
+    /// Whether the user may run every command on every key.
+    pub is_administrator: bool,
+    /// A call is allowed if one selector allows both its command and all its keys or channels.
+    pub selectors: Vec<Selector>,
+}
+
+impl From<Selector> for Rights {
+    fn from(selector: Selector) -> Self {
+        Self { is_administrator: false, selectors: vec![selector] }
+    }
+}
+
+impl Rights {
+    /// Returns the rights of an administrator. Clients have them if no login is required.
+    #[must_use]
+    pub fn all() -> Arc<Self> {
+        Arc::new(Self { is_administrator: true, selectors: Vec::new() })
+    }
+
+    /// Whether these rights contain every permission of `other`.
+    #[must_use]
+    pub fn include(&self, other: &Self) -> bool {
+        let is_included = |theirs| self.selectors.iter().any(|ours| ours.includes(theirs));
+        self.is_administrator || !other.is_administrator && other.selectors.iter().all(is_included)
+    }
+
+    /// Checks whether the user may run a command with its keys or channels.
+    ///
+    /// # Errors
+    /// `NOPERM` with the command, key or channel that the user may not use.
+    pub fn check(&self, command: &Command, args: Arguments<'_>) -> Result<(), CommandError> {
+        if self.is_administrator {
+            return Ok(());
+        }
+        let mut denial = None;
+        for selector in self.selectors.iter().filter(|it| it.allows_command(command)) {
+            match selector.check_arguments(command, args) {
+                Ok(()) => return Ok(()),
+                Err(error) => denial = Some(error),
+            }
+        }
+        if command.flags.contains(&"no_auth") {
+            return Ok(());
+        }
+        Err(denial.unwrap_or_else(|| CommandError::no_command_right(command.name)))
+    }
+
+    /// Whether the user has this access to a key, with at least one command.
+    #[must_use]
+    pub fn allow(&self, key: &[u8], needed: Use) -> bool {
+        self.is_administrator || self.selectors.iter().any(|it| it.allows_key(key, needed))
+    }
+
+    /// Whether the user may read all keys with the command that has this name.
+    #[must_use]
+    pub fn allow_reading_all_keys(&self, command: &[u8]) -> bool {
+        let allows = |command| {
+            self.selectors.iter().any(|it| it.allows_command(command) && it.reads_all_keys())
+        };
+        self.is_administrator || command::find(command).is_some_and(allows)
+    }
+}

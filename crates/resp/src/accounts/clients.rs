@@ -1,0 +1,102 @@
+//! Passes the node's replies and its changes of users to the connections of a store.
+
+use super::{AccountReply, AccountRequest, DEFAULT_USER, STARTING, is_disabled};
+use crate::{
+    Clients, commands,
+    server::Server,
+    session::{Replies, Session, Waits},
+};
+use cache::{ClientId, Reply, Rights};
+use std::{collections::BTreeMap, mem, sync::Arc};
+
+const WRONG_PASSWORD: &str = "WRONGPASS invalid username-password pair or user is disabled.";
+
+impl Clients {
+    /// Takes the next request that the caller must send to the node.
+    pub fn take_account_request(&mut self) -> Option<AccountRequest> {
+        self.server.account_requests.pop_front()
+    }
+
+    /// Handles the reply to an [`AccountRequest`], and continues with the client's next commands.
+    pub fn end_account_request(&mut self, client: ClientId, reply: AccountReply) {
+        if let AccountReply::Changed { view, .. } = &reply {
+            self.set_access(view.clone());
+        }
+        self.step(client, |session, server, scratch, output| {
+            let start = output.len();
+            session.end_account_request(reply, server, output);
+            if session.replies == Replies::Off {
+                output.truncate(start);
+            }
+            session.receive(&[], server, scratch, output);
+        });
+        self.deliver();
+    }
+
+    /// Applies new users and permissions. Closes all connections of users who were removed or disabled.
+    ///
+    /// If a user loses a permission, also closes that user's replica connections, subscribers and clients blocked on a key.
+    /// They receive data without sending commands, and rights are checked only when a command runs.
+    pub fn set_access(&mut self, view: Arc<access::View>) {
+        // Views arrive from two sessions on the node, so an older view can arrive after a newer one.
+        if self.server.access.as_ref().is_some_and(|known| known.revision > view.revision) {
+            return;
+        }
+        self.server.access = Some(view);
+        let mut known: BTreeMap<Arc<str>, Option<Arc<Rights>>> = BTreeMap::new();
+        let mut sessions = mem::take(&mut self.server.sessions);
+        for session in sessions.values_mut().flatten() {
+            let Some(user) = &session.user else { continue };
+            // If no login is required, clients start as the default user and keep all rights.
+            if !self.server.facts.login && &**user == DEFAULT_USER {
+                continue;
+            }
+            let rights = known.entry(user.clone()).or_insert_with(|| self.server.rights(user));
+            let receives_data = session.is_replica
+                || session.waits == Some(Waits::Key)
+                || !session.subscriptions.is_empty();
+            match rights.as_ref().filter(|it| !receives_data || it.include(&session.caller.rights))
+            {
+                Some(rights) => session.caller.rights = rights.clone(),
+                None => {
+                    session.close();
+                    self.server.killed.push(session.caller.client);
+                }
+            }
+        }
+        self.server.sessions = sessions;
+        self.deliver();
+    }
+}
+
+impl Session {
+    /// Writes the reply to the command that has waited for the node.
+    fn end_account_request(&mut self, answer: AccountReply, server: &Server, output: &mut Vec<u8>) {
+        let waits = self.waits.take();
+        let mut reply = Reply::new(output, self.protocol());
+        match (answer, waits) {
+            (AccountReply::Right(user), waits) => {
+                if server.access.as_ref().is_some_and(|view| is_disabled(view, &user)) {
+                    return reply.error(&WRONG_PASSWORD);
+                }
+                self.caller.rights = server.rights(&user).unwrap_or_default();
+                self.user = Some(user);
+                if waits == Some(Waits::Hello) {
+                    commands::hello::show_server(self.caller.client, server, &mut reply);
+                } else {
+                    reply.ok();
+                }
+            }
+            (AccountReply::Wrong, _) => reply.error(&WRONG_PASSWORD),
+            (AccountReply::Changed { users, .. }, Some(Waits::RemoveUsers)) => {
+                reply.integer(users as i64)
+            }
+            (AccountReply::Changed { .. }, _) => reply.ok(),
+            (AccountReply::Starting, _) => reply.error(&STARTING),
+            (AccountReply::Failed(reason), Some(Waits::Auth | Waits::Hello)) => {
+                reply.error(&format_args!("ERR the password cannot be checked: {reason}"));
+            }
+            (AccountReply::Failed(reason), _) => reply.error(&format_args!("ERR {reason}")),
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! Users that Redis clients manage with `ACL`, and attempts to gain rights with these commands.
+
+use crate::{
+    cache::{ask, log_in, settings},
+    raw_client::{connect, read_to_end},
+    setup::Target,
+};
+use tokio::net::TcpStream;
+
+/// Sends each command, and checks the beginning of its reply. For a bulk string, checks its content.
+async fn expect(socket: &mut TcpStream, steps: &[(&str, &str)]) {
+    for (command, expected) in steps {
+        let mut reply = ask(socket, command).await;
+        if reply.starts_with('$') && reply != "$-1" {
+            reply = ask(socket, "").await;
+        }
+        assert!(reply.starts_with(expected), "{command}: {reply}");
+    }
+}
+
+/// Starts a node, and returns it with a connection of the administrator and a connection without a login.
+async fn start() -> (Target, TcpStream, TcpStream) {
+    let target = Target::with_settings(settings()).await;
+    let administrator = log_in(&target).await;
+    let other = connect(target.running.redis().expect("open")).await;
+    (target, administrator, other)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn acl_rules_apply_to_commands_scripts_and_transactions() {
+    let (target, mut administrator, mut bob) = start().await;
+    let create = "acl setuser bob on >password1 ~x* +@scripting +@transaction +set +acl|whoami";
+    expect(&mut administrator, &[(create, "+OK")]).await;
+    let steps = [
+        ("auth bob password1", "+OK"),
+        ("acl whoami", "bob"),
+        ("set x 1", "+OK"),
+        ("set y 1", "-NOPERM No permissions to access keys"),
+        ("get x", "-NOPERM this user has no permissions to run the 'get' command"),
+        ("eval \"return redis.pcall('get', 'x')\" 0", "-NOPERM"),
+        ("multi", "+OK"),
+        ("set x 2", "+QUEUED"),
+        ("del x", "-NOPERM"),
+        ("exec", "-EXECABORT"),
+    ];
+    expect(&mut bob, &steps).await;
+    expect(&mut administrator, &[("acl setuser bob +get -set", "+OK")]).await;
+    expect(&mut bob, &[("get x", "1"), ("set x 3", "-NOPERM")]).await;
+    let steps = [
+        ("acl dryrun bob get x", "+OK"),
+        ("acl dryrun bob get y", "No permissions to access keys"),
+        ("acl list", "*2"),
+        ("", "user bob on ~x* -@all +@scripting +@transaction +acl|whoami +get -set"),
+        ("", "user nacos on ~* &* +@all"),
+        ("acl deluser bob nobody bob", ":1"),
+        ("acl getuser bob", "$-1"),
+    ];
+    expect(&mut administrator, &steps).await;
+    assert_eq!(read_to_end(&mut bob).await, b"");
+    target.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn acl_user_needs_on_and_its_only_password() {
+    let (target, mut administrator, mut bob) = start().await;
+    for (rules, reply, password, login) in [
+        ("", "+OK", "\"\"", "-WRONGPASS"),
+        (">password1", "+OK", "password1", "-WRONGPASS"),
+        ("on >short", "-ERR a password of 5 characters is too short", "password1", "-WRONGPASS"),
+        (
+            "on +nonsense",
+            "-ERR Error in ACL SETUSER modifier '+nonsense'",
+            "password1",
+            "-WRONGPASS",
+        ),
+        ("on nopass", "-ERR `nopass` is not supported", "anything", "-WRONGPASS"),
+        ("on >password1", "+OK", "password1", "+OK"),
+        (">password2", "-ERR the user has another password", "password2", "-WRONGPASS"),
+        ("resetpass >password2", "+OK", "password1", "-WRONGPASS"),
+        ("", "+OK", "password2", "+OK"),
+        (">password3 resetpass", "+OK", "password2", "-WRONGPASS"),
+    ] {
+        expect(&mut administrator, &[(&format!("acl setuser bob {rules}"), reply)]).await;
+        expect(&mut bob, &[(&format!("auth bob {password}"), login)]).await;
+    }
+    expect(&mut administrator, &[("acl setuser bob off", "+OK")]).await;
+    assert_eq!(read_to_end(&mut bob).await, b"");
+    target.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn acl_cannot_take_over_or_reveal_accounts() {
+    let (target, mut administrator, mut root) = start().await;
+    let has_role = "-ERR user nacos has permissions from the role ROLE_ADMIN";
+    let steps = [
+        ("config set slowlog-log-slower-than 0", "+OK"),
+        ("acl setuser root on >password1 ~* &* +@all", "+OK"),
+        ("acl setuser nacos resetpass >password1", has_role),
+        ("acl deluser root nacos", has_role),
+        ("acl setuser ../a on", "-ERR user name"),
+        ("multi", "+OK"),
+        ("acl setuser ann on", "+QUEUED"),
+        ("exec", "*1"),
+        ("", "-ERR logins and changes of users are not available in transactions"),
+    ];
+    expect(&mut administrator, &steps).await;
+    let denied = "-NOPERM only a user with the role ROLE_ADMIN";
+    let steps = [
+        ("acl setuser ann on", "-NOAUTH"),
+        ("auth root password1", "+OK"),
+        ("flushall", "+OK"),
+        ("acl setuser ann on", denied),
+        ("acl deluser root", denied),
+        ("acl list", denied),
+        ("acl getuser nacos", denied),
+    ];
+    expect(&mut root, &steps).await;
+    let first_line = ask(&mut root, "slowlog get -1\r\nquit").await;
+    let log = first_line + &String::from_utf8_lossy(&read_to_end(&mut root).await);
+    assert!(log.contains("flushall") && !log.contains("password1"), "{log}");
+    target.running.stop().await;
+}
+
+/// Each change reads the rules and writes them back, so a change that ignored conflicts would lose another one.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn concurrent_acl_changes_are_all_kept() {
+    let (target, mut administrator, _) = start().await;
+    let mut changes = tokio::task::JoinSet::new();
+    let mut sockets = Vec::new();
+    for _ in 0..8 {
+        sockets.push(log_in(&target).await);
+    }
+    for (number, mut socket) in sockets.into_iter().enumerate() {
+        let command = format!("acl setuser bob on +get ~key{number}");
+        changes.spawn(async move { expect(&mut socket, &[(&command, "+OK")]).await });
+    }
+    changes.join_all().await;
+    for number in 0..8 {
+        expect(&mut administrator, &[(&format!("acl dryrun bob get key{number}"), "+OK")]).await;
+    }
+    target.running.stop().await;
+}

@@ -1,7 +1,6 @@
 //! Runs several requests at the same time.
 
-use std::future::Future;
-use tokio::task::JoinSet;
+use std::{future::poll_fn, pin::Pin, task::Poll};
 
 /// Maximum number of requests at the same time. More would slow down the applications that use the source.
 const REQUESTS_MAX: usize = 8;
@@ -11,29 +10,37 @@ const REQUESTS_MAX: usize = 8;
 ///
 /// # Errors
 /// The first error of `work`.
-pub async fn in_parallel<T, R, E, F>(
+pub async fn in_parallel<T, R, E, F: Future<Output = Result<R, E>>>(
     items: impl IntoIterator<Item = T>,
     work: impl Fn(T) -> F,
     mut progress: impl FnMut(usize),
-) -> Result<Vec<R>, E>
-where
-    F: Future<Output = Result<R, E>> + Send + 'static,
-    R: Send + 'static,
-    E: Send + 'static,
-{
+) -> Result<Vec<R>, E> {
     let mut items = items.into_iter();
-    let (mut running, mut results) = (JoinSet::new(), Vec::new());
+    let (mut running, mut results) = (Vec::new(), Vec::new());
     loop {
         while running.len() < REQUESTS_MAX
             && let Some(item) = items.next()
         {
-            running.spawn(work(item));
+            running.push(Box::pin(work(item)));
         }
-        match running.join_next().await {
-            Some(Ok(result)) => results.push(result?),
-            Some(Err(panic)) => std::panic::resume_unwind(panic.into_panic()),
-            None => return Ok(results),
+        if running.is_empty() {
+            return Ok(results);
         }
+        results.push(take_finished(&mut running).await?);
         progress(results.len());
     }
+}
+
+/// Waits until one of the futures has finished, removes it, and returns its output.
+async fn take_finished<F: Future>(running: &mut Vec<Pin<Box<F>>>) -> F::Output {
+    poll_fn(|context| {
+        for number in 0..running.len() {
+            if let Poll::Ready(output) = running[number].as_mut().poll(context) {
+                running.remove(number);
+                return Poll::Ready(output);
+            }
+        }
+        Poll::Pending
+    })
+    .await
 }

@@ -1,6 +1,8 @@
 //! Health checks of persistent instances, by TCP connection or HTTP request.
 
-use crate::{clock::Clock, phase::Phase, settings::cluster::format_address, waker};
+use crate::{
+    clock::Clock, phase::Phase, settings::cluster::format_address, spawn::spawn_in, waker,
+};
 use bytes::Bytes;
 use host::{Check, Checker, Host};
 use http::{HeaderName, HeaderValue, Request, header};
@@ -18,7 +20,7 @@ pub(crate) async fn run(host: Arc<Host>, clock: Clock, mut phase: watch::Receive
     loop {
         for check in host.take_checks() {
             let host = host.clone();
-            checks.spawn(async move {
+            spawn_in(&mut checks, async move {
                 let healthy = is_healthy(&check).await;
                 host.checked(clock.now(), check.id, healthy);
             });

@@ -33,6 +33,7 @@ mod phase;
 mod resp;
 mod server;
 mod settings;
+mod spawn;
 mod threads;
 mod tls;
 mod udp;

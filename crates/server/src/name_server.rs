@@ -3,6 +3,7 @@
 use crate::{
     accept::{ACCEPT_BACKOFF, ConnectionPermits},
     phase::Phase,
+    spawn::spawn_in,
 };
 use base::Rng;
 use dns::{QUERY_BYTES_MAX, Transport, Zone};
@@ -90,7 +91,7 @@ impl NameServer {
             match permits.acquire(from.ip()) {
                 Ok(permit) => {
                     let serving = serve_stream(socket, self.zone.clone(), host.clone(), rng.fork());
-                    connections.spawn(async move {
+                    spawn_in(&mut connections, async move {
                         serving.await;
                         drop(permit);
                     });

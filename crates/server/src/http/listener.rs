@@ -4,6 +4,7 @@ use super::connection::{self, SharedState};
 use crate::{
     accept::{ACCEPT_BACKOFF, ConnectionPermits, FailureLog},
     phase::Phase,
+    spawn::spawn_in,
 };
 use base::Limit;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
@@ -85,7 +86,7 @@ impl HttpListener {
                     Ok((socket, from)) => match permits.acquire(from.ip()) {
                         Ok(permit) => {
                             let serving = connection::serve(self.shared_state(&shared), socket);
-                            connections.spawn(async move {
+                            spawn_in(&mut connections, async move {
                                 serving.await;
                                 drop(permit);
                             });

@@ -1,7 +1,7 @@
 //! Request bodies, with limits of their size, duration and number.
 
 use super::activity::Activity;
-use crate::settings::limits::Limits;
+use crate::{settings::limits::Limits, spawn::spawn};
 use base::Limit;
 use bytes::{Bytes, BytesMut};
 use host::Host;
@@ -195,7 +195,7 @@ impl RequestBody {
     /// reset and may lose the response.
     pub(crate) fn linger(mut self) {
         self.release();
-        tokio::spawn(async move {
+        spawn(async move {
             let timeout = self.usage.limits.linger_timeout;
             let rest = async { while let Some(Ok(_)) = self.incoming.frame().await {} };
             // The result is irrelevant, because nothing waits for it.

@@ -6,7 +6,7 @@ use super::{
     introduction::{self, Refusal, Reply},
     proof, socket,
 };
-use crate::{phase::Phase, waker};
+use crate::{phase::Phase, spawn::spawn_in, waker};
 use bytes::Bytes;
 use cluster::{Address, Introduction, LinkRefusal, Secret};
 use host::{Dial, KeyName, Lane, LinkId};
@@ -47,7 +47,7 @@ pub(crate) async fn run(
         for dial in peers.host.take_dials() {
             let (close_sender, close) = oneshot::channel();
             close_senders.insert(dial.link, close_sender);
-            tasks.spawn(link(peers.clone(), dial, close).in_current_span());
+            spawn_in(&mut tasks, link(peers.clone(), dial, close).in_current_span());
         }
         for link in peers.host.take_hangups() {
             close_senders.remove(&link);
@@ -148,7 +148,7 @@ async fn serve(peers: &PeerContext, dial: &Dial, was_open: &mut bool) -> PeerErr
     }
     let mut lanes = JoinSet::new();
     for (lane, stream) in [(Lane::Urgent, urgent.stream), (Lane::Bulk, bulk.stream)] {
-        lanes.spawn(send_frames(peers.clone(), dial.link, lane, stream));
+        spawn_in(&mut lanes, send_frames(peers.clone(), dial.link, lane, stream));
     }
     match lanes.join_next().await {
         Some(Ok(error)) => error,

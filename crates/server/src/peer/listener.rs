@@ -9,6 +9,7 @@ use super::{
 use crate::{
     accept::{ACCEPT_BACKOFF, FailureLog},
     phase::Phase,
+    spawn::spawn_in,
     waker,
 };
 use cluster::{Introduction, LinkRefusal};
@@ -113,7 +114,7 @@ async fn accept(peers: PeerContext, socket: TcpListener, mut phase: watch::Recei
                 Ok((socket, from)) => {
                     let handshake = handshakes.begin(peers.handshakes_max);
                     let serving = serve(peers.clone(), socket, from, handshake);
-                    connections.spawn(serving.in_current_span());
+                    spawn_in(&mut connections, serving.in_current_span());
                 }
                 Err(error) => {
                     if let Some(count) = errors.record() {

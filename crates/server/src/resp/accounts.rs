@@ -2,7 +2,7 @@
 //! sends users and permissions to the store.
 
 use super::{Mail, Mailbox};
-use crate::{clock::Clock, phase::Phase, waker};
+use crate::{clock::Clock, phase::Phase, spawn::spawn_in, waker};
 use host::{Arrival, Host, Sending, StoreMail, TransportId};
 use resp::{AccountReply, AccountRequest};
 use std::{net::SocketAddr, sync::Arc, time::Duration};
@@ -41,13 +41,13 @@ impl Accounts {
         mut phase: watch::Receiver<Phase>,
     ) {
         let mut tasks = JoinSet::new();
-        tasks.spawn(self.clone().watch_access());
+        spawn_in(&mut tasks, self.clone().watch_access());
         loop {
             tokio::select! {
                 biased;
                 () = Phase::Stopped.reached(&mut phase) => return,
                 Some(_) = tasks.join_next() => {}
-                Some(request) = requests.recv() => drop(tasks.spawn(self.clone().pass(request))),
+                Some(request) = requests.recv() => drop(spawn_in(&mut tasks, self.clone().pass(request))),
             }
         }
     }

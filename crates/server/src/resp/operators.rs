@@ -1,7 +1,7 @@
 //! Passes requests of operators to the stores of the node, and their replies back.
 
 use super::{Mail, Mailbox};
-use crate::{clock::Clock, phase::Phase, waker};
+use crate::{clock::Clock, phase::Phase, spawn::spawn, waker};
 use edge::{CacheReply, CacheRequest};
 use host::{CacheCall, Host};
 use std::{sync::Arc, time::Duration};
@@ -31,7 +31,7 @@ pub(crate) fn pass_operator_requests(
             }
             for call in host.take_cache_calls() {
                 let replies = send(&stores, &call.request);
-                tokio::spawn(answer(host.clone(), clock, call, replies));
+                spawn(answer(host.clone(), clock, call, replies));
             }
         }
     }

@@ -5,7 +5,7 @@ use super::{
     CacheListener, Mail, Mailbox, StoreContext, StoreSettings, StoreThread, accounts,
     bus::PreparedBus, migrations, store_thread::Requests,
 };
-use crate::{BusSettings, phase::Phase, waker};
+use crate::{BusSettings, phase::Phase, spawn::spawn_in, waker};
 use base::NodeId;
 use std::{net::SocketAddr, time::Duration};
 use tokio::{
@@ -149,12 +149,12 @@ impl CacheTask {
         let thread = StoreThread::start(listener, context, requests, self.closing.take())?;
         let accounts = accounts::accounts(host, clock, self.address, thread.mailbox.clone());
         let mut tasks = JoinSet::new();
-        tasks.spawn(accounts.run(account_requests, phase.clone()));
+        spawn_in(&mut tasks, accounts.run(account_requests, phase.clone()));
         let mailbox = thread.mailbox.clone();
-        tasks.spawn(migrations::run(migration_requests, mailbox, phase.clone()));
+        spawn_in(&mut tasks, migrations::run(migration_requests, mailbox, phase.clone()));
         if let Some(bus) = bus {
             let task = bus.connect(clock, thread.mailbox.clone())?;
-            tasks.spawn(task.run(phase.clone()).in_current_span());
+            spawn_in(&mut tasks, task.run(phase.clone()).in_current_span());
         }
         Ok(RunningStore { thread, _tasks: tasks })
     }

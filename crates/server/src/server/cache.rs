@@ -10,6 +10,7 @@ use crate::{
         StoreSettings, pass_operator_requests,
     },
     settings::stores::StoreNumber,
+    spawn::spawn,
     tls::acceptor::ClientTls,
 };
 use resp::Facts;
@@ -55,13 +56,13 @@ impl RunningServer {
                 1 => self.span.clone(),
                 _ => tracing::error_span!(parent: &self.span, "store", store = %number),
             };
-            let task = tokio::spawn(task.run(phase.clone()).instrument(span));
+            let task = spawn(task.run(phase.clone()).instrument(span));
             self.stores.push(StoreHandle { address, state, task, metrics });
         }
         if !mailboxes.is_empty() {
             let task =
                 pass_operator_requests(self.host.clone(), self.clock, mailboxes, phase.clone());
-            self.tasks.push(tokio::spawn(task));
+            self.tasks.push(spawn(task));
         }
         settings_sender
     }

@@ -21,6 +21,7 @@ use crate::{
         listener::{self, PeerListener},
     },
     phase::Phase,
+    spawn::spawn,
     threads::Threads,
     tls::{acceptor::ClientTls, reload::run as follow_certificates},
     udp::Udp,
@@ -185,7 +186,7 @@ impl BoundServer {
         data.inspect(|data| span.in_scope(|| log::log_permissions(data, mode_before)));
         server.spawn_tasks(udp, data, &phase);
         let follow = follow_certificates(certificates.clone(), phase.clone());
-        server.tasks.push(tokio::spawn(follow.instrument(span.clone())));
+        server.tasks.push(spawn(follow.instrument(span.clone())));
         let peer_log = Arc::new(PeerLog::default());
         let peers = PeerContext::new(host.clone(), clock, tls, peer_log.clone(), &settings.limits);
         span.in_scope(|| server.spawn_peer_tasks(peers, peer, settings.listen.peer, &phase));
@@ -205,7 +206,7 @@ impl BoundServer {
         let reloader =
             Reloader { host, clock, rng, source, settings, shared, store_settings, certificates };
         let reloader = reloader.run(server.hangup.clone(), phase).instrument(span);
-        server.tasks.push(tokio::spawn(reloader));
+        server.tasks.push(spawn(reloader));
         Ok(server)
     }
 }
@@ -283,17 +284,17 @@ impl RunningServer {
         let host = || self.host.clone();
         let resets = data.map(|data| {
             let task = password_reset::run(data.to_owned(), host(), self.clock, phase.clone());
-            tokio::spawn(task.instrument(self.span.clone()))
+            spawn(task.instrument(self.span.clone()))
         });
         let notices = log::run_notices(host(), phase.clone()).instrument(self.span.clone());
         let denials = log::run_denials(host(), phase.clone()).instrument(self.span.clone());
-        let udp = udp.map(|udp| tokio::spawn(udp.run(host(), self.clock, phase.clone())));
+        let udp = udp.map(|udp| spawn(udp.run(host(), self.clock, phase.clone())));
         let tasks = [
-            tokio::spawn(run_timer(host(), self.clock, phase.clone())),
-            tokio::spawn(machine_load::run(host(), phase.clone())),
-            tokio::spawn(health_checks::run(host(), self.clock, phase.clone())),
-            tokio::spawn(notices),
-            tokio::spawn(denials),
+            spawn(run_timer(host(), self.clock, phase.clone())),
+            spawn(machine_load::run(host(), phase.clone())),
+            spawn(health_checks::run(host(), self.clock, phase.clone())),
+            spawn(notices),
+            spawn(denials),
         ];
         self.tasks.extend(tasks.into_iter().chain(udp).chain(resets));
     }
@@ -306,7 +307,7 @@ impl RunningServer {
     ) {
         let Some(server) = server else { return };
         let task = server.run(self.host.clone(), permits.clone(), self.rng.fork(), phase.clone());
-        self.tasks.push(tokio::spawn(task));
+        self.tasks.push(spawn(task));
     }
 
     /// Starts to accept clients. Returns the sender of the state for new connections.
@@ -319,11 +320,11 @@ impl RunningServer {
     ) -> watch::Sender<SharedState> {
         let counters = shared.request_counters.clone();
         let load = load_report::run(self.host.clone(), self.clock, counters, phase.clone());
-        self.tasks.push(tokio::spawn(load));
+        self.tasks.push(spawn(load));
         let (sender, shared) = watch::channel(shared);
         for listener in listeners {
             let task = listener.run(shared.clone(), permits.clone(), phase.clone());
-            self.listeners.push(tokio::spawn(task.instrument(self.span.clone())));
+            self.listeners.push(spawn(task.instrument(self.span.clone())));
         }
         sender
     }
@@ -347,10 +348,10 @@ impl RunningServer {
         });
         if let Some(listener) = listener {
             let task = listener::run(peers.clone(), listener, secret_known, phase.clone());
-            self.tasks.push(tokio::spawn(task.in_current_span()));
+            self.tasks.push(spawn(task.in_current_span()));
         }
         let task = links::run(peers, secret_sender, phase.clone());
-        self.tasks.push(tokio::spawn(task.in_current_span()));
+        self.tasks.push(spawn(task.in_current_span()));
     }
 
     #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Connections of the cluster bus. Each one has a task.
 
+use crate::spawn::spawn_in;
 use resp::ClusterBus;
 use slots::{FrameReader, LinkId, Message};
 use std::{collections::BTreeMap, io, net::SocketAddr, sync::Arc, time::Duration};
@@ -82,7 +83,7 @@ impl Links {
     ) {
         let (frames, receiver) = mpsc::unbounded_channel();
         let (events, bus) = (self.sender.clone(), self.bus.clone());
-        let task = self.tasks.spawn(async move {
+        let task = spawn_in(&mut self.tasks, async move {
             let served = async {
                 let socket = socket.await?;
                 socket.set_nodelay(true)?;

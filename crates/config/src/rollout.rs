@@ -18,8 +18,9 @@
 //!
 //! * All state is in the Raft log. A new leader restarts the timer of the current step, so a step may last longer than
 //!   requested, but never shorter.
-//! * Applying a command twice changes nothing, because `Continue` contains the number of its step and `Unhealthy` contains
-//!   the addresses of the instances. If a command is lost, the leader proposes it again after the next `Observed`.
+//! * Applying a command twice changes nothing, because each command names its target: `Continue` names a step, and
+//!   `Unhealthy` names instances.
+//! * If a command is lost, the leader proposes it again after the next `Observed`.
 //! * Until the leader has received the registry from its peers, it proposes nothing, and the rollout waits.
 //!
 //! # Guard

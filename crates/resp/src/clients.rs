@@ -326,8 +326,8 @@ impl Clients {
     pub fn resume(&mut self, client: ClientId) {
         if self.paused.remove(&client) {
             self.step(client, |session, server, scratch, output| {
-                // A partly received command can be completed and started during the pause. The connection may then wait for that
-                // command. So only the wait for output is cleared here.
+                // Clears only `Waits::Output`. The connection can have another reason to wait by now, for example a `BLPOP`
+                // whose last bytes arrived during the pause.
                 if session.waits == Some(Waits::Output) {
                     session.waits = None;
                 }
@@ -360,8 +360,7 @@ impl Clients {
         self.replies.extend(clients.iter().map(|client| (*client, 0..0)));
     }
 
-    /// Runs the closure `step` on the session of `client`. The session is taken out of `server.sessions` for this call, so its
-    /// entry there is `None`.
+    /// Calls `step` with the session of `client`. During the call, the session's entry in `server.sessions` is `None`.
     pub(crate) fn step(
         &mut self,
         client: ClientId,
@@ -409,8 +408,8 @@ impl Clients {
         }
         while let Some((client, reply)) = self.server.store.take_reply() {
             self.step(client, |session, server, scratch, output| {
-                // A blocking command such as `BLPOP` can write. So the client is recorded as a writer, and receives the reply
-                // only if the write lease is still valid.
+                // A blocking command such as `BLPOP` can change keys. Its reply therefore needs a valid write lease, like the
+                // reply to any write.
                 if let Some(member) = &mut server.cluster
                     && member.view.map.has_slots()
                     && !reply.starts_with(b"-")
@@ -577,7 +576,8 @@ mod tests {
         assert_eq!((hot.0, &*hot.1[0].key), (1, &b"a"[..]), "the first command is sampled");
     }
 
-    /// After a panic of the store, the node may still be checking a password for one of the store's old connections.
+    /// A password check for a connection of the old store can finish after the store has restarted. Its result must not log in
+    /// a new connection.
     #[test]
     fn late_login_does_not_reach_the_next_store() {
         let mut clients = clients(true);

@@ -11,7 +11,7 @@ const CODE_BYTES_MAX: usize = 32;
 pub(crate) struct ErrorCounts {
     pub total: u64,
     pub by_code: BTreeMap<String, u64>,
-    /// Latest error that the running script has received from a command. It is not counted yet. Empty if there is none.
+    /// The last error that a command has returned to the running script, or empty. This error has not been counted yet.
     script_error: Vec<u8>,
 }
 
@@ -24,8 +24,8 @@ impl ErrorCounts {
         }
     }
 
-    /// Keeps an error reply that a script has received from a command. Ignores other replies.
-    /// The error is counted later: when the script receives another error, or in `end_script`.
+    /// Remembers `reply` if it is an error that a command has returned to a script. The error is counted when the next error
+    /// arrives or the script ends.
     pub fn observe_script_call(&mut self, reply: &[u8]) {
         if reply.first() == Some(&b'-') {
             let earlier = std::mem::replace(&mut self.script_error, reply.to_vec());
@@ -33,8 +33,8 @@ impl ErrorCounts {
         }
     }
 
-    /// Counts `script_error` when a script ends, unless the script returns that same error as its `result`.
-    /// A returned error is already counted as the reply to the client.
+    /// Counts the last error that the script has received. If the script returns this error to the client, it is not counted
+    /// here, because `observe` counts the reply.
     pub fn end_script(&mut self, result: &[u8]) {
         let error = std::mem::take(&mut self.script_error);
         if !result.starts_with(error.trim_ascii_end()) {

@@ -15,9 +15,8 @@ use cache::{
 /// requests can be prefetched into the CPU cache together.
 const BATCH_MAX: usize = 32;
 
-/// Maximum bytes of requests that one client may run in a turn. The same limit applies to the bytes of its replies.
-/// When either limit is exceeded, the client's next commands wait until its replies are sent.
-/// So a long pipeline needs little memory and does not delay other clients.
+/// Maximum size of one client's requests in a turn, and of its replies, in bytes. Above this limit, the client's next commands
+/// wait until its replies are sent. This keeps a long pipeline from using much memory or delaying other clients.
 const TURN_BYTES: usize = 1024 * 1024;
 
 /// Maximum size of the input that is buffered for a client while one of its commands is blocked. A client that sends more
@@ -114,7 +113,7 @@ impl Session {
             Ok(Parsed::Request(end)) => {
                 let args = Arguments::new(&bytes, &spans);
                 if self.must_wait(server) || self.begins_pause(args, server) {
-                    // Holds the request back without checking `HELD_BYTES_MAX`, because a single request may exceed that limit.
+                    // `HELD_BYTES_MAX` does not apply here, because a single valid request can be larger than that limit.
                     self.unhandled = Some(Box::new(Unhandled::Held { bytes, handled: 0 }));
                     return;
                 }
@@ -137,8 +136,8 @@ impl Session {
         if handled == bytes.len() {
             return;
         }
-        // Drops the handled bytes only if they are more than half of the buffer, because dropping them copies the rest.
-        // This rule keeps the total cost of copying proportional to the size of the input.
+        // Removing the handled bytes copies the remaining bytes. To keep the total cost linear, they are removed only when
+        // they fill more than half of the buffer.
         if handled > bytes.len() / 2 {
             bytes = bytes[handled..].to_vec();
             handled = 0;
@@ -151,8 +150,8 @@ impl Session {
         self.unhandled = Some(Box::new(Unhandled::Held { bytes, handled }));
     }
 
-    /// Runs the requests in `input` until the connection must wait. If `input` ends with an incomplete request, saves
-    /// that request in `self.unhandled`. Returns the number of consumed bytes, including the saved ones.
+    /// Runs the requests in `input` until the connection must wait. An incomplete request at the end is saved in
+    /// `self.unhandled`. Returns the number of bytes that were run or saved.
     fn serve(
         &mut self,
         input: &[u8],
@@ -277,8 +276,8 @@ fn parse_batch(
             Err(error) => return (used, End::Invalid(error)),
         }
         if limits == RequestLimits::ANONYMOUS {
-            // If the client has not logged in, the batch ends after one request. That request may be a login, which
-            // raises the size limits for the next request.
+            // Before a login, a batch has only one request. The size limits of the next request depend on whether this request
+            // logs the client in.
             return (used, End::Full);
         }
     }

@@ -108,8 +108,8 @@ mod tests {
     use crate::Facts;
     use base::{Now, Rng};
 
-    /// A pause must also block the writes of operators. `MIGRATE` pauses writes, copies the key and then deletes it, so
-    /// a write between the copy and the deletion would be lost.
+    /// `MIGRATE` copies a key and then deletes it, so a write in between would be lost. It therefore pauses all writes,
+    /// including those of operators.
     #[test]
     fn operator_cannot_write_during_pause() {
         let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), Facts::default());

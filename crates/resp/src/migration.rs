@@ -219,8 +219,8 @@ impl Clients {
             for (key, _) in keys.iter().zip(confirmed).filter(|(_, reply)| reply.is_ok()) {
                 self.server.run_internally(&[b"unlink", key]);
             }
-            // `serve_waiting` also marks the deletions as complete. Only complete changes go to the append-only file and to
-            // the replicas, so this call is needed to send the deletions in this turn.
+            // `serve_waiting` also releases the deletions to the append-only file and the replicas. Without this call, they
+            // would be sent only in a later turn.
             self.server.store.serve_waiting();
         }
         self.server.set_pause(PauseSource::Migration, None);

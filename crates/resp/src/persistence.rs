@@ -54,8 +54,8 @@ pub struct FilesStatus {
 /// The most recently started save task of one `SaveRequest` type.
 #[derive(Clone, Copy, Debug, Default)]
 struct SaveTask {
-    /// Sequence number of the task, starting at 1. Tasks of the same `SaveRequest` type run one after another, and each type is
-    /// numbered separately. This task has ended when [`SaveStatus::ended`] reaches this number.
+    /// Sequence number of the task among the tasks of its type, starting at 1. The task has ended when [`SaveStatus::ended`]
+    /// reaches this number.
     number: u64,
     started: Instant,
     /// Value of `Store::changes` when the task began.

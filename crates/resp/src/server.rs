@@ -159,8 +159,8 @@ impl Server {
             || self.replication.guards.replicas_min > 0
     }
 
-    /// Checks whether a command can run in the current state of the store. Set `writes` if the command is `EXEC` and the
-    /// transaction contains a write.
+    /// Checks whether a command can run in the current state of the store. `writes` is true for an `EXEC` whose transaction
+    /// contains a write.
     pub fn check_state(&self, command: &Command, writes: bool) -> Result<(), CommandError> {
         let changes_role = ["replicaof", "slaveof"].contains(&command.name);
         if self.replication.link.is_some() {

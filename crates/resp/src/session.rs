@@ -371,8 +371,8 @@ impl Session {
         }
     }
 
-    /// Remembers the keys that a command has read, if the client uses `CLIENT TRACKING`.
-    /// For a script that has called a read command, all keys passed to `EVAL` are remembered.
+    /// Adds the keys that a command has read to the table of `CLIENT TRACKING`. If a script has read any key, all keys in the
+    /// arguments of its `EVAL` are added.
     fn remember_keys(&self, command: &Command, args: Arguments<'_>, server: &mut Server) {
         if !self.tracking.as_ref().is_some_and(|tracking| tracking.remembers_reads())
             || server.scripts.running.is_some()
@@ -450,7 +450,7 @@ impl Session {
                 server.replication.check_freshness()?;
             }
         }
-        // Inside a transaction, the memory limit is checked here. Otherwise, the store checks it when it runs the command.
+        // A transaction is checked against the memory limit here. For a single command, the store does this check.
         if let Some(transaction) = &self.transaction {
             let queued = transaction.commands.iter().map(|(command, _)| *command);
             let is_exec = command.name == "exec";

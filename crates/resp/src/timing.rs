@@ -159,8 +159,8 @@ impl Timing {
 
     #[cold]
     fn count_error(&mut self, command: &Command, arguments: usize, reply: &[u8]) {
-        // Redis counts a call as `rejected` if it fails the check of arity, rights or memory. `begin` has already added such a
-        // call to `calls`, so that is undone here.
+        // Redis counts a call with wrong arity, missing rights or too little memory as rejected. So this call moves from
+        // `calls` to `rejected`.
         let is_refused = reply.starts_with(b"-NOPERM") || reply.starts_with(b"-OOM");
         let statistics = &mut self.commands[command.number];
         if command.is_built() && (is_refused || !command.accepts(arguments)) {

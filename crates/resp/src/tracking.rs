@@ -42,8 +42,8 @@ pub(crate) struct TrackingOptions {
     /// Whether the client in `redirect` has disconnected.
     pub is_redirect_broken: bool,
     pub prefixes: BTreeSet<Box<[u8]>>,
-    /// Whether the client has sent `CLIENT CACHING`, which applies only to its next command.
-    /// In `OptIn` mode, the reads of that command are remembered. In `OptOut` mode, they are not.
+    /// Whether the client has sent `CLIENT CACHING` before its next command. This reverses the default for that command: its
+    /// reads are remembered in `OptIn` mode, and ignored in `OptOut` mode.
     pub has_exception: bool,
 }
 
@@ -73,8 +73,7 @@ pub(crate) struct Invalidation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Receiver {
     skips_own: bool,
-    /// Whether the client is in broadcast mode. If so, its entries in `Tracking::readers` are ignored.
-    /// Such entries can be left over from an earlier mode.
+    /// Whether the client is in broadcast mode. In this mode, old entries of the client in `Tracking::readers` are ignored.
     is_broadcast: bool,
 }
 
@@ -130,7 +129,8 @@ impl Tracking {
     pub fn disable(&mut self, client: ClientId, options: &TrackingOptions) {
         self.clients.remove(&client);
         if self.clients.is_empty() {
-            // Key changes are not recorded while no client uses tracking. So `readers` would become outdated.
+            // Clears `readers`, because key changes are not recorded while no client uses tracking, and the entries would
+            // become wrong.
             (self.readers, self.items) = (BTreeMap::new(), 0);
         }
         for prefix in &options.prefixes {
@@ -193,8 +193,8 @@ impl Tracking {
         }
     }
 
-    /// Creates invalidations for the clients in broadcast mode. Each client receives the changed keys that match its prefixes.
-    /// The keys of `changes` are the changed keys. A value is true if a command of `client` made the change.
+    /// Sends each client in broadcast mode the changed keys that match its prefixes. `changes` maps each changed key to
+    /// whether `client` has changed it.
     fn broadcast(&mut self, changes: &BTreeMap<Box<[u8]>, bool>, client: ClientId) {
         for (prefix, receivers) in &self.prefixes {
             let matching = || {

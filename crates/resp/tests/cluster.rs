@@ -49,8 +49,7 @@ impl Store {
 /// The two stores, and the connections between them.
 struct Cluster {
     stores: [Store; 2],
-    /// Maps one end of a connection to its other end. The key is a store index and the link id at that store.
-    /// The value is the link id at the other store.
+    /// Connections between the stores. Each entry maps a store index and a link id to the link id at the other store.
     links: BTreeMap<(usize, LinkId), LinkId>,
     now: Now,
 }

@@ -330,8 +330,7 @@ fn unsupported_command_stops_replication() {
     assert_eq!(pair.primary.info("sync_full"), "2");
 }
 
-/// The RDB file contains a valid key, and then a key of an unsupported type. The replica refuses the file.
-/// Clients must not see the valid key, although it was read first.
+/// The replica refuses an RDB file, because its second key has an unsupported type. Clients must not see the first key either.
 #[test]
 fn keys_of_refused_file_are_never_served() {
     let mut store = Store::new(1);

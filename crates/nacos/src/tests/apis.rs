@@ -283,7 +283,7 @@ fn each_route_refuses_users_outside_the_api_list() {
                 "anyone" => true,
                 "any user" => user != "nobody",
                 "administrator" => user == "root",
-                // `SAMPLE` changes the password of another user, so only the administrator is allowed.
+                // The test request (`SAMPLE`) does not name the caller's own account, so only the administrator may send it.
                 "oneself" => user == "root",
                 // These routes check the permission per item. A logged-in user who has no permission for any item gets an empty
                 // answer or a more specific error.

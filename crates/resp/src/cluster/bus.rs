@@ -16,10 +16,10 @@ use std::{
 /// Maximum total size of queued Pub/Sub messages. The limit applies separately to outgoing and to incoming messages.
 const PUBLISHED_BYTES_MAX: usize = 64 << 20;
 
-/// Slot map and write lease, which a store checks for each command with keys.
+/// The slot map and the write lease. A store checks both for each command that has keys.
 ///
-/// Each `ClusterView` has its own lease, and only the lease of the newest view is extended. So a store can never
-/// combine an old slot map with a new lease.
+/// Each view has its own lease. Only the lease of the newest view is extended, so a store with an outdated slot map soon loses
+/// the right to write.
 #[derive(Debug)]
 pub(crate) struct ClusterView {
     pub map: SlotMap,
@@ -65,7 +65,8 @@ impl ClusterView {
 
 struct State {
     bus: Bus,
-    /// Latest view published to the store. Its slot map can lag behind `bus` until [`ClusterBus::publish_slot_map`] runs.
+    /// The view that the store currently uses. [`ClusterBus::publish_slot_map`] replaces it after the slot map in `bus` has
+    /// changed.
     view: Arc<ClusterView>,
     /// Number of `CLUSTER` commands that have run on the bus.
     commands: u64,
@@ -85,8 +86,8 @@ pub struct PendingOutputs {
 /// The cluster bus of a store, shared by the store's thread and the bus task, which runs the connections to other stores.
 pub struct ClusterBus {
     state: Mutex<State>,
-    /// Number of `CLUSTER` commands whose bus outputs have been carried out. The commands are numbered from 1. The reply to a
-    /// command waits until this count reaches the command's number.
+    /// Number of `CLUSTER` commands that are complete, which means that the bus task has carried out their outputs. The store
+    /// replies to a command only when it is complete.
     carried_out: AtomicU64,
     /// Wakes the bus task.
     task: Waker,
@@ -146,8 +147,8 @@ impl ClusterBus {
         PendingOutputs { outputs, commands: state.commands }
     }
 
-    /// Records the number of `CLUSTER` commands whose outputs have been carried out so far. Returns true if this number has
-    /// grown; the store can then send the replies to these commands.
+    /// Records that the first `commands` `CLUSTER` commands are complete. Returns true if more commands are complete than
+    /// before, so that the store can send further replies.
     pub fn carried_out(&self, commands: u64) -> bool {
         self.carried_out.swap(commands, Ordering::AcqRel) < commands
     }
@@ -180,9 +181,8 @@ impl ClusterBus {
         self.state().view.clone()
     }
 
-    /// Runs a client's `CLUSTER` command, and returns its result and its sequence number. Later commands see its changes at once.
-    /// The reply to this command must wait until its bus outputs have been carried out, that is, until
-    /// [`Self::commands_carried_out`] reaches the sequence number.
+    /// Runs a client's `CLUSTER` command. Returns the result and the command's sequence number. The caller must hold back the
+    /// reply until [`Self::commands_carried_out`] has reached this number.
     pub(crate) fn run(
         &self,
         now: Now,
@@ -224,15 +224,14 @@ impl ClusterBus {
         self.received_bytes.fetch_sub(waiting_bytes(publication), Ordering::Relaxed);
     }
 
-    /// Changes the bus. Unlike [`Self::run`], this function returns no sequence number, so replies are sent without
-    /// waiting for the change to become durable.
+    /// Applies `change` to the bus. Use [`Self::run`] instead if a reply must wait until the change is durable.
     pub(crate) fn change(&self, change: impl FnOnce(&mut Bus)) {
         change(&mut self.state().bus);
         self.task.wake_by_ref();
     }
 
-    /// Saves the store's latest report, which the next [`Self::tick`] passes to the bus. If the store stops reporting, the
-    /// bus treats the store as hung.
+    /// Saves the store's latest report. The next [`Self::tick`] passes the report to the bus. The bus considers the store hung
+    /// if no reports arrive.
     pub(crate) fn report(&self, report: StoreReport) {
         self.state().report = Some(report);
     }

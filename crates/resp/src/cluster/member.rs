@@ -56,8 +56,8 @@ pub(crate) struct Member {
     pub last_command: u64,
     /// Clients that have run a `CLUSTER` command on the bus in this turn.
     commanders: Vec<ClientId>,
-    /// Deferred role change. It waits while the store loads its files or runs a script. `Some(Some(address))` makes the store a
-    /// replica of `address`. `Some(None)` makes it a primary.
+    /// A role change that must wait until the store has loaded its files or has finished a script. The inner value is the
+    /// address of the new primary, or `None` if this store becomes a primary.
     pub next_role: Option<Option<(String, u16)>>,
     /// Id of the primary that this store must replicate, as last reported by the cluster bus.
     pub primary: Option<slots::StoreId>,
@@ -68,8 +68,8 @@ pub(crate) struct Member {
 }
 
 impl Member {
-    /// Whether this store can run a command without further cluster checks. True if the command has one key, the store
-    /// serves that key's slot and, for a write, the write lease is valid. Most commands meet these conditions.
+    /// Fast check whether this store can run a command. It succeeds if the command has one key, and this store serves the
+    /// key's slot. A write also needs a valid write lease. If the result is false, the caller does the full check.
     pub fn serves(
         &mut self,
         client: ClientId,
@@ -113,8 +113,8 @@ impl Member {
         self.lost_slots.clone()
     }
 
-    /// Marks slots as lost, so that their keys are deleted. Skips a slot if the store already owns it again or is importing it.
-    /// The keys in such a slot were written after the loss and must be kept.
+    /// Marks slots as lost, so that their keys are deleted. A slot that the store owns again or is importing is not marked,
+    /// because it contains new keys.
     pub fn lose_slots(&mut self, slots: &SlotSet) {
         let lost = slots - &self.served(slots);
         self.lost_slots = &self.lost_slots | &lost;
@@ -145,7 +145,8 @@ impl Member {
 }
 
 impl Server {
-    /// If the store has regained a lost slot, deletes the slot's remaining old keys at once, so that clients cannot read them.
+    /// Deletes all old keys of each lost slot that the store has regained. Without this, clients could read keys from before
+    /// the loss.
     pub fn clear_regained_slots(&mut self) {
         let Some(member) = &mut self.cluster else { return };
         let regained = member.served(&member.lost_slots);
@@ -191,7 +192,7 @@ impl Clients {
     pub fn confirm_writes(&mut self, now: Instant) -> Vec<ClientId> {
         let Some(member) = &mut self.server.cluster else { return Vec::new() };
         let writers = std::mem::take(&mut member.writers);
-        // If a running script has written, its client stays in `writers`, because the reply is sent in a later turn.
+        // A script that is still running replies in a later turn. If it has written, its client stays in `writers` until then.
         member
             .writers
             .extend(self.server.scripts.client().filter(|client| writers.contains(client)));
@@ -213,7 +214,8 @@ impl Clients {
         member.map(|member| std::mem::take(&mut member.commanders)).unwrap_or_default()
     }
 
-    /// Returns two counts of the `CLUSTER` commands that change the cluster: how many have run, and how many are durable.
+    /// Returns the number of `CLUSTER` commands that have changed the cluster, and the number of these changes that are
+    /// durable.
     #[must_use]
     pub fn cluster_commands(&self) -> (u64, u64) {
         let member = self.server.cluster.as_ref();

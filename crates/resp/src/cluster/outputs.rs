@@ -61,9 +61,8 @@ impl Clients {
 
     /// Makes this store a replica of `primary`, or a primary if `primary` is `None`.
     ///
-    /// The role change is deferred while the store loads its own files or runs a script. A change during a script could leave
-    /// only some of the script's writes in the replication stream.
-    /// The same holds for a transaction that contains the script.
+    /// The role change is deferred while the store loads its files or runs a script. Otherwise, replicas could receive only a
+    /// part of the script's writes, or of the transaction that contains the script.
     fn take_role(&mut self, primary: Option<(String, u16)>) {
         let reads_files =
             self.server.persistence.loading.is_some() && self.server.replication.link.is_none();
@@ -93,7 +92,7 @@ impl Clients {
         // While a script or `MIGRATE` is running, the offset is not final, because both can still add changes to the stream.
         let is_final = !self.is_running_script() && self.server.migration.is_none();
         let pause = pause.filter(|pause| pause.until > now && is_final);
-        // During a manual failover, this store leaves expired keys in place, as a replica does. The new primary will delete them.
+        // The store does not delete expired keys during a manual failover, because its replication offset must stay fixed.
         self.server.store.is_replica = status.is_replica || pause.is_some();
         let Some(member) = &self.server.cluster else { return };
         member.bus.report(StoreReport {

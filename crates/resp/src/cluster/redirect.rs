@@ -101,8 +101,8 @@ impl Session {
             request.access.several_keys = request.keys.iter().any(|key| *key != request.keys[0]);
             member.route(&request, store)?;
         }
-        // Every write needs the write lease, including `FLUSHALL` and writes to slots that this store is importing. A
-        // store without slots is exempt, because no failover can replace it.
+        // All writes need the write lease, even `FLUSHALL` and writes to a slot that is being imported. The exception is a
+        // store that owns no slots, because a failover cannot replace such a store.
         let needs_lease = request.access.writes && member.view.map.has_slots();
         if needs_lease && !member.begin_write(self.caller.client, store.now().instant) {
             return Err(Redirect::ClusterDown);

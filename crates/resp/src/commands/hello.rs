@@ -62,7 +62,7 @@ pub(crate) fn show_server(client: ClientId, server: &Server, reply: &mut Reply<'
     reply.integer(if reply.protocol() == Protocol::V3 { 3 } else { 2 });
     reply.bulk(b"id");
     reply.integer(client.0 as i64);
-    // A store outside a cluster reports `standalone`, because it accepts commands whose keys belong to different slots.
+    // Without a cluster, the mode is `standalone`. Clients then know that one command may use keys of different slots.
     let mode = if server.cluster.is_some() { "cluster" } else { "standalone" };
     let role = if server.replication.link.is_some() { "replica" } else { "master" };
     for (key, value) in [("mode", mode), ("role", role)] {

@@ -49,8 +49,8 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             }
             "ip-address" => replica(context).address = format!("{value}:0"),
             "capa" if value.eq_ignore_ascii_case("eof") => replica(context).accepts_mark = true,
-            // `eof` is the only capability that this store uses. `rdb-only` asks for the RDB file alone. It needs no handling,
-            // because the sender closes the connection after receiving the file.
+            // Other capabilities are ignored. `rdb-only` needs no action either, because such a client closes the connection
+            // after it has received the RDB file.
             "capa" | "rdb-only" => {}
             // Only Valkey sends its version.
             "version" => {

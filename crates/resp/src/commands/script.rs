@@ -14,8 +14,8 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("script|exists", exists),
     ("script|flush", flush),
     ("script|kill", kill),
-    // Redis functions (`FUNCTION`) are not supported, but clients and tests send these subcommands. So does `redis-cli` when it
-    // adds a member to a cluster. The replies are those of a Redis server with no functions loaded.
+    // Redis functions are not supported. These subcommands are answered anyway, because clients and `redis-cli --cluster
+    // add-node` send them. The replies are those of a Redis server that has no functions.
     ("function|dump", |context| {
         context.reply.bulk(&NO_FUNCTIONS);
         Ok(())
@@ -99,8 +99,8 @@ fn run(
     Ok(())
 }
 
-/// Returns an error if `EVAL_RO` or `EVALSHA_RO` calls a script that is declared as writing.
-/// Such a script begins with a `#!` line that lacks the flag `no-writes`.
+/// Refuses `EVAL_RO` and `EVALSHA_RO` for a script that may write. A script may write if it has a `#!` line without the flag
+/// `no-writes`.
 fn check_flags(flags: ScriptFlags, only_reads: bool) -> Result<(), CommandError> {
     if only_reads && flags.are_declared && !flags.is_read_only {
         return Err("ERR Can not execute a script with write flag using *_ro command.".into());

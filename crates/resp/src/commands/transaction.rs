@@ -81,8 +81,8 @@ fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8
     if !session.is_waiting()
         && let Some(primary) = server.replication.role_after_exec.take()
     {
-        // `serve_waiting` also marks the transaction's changes as complete, so that they can be sent to replicas.
-        // This must happen before `follow` changes the store's role, because a replica does not send changes of its own.
+        // `serve_waiting` also completes the transaction in the replication stream. Call it before `follow`: once the store is
+        // a replica, it no longer sends its own changes.
         server.store.serve_waiting();
         server.follow(primary);
     }

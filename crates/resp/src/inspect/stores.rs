@@ -43,8 +43,8 @@ impl Clients {
         state
     }
 
-    /// Local reasons why this store refuses writes to its slots. A failure of the whole cluster is not included;
-    /// `slot_in_cluster` checks for that.
+    /// Reasons why this store refuses writes to its slots. Only problems of this store are listed; `slot_in_cluster` reports a
+    /// failure of the whole cluster.
     fn write_obstacles(&self) -> impl Iterator<Item = WriteObstacle> {
         let (server, status) = (&self.server, self.status());
         let link = server.replication.link.as_ref();
@@ -73,8 +73,8 @@ impl Server {
             _ => return None,
         };
         let (slot, is_here) = (slots::slot(key), self.store.contains(key));
-        // An operator's request is sent to all stores, including a store that is importing the slot.
-        // The importing store serves only reads, and only for keys that it has already received.
+        // All stores receive an operator's request. A store that is importing the key's slot answers only reads of keys that
+        // it has already received.
         let access = KeyAccess { slot, writes, asking: is_here && !writes, ..KeyAccess::default() };
         let present = || if is_here { KeysPresent::All } else { KeysPresent::None };
         let other = |id| find(&bus.read(Bus::nodes), id);

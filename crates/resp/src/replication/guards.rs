@@ -10,8 +10,8 @@ pub(crate) struct Guards {
     /// `min-replicas-to-write`: number of up-to-date replicas that a primary needs to accept writes.
     /// `lag_max` defines when a replica is up to date.
     pub replicas_min: usize,
-    /// `min-replicas-max-lag`: an online replica counts as up to date if its last message is at most this old. Zero
-    /// disables the check of `replicas_min`.
+    /// `min-replicas-max-lag`: maximum time since a replica's last message for the replica to count as up to date. If it is
+    /// zero, `replicas_min` is ignored.
     pub lag_max: Duration,
     /// `replica-serve-stale-data`: whether a replica serves reads while it is not connected to its primary.
     pub serves_stale: bool,

@@ -39,9 +39,8 @@ enum Question {
     Ping,
     /// An option of `REPLCONF`. An error reply is ignored, because old servers do not know all options.
     Option,
-    /// `CLUSTER MYID`, which verifies that the peer is the expected primary. If the primary loses its disk, a new, empty store
-    /// can start at the same address. A full synchronisation with that store would delete this replica's keys, which may be
-    /// the last copy.
+    /// `CLUSTER MYID`, which checks that the peer is still the expected primary. A primary that has lost its disk restarts
+    /// empty, at the same address but with a new id. Synchronising with it would delete the last copy of the keys.
     Id(StoreId),
     Sync,
 }
@@ -50,8 +49,8 @@ enum Question {
 enum State {
     /// Connects again at this time.
     Waiting(Instant),
-    /// The store could not apply a command from the primary, and stays disconnected until [`Clients::follow`] is called.
-    /// Reconnecting would start a full synchronisation. That would delete the store's keys, and then probably fail, too.
+    /// The store could not apply a command from the primary. It stays disconnected until [`Clients::follow`] is called,
+    /// because a new full synchronisation would delete its keys and probably fail, too.
     Stopped,
     Connecting,
     /// Waits for the replies to these handshake commands. The list is in reverse order: the next reply is for the last element.
@@ -64,8 +63,8 @@ enum State {
 /// Progress in applying the replication stream that arrives on the current connection.
 struct Stream {
     reader: LogReader,
-    /// Number of bytes at the start of `Link::input` that are parsed but not applied yet.
-    /// These bytes belong to a transaction whose end has not arrived.
+    /// Number of bytes at the start of `Link::input` that belong to an incomplete transaction. They are parsed, but not
+    /// applied yet.
     read: usize,
     /// Number of bytes that were applied on this connection and removed from `Link::input`.
     applied: u64,
@@ -274,8 +273,8 @@ impl Clients {
         if link.is_online() {
             link.down_since = now;
         }
-        // Requires a full synchronisation on the next connection if the data was unsupported or the RDB file is incomplete.
-        // In both cases, the store's keys no longer match any offset of the stream.
+        // After unsupported data or an incomplete RDB file, the keys do not match any offset of the stream. The next
+        // connection then needs a full synchronisation.
         link.can_continue &= !failure.is_unsupported && !link.is_receiving_keys();
         link.state =
             if failure.is_refusal { State::Stopped } else { State::Waiting(now.after(pause)) };
@@ -409,8 +408,8 @@ impl Server {
             let Some(line) = take_line(&mut link.input)? else { return Ok(false) };
             transfer.begin(&line)?;
             store.clear();
-            // The old keys are gone, so the store refuses most client commands until it has loaded a complete RDB file.
-            // `is_loading` is set before parsing starts, so that commands are also refused if parsing fails at once.
+            // The old keys are deleted, so most commands must be refused until a complete RDB file is loaded. The flag is set
+            // before parsing, so that it also applies if the file is invalid.
             store.is_loading = true;
             persistence.loading = Some(transfer.progress());
             replication.replaces_files = true;
@@ -463,7 +462,8 @@ impl Server {
         replication.backlog.push(&link.input[..applied]);
         replication.unsent.extend_from_slice(&link.input[..applied]);
         link.input.drain(..applied);
-        // The reader stops at a comment line (`#`). Comments are valid in append-only files, but not in the stream of a primary.
+        // The reader has stopped at a comment line (`#`). This is an error here, because only append-only files may contain
+        // comments.
         let has_comment = link.input.get(rest) == Some(&b'#');
         if wants_offset {
             link.send_offset(replication.backlog.end, store.now().instant);

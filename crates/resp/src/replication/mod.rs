@@ -102,8 +102,7 @@ pub(crate) struct Replication {
     pub backlog: Backlog,
     /// Newest bytes of the stream, which are not passed to replicas yet.
     unsent: Vec<u8>,
-    /// Encoded changes for the append-only file. `flush_log` moves them here from the store. `Clients::take_log` then passes
-    /// them to the caller, which writes them to disk.
+    /// Encoded changes that wait for `Clients::take_log`. Its caller writes them to the append-only file.
     taken: Vec<u8>,
     /// Pub/Sub messages that clients have published and that are not in the stream yet.
     messages: Vec<u8>,
@@ -116,8 +115,8 @@ pub(crate) struct Replication {
     /// Whether `SELECT 0` must precede the next command in the stream. Replicas expect a `SELECT` after the RDB file.
     needs_select: bool,
     pub guards: Guards,
-    /// Role change requested by a `REPLICAOF` inside the running transaction. It takes effect after the last command.
-    /// `Some(Some(..))` is the host and port of the new primary. `Some(None)` means `REPLICAOF NO ONE`.
+    /// Role change that a `REPLICAOF` in the running transaction has requested. It takes effect when the transaction ends. The
+    /// inner value is the new primary, or `None` for `REPLICAOF NO ONE`.
     pub role_after_exec: Option<Option<(String, u16)>>,
     /// Whether the replicas must be asked for their offsets, because a client is blocked in `WAIT`.
     wants_offsets: bool,
@@ -202,9 +201,9 @@ impl Replication {
         self.next_ping = until;
     }
 
-    /// Returns the stream after `offset`, for a replica that reconnects. Leaves out the bytes in `self.unsent`, because the
-    /// replica receives them at the end of this turn, like every online replica.
-    /// Returns `None` if `id` belongs to another stream, or if the backlog is too short.
+    /// Returns the bytes after `offset` for a replica that reconnects. The bytes in `self.unsent` are not included; the
+    /// replica receives them at the end of this turn. Returns `None` if `id` is unknown, or if `offset` is no longer in the
+    /// backlog.
     pub fn stream_after(&self, id: &[u8], offset: u64) -> Option<Vec<u8>> {
         let is_former = |(former, end): &(String, u64)| id == former.as_bytes() && offset <= *end;
         if id != self.id.as_bytes() && !self.former.as_ref().is_some_and(is_former) {
@@ -250,8 +249,8 @@ impl Server {
     /// Changes the interval of `PING` in the stream.
     pub(crate) fn set_ping_interval(&mut self, interval: Duration) {
         self.replication.ping_interval = interval;
-        // A manual failover has postponed the next `PING`, so that the offset stays fixed while the replica catches up.
-        // In that case, `next_ping` must not change.
+        // `next_ping` stays unchanged during a manual failover. An earlier `PING` would raise the offset while the replica
+        // tries to reach it.
         if !self.pauses.contains_key(&PauseSource::Failover) {
             self.replication.next_ping = self.store.now().instant.after(interval);
         }
@@ -373,8 +372,8 @@ impl Clients {
         self.server.replication.events.pop_front()
     }
 
-    /// Whether the store's files are outdated, because a full synchronisation has replaced the keys or is replacing them.
-    /// While this is true, the caller must not append changes to the files. [`Self::begin_replacement`] resets it.
+    /// Whether the store's files still contain the keys from before a full synchronisation. The caller must not append changes
+    /// to such files. The result is false again after [`Self::begin_replacement`].
     #[must_use]
     pub fn replaces_files(&self) -> bool {
         self.server.replication.replaces_files

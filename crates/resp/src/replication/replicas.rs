@@ -10,9 +10,8 @@ use std::mem;
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum number of stream bytes that are buffered for a replica during its full synchronisation.
 const PENDING_BYTES_MAX: usize = 256 << 20;
-/// Assumed maximum growth of a replication stream, in bytes per millisecond.
-/// In a cluster, a new stream starts at offset `unix_ms * STREAM_BYTES_PER_MS`, which fits into 63 bits.
-/// The stream grows more slowly than this value, so a restarted store starts above all its earlier offsets.
+/// Upper bound for the speed of a replication stream, in bytes per millisecond. In a cluster, a new stream starts at the
+/// offset `unix_ms * STREAM_BYTES_PER_MS`. So the offsets after a restart are higher than all offsets before it.
 const STREAM_BYTES_PER_MS: u64 = 1 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,8 +22,8 @@ pub(crate) enum ReplicaState {
     Requested,
     /// The replica receives the file.
     Receiving,
-    /// The RDB file was sent, and the replica is loading it. The primary holds back the stream until the replica's first
-    /// `REPLCONF ACK`. The replica looks for the file's end mark only in the last bytes received, so stream data could hide it.
+    /// The replica is loading the RDB file. The stream is held back until the replica sends `REPLCONF ACK`, because Redis
+    /// finds the file's end mark only if no data follows the mark.
     Loading,
     /// The replica is ready for the stream. `accept_offsets` sends the held-back part of the stream next.
     Loaded,
@@ -118,9 +117,8 @@ impl Server {
     pub(crate) fn begin_stream(&mut self) {
         self.flush_log();
         if !self.replication.backlog.is_active {
-            // In a cluster, the first offset comes from the clock, so a restarted primary continues above its old offsets.
-            // This matters because a failover prefers the replica with the highest offset. A replica with data from before the
-            // restart must not appear to be the newest.
+            // In a cluster, the first offset is derived from the clock, so offsets keep growing across restarts. A failover
+            // promotes the replica with the highest offset, and this must be the replica with the newest data.
             let is_member = self.cluster.is_some();
             let start = if is_member { self.store.now().unix_ms * STREAM_BYTES_PER_MS } else { 0 };
             self.replication.backlog.restart(start);
@@ -223,8 +221,8 @@ impl Clients {
     /// Records that the caller has sent the whole file to a replica, including the end mark if there is one.
     pub fn end_full_sync(&mut self, client: ClientId) {
         if let Some(replica) = self.server.replication.replicas.get_mut(&client) {
-            // If the file ends with a mark, the stream waits until the replica has loaded the file. If the length was
-            // announced, the stream can follow at once.
+            // After a file with an end mark, the stream must wait until the replica has loaded the file. After a file with an
+            // announced length, the stream can follow at once.
             replica.state =
                 if replica.accepts_mark { ReplicaState::Loading } else { ReplicaState::Loaded };
             self.server.replication.has_offsets |= !replica.accepts_mark;

@@ -6,8 +6,8 @@ use cache::CommandError;
 /// Flags that a script declares in its first line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ScriptFlags {
-    /// Whether the script has a `#!` line. If so, the checks for writes and for the memory limit run before the script
-    /// starts. Otherwise, each command is checked only when the script calls it.
+    /// Whether the script has a `#!` line. Such a script is refused before it starts if it may write but the store refuses
+    /// writes. In a script without this line, each command is checked separately.
     pub are_declared: bool,
     /// `no-writes`
     pub is_read_only: bool,

@@ -1,5 +1,5 @@
-//! `CLUSTER` commands that change the cluster. Later commands see a change at once. The command that made the change is answered
-//! only when the change is durable.
+//! `CLUSTER` commands that change the cluster. A change takes effect at once, but the client receives its reply only when the
+//! change is durable.
 
 use super::{Context, member, parse_id, parse_slot, refuse};
 use cache::{Arguments, CommandError};
@@ -18,8 +18,8 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
     let is_reset = matches!(command, Command::Reset { .. });
     let changed = member(context)?.run(client, now, command, keys).map_err(refuse)?;
     if is_reset {
-        // `CLUSTER RESET` deletes all keys of a replica. They are deleted at once, because a gradual deletion could also remove
-        // keys that later commands write.
+        // On a replica, `CLUSTER RESET` deletes all keys. This happens in one step, because a deletion over several turns
+        // could also remove newly written keys.
         context.server.run_internally(&[b"flushall"]);
     }
     context.server.clear_regained_slots();

@@ -151,10 +151,8 @@ fn revoke(view: &View, user: &Arc<str>, role: &Arc<str>) -> Decision {
 }
 
 fn revoke_from_all(view: &View, role: &Arc<str>) -> Decision {
-    let holders = view.roles.iter().filter(|(_, roles)| roles.contains(role));
-    let revoke =
-        |(user, _): (&Arc<str>, _)| Edit::Revoke { user: Arc::clone(user), role: Arc::clone(role) };
-    let mut edits: Vec<Edit> = holders.map(revoke).collect();
+    let revoke = |user: &Arc<str>| Edit::Revoke { user: Arc::clone(user), role: Arc::clone(role) };
+    let mut edits: Vec<Edit> = view.holders(role).map(revoke).collect();
     if role.as_ref() == ADMINISTRATOR_ROLE && !edits.is_empty() {
         return Err(Outcome::LastAdministrator);
     }
@@ -167,7 +165,7 @@ fn permit(view: &View, role: &Arc<str>, permission: &Permission) -> Decision {
     if view.permissions.get(role).is_some_and(|all| all.contains(permission)) {
         return Ok(Vec::new());
     }
-    if !view.roles.values().any(|roles| roles.contains(role)) {
+    if view.holders(role).next().is_none() {
         return Err(Outcome::Unknown("role"));
     }
     check_limit(

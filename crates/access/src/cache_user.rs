@@ -47,20 +47,35 @@ impl View {
     /// Returns the password hash and the ACL rules of a user, or `None` if the user does not exist.
     ///
     /// # Errors
-    /// The name of a role that gives the user further permissions. `ACL` commands must not change such a user, because the
-    /// rules would not describe all its rights.
-    pub fn cache_user(&self, name: &str) -> Result<Option<CacheUser>, &Arc<str>> {
-        let Some(User { password_hash }) = self.users.get(name) else { return Ok(None) };
-        let mut rules = "";
-        for role in self.roles.get(name).into_iter().flatten() {
-            if *role != role_of(name) {
-                return Err(role);
-            }
-            for permission in self.permissions.get(role).into_iter().flatten() {
-                rules = permission.resource.strip_prefix(RULES_PREFIX).ok_or(role)?;
-            }
+    /// The name of a role that prevents changes by `ACL` commands. This is any other role of the user, because the rules would
+    /// not describe all its rights. It is also the role `cache:NAME` if an administrator uses it for another purpose.
+    pub fn cache_user(&self, name: &str) -> Result<Option<CacheUser>, Arc<str>> {
+        let own = role_of(name);
+        let roles = self.roles.get(name);
+        if let Some(other) = roles.into_iter().flatten().find(|role| **role != own) {
+            return Err(other.clone());
         }
-        Ok(Some(CacheUser { password_hash: password_hash.clone(), rules: rules.into() }))
+        let mut rules = "";
+        for permission in self.permissions.get(&own).into_iter().flatten() {
+            rules = permission.resource.strip_prefix(RULES_PREFIX).ok_or_else(|| own.clone())?;
+        }
+        if roles.is_none() {
+            if self.holders(&own).next().is_some() {
+                return Err(own);
+            }
+            // The rules are left over from an earlier user with this name.
+            rules = "";
+        }
+        let user = |user: &User| CacheUser {
+            password_hash: user.password_hash.clone(),
+            rules: rules.into(),
+        };
+        Ok(self.users.get(name).map(user))
+    }
+
+    /// Names of the users who have a role.
+    pub(crate) fn holders(&self, role: &str) -> impl Iterator<Item = &Arc<str>> {
+        self.roles.iter().filter(move |(_, roles)| roles.contains(role)).map(|(user, _)| user)
     }
 }
 
@@ -82,7 +97,11 @@ pub(crate) fn replace(
     let former = view.permissions.get(&role).into_iter().flatten();
     let mut edits: Vec<Edit> = former.map(|it| Edit::Forbid(role.clone(), it.clone())).collect();
     let Some(after) = after else {
-        edits.extend([Edit::Revoke { user: name.clone(), role }, Edit::DropUser(name.clone())]);
+        // Other users may have the role, too. If they kept it, they would get the rights of the next user with this name.
+        edits.extend(
+            view.holders(&role).map(|user| Edit::Revoke { user: user.clone(), role: role.clone() }),
+        );
+        edits.push(Edit::DropUser(name.clone()));
         return Ok(edits);
     };
     if before.is_none() {

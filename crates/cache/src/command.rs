@@ -5,9 +5,14 @@
 //! checks before a command runs, and the manual all read this table.
 
 use crate::{
-    arguments::Arguments, call::Call, client::Use, error::CommandError, families,
-    key_specs::KeySpec,
+    arguments::Arguments,
+    call::Call,
+    client::Use,
+    error::CommandError,
+    families,
+    key_specs::{self, KeySpec},
 };
+pub use key_specs::migrate_keys;
 use std::{collections::BTreeMap, sync::LazyLock};
 
 const TABLE: &str = include_str!("../commands.tsv");
@@ -108,15 +113,13 @@ impl Command {
     /// Positions of the keys among the arguments, and how the command uses each key.
     #[must_use]
     pub fn keys_in(&self, args: Arguments<'_>) -> Vec<(usize, Use)> {
+        if self.name == "migrate" {
+            return migrate_keys(args).map(|number| (number, Use::BOTH)).collect();
+        }
         let mut keys = Vec::new();
         self.key_specs.iter().for_each(|spec| spec.collect(args, &mut keys));
-        if self.name == "migrate" && args.get(3) == Some(b"") {
-            // The keys follow the word `KEYS`.
-            keys.retain(|(number, _)| *number != 3);
-        }
-        if self.name == "set" && !args.iter_from(3).any(|arg| arg.eq_ignore_ascii_case(b"get")) {
-            // `SET` reads the former value only with the option `GET`.
-            keys.iter_mut().for_each(|(_, usage)| *usage = Use::WRITE);
+        if let Some(usage) = key_specs::narrower_use(self.name, args) {
+            keys.iter_mut().for_each(|key| key.1 = usage);
         }
         if self.name == "sort" {
             keys.extend(families::sort_target(args).map(|number| (number, Use::WRITE)));

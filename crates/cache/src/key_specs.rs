@@ -5,6 +5,7 @@
 //! an argument contains the number of keys. `?` means that the positions cannot be derived from the arguments.
 
 use crate::{arguments::Arguments, client::Use};
+use std::ops::Range;
 
 /// A key specification: positions of keys, and how the command uses these keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -102,6 +103,36 @@ impl Begin {
     }
 }
 
+/// Returns the positions of the keys of `MIGRATE`. Its key specification is not enough, because it would mistake a key or a
+/// password named `KEYS` for the option.
+#[must_use]
+pub fn migrate_keys(args: Arguments<'_>) -> Range<usize> {
+    let mut number = 6;
+    while let Some(option) = args.get(number) {
+        number += match option.to_ascii_lowercase().as_slice() {
+            b"keys" if args[3].is_empty() && number + 1 < args.len() => {
+                return number + 1..args.len();
+            }
+            b"auth" => 2,
+            b"auth2" => 3,
+            _ => 1,
+        };
+    }
+    3..args.len().min(4)
+}
+
+/// Returns how a call uses its key, if its options make it need less access than the key specification states.
+pub(crate) fn narrower_use(command: &str, args: Arguments<'_>) -> Option<Use> {
+    let has_any = |first: usize, words: [&[u8]; 2]| {
+        args.iter_from(first).any(|arg| words.iter().any(|word| arg.eq_ignore_ascii_case(word)))
+    };
+    match command {
+        "set" if !has_any(3, [b"get", b"ifeq"]) => Some(Use::WRITE),
+        "bitfield" if !has_any(2, [b"set", b"incrby"]) => Some(Use::READ),
+        _ => None,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use crate::{OwnedArguments, command};
@@ -121,6 +152,8 @@ mod tests {
             ("xread count 1 streams a b 0 0", "a b"),
             ("migrate host 1 a 0 1", "a"),
             ("migrate host 1  0 1 keys a b", "a b"),
+            ("migrate host 1  0 1 keys a keys b", "a keys b"),
+            ("migrate host 1  0 1 auth keys keys a", "a"),
             ("sort a by b get store desc store c store d", "a d"),
             ("ping", ""),
         ] {

@@ -67,7 +67,9 @@ struct Arguments<'a> {
 impl<'a> Arguments<'a> {
     fn parse(context: &Context<'_, 'a>) -> Result<Self, CommandError> {
         let args = context.args;
-        let mut parsed = Self { keys: vec![], keeps_keys: false, replaces: false, login: None };
+        // The check of the user's rights finds the keys with the same function.
+        let keys = command::migrate_keys(args).filter_map(|number| args.get(number)).collect();
+        let mut parsed = Self { keys, keeps_keys: false, replaces: false, login: None };
         let mut number = 6;
         while number < args.len() {
             if context.is_word(number, "copy") {
@@ -84,15 +86,11 @@ impl<'a> Arguments<'a> {
                 if !args[3].is_empty() {
                     return Err("ERR When using MIGRATE KEYS option, the key argument must be set to the empty string".into());
                 }
-                parsed.keys = args.iter_from(number + 1).collect();
                 break;
             } else {
                 return Err(CommandError::Syntax);
             }
             number += 1;
-        }
-        if parsed.keys.is_empty() {
-            parsed.keys.push(args.get(3).unwrap_or_default());
         }
         Ok(parsed)
     }

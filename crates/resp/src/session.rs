@@ -238,7 +238,13 @@ impl Session {
         }
         server.errors.observe(&output[start..]);
         if server.scripts.running.is_none() {
-            self.suppress(start, output);
+            // The reply to a request about users is written later, in `end_account_request`.
+            if !matches!(
+                self.waits,
+                Some(Waits::Auth | Waits::Hello | Waits::SetUser | Waits::RemoveUsers)
+            ) {
+                self.suppress(start, output);
+            }
             server.store.serve_waiting();
         }
     }
@@ -463,7 +469,7 @@ impl Session {
     }
 
     /// Removes the reply that begins at `start`, if the client has switched replies off with `CLIENT REPLY`.
-    fn suppress(&mut self, start: usize, output: &mut Vec<u8>) {
+    pub fn suppress(&mut self, start: usize, output: &mut Vec<u8>) {
         match self.replies {
             Replies::On => return,
             Replies::SkipNext => return self.replies = Replies::Skip,

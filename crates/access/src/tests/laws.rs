@@ -164,7 +164,7 @@ impl Model {
     fn replace_cache_user(&mut self, name: Arc<str>, after: Option<CacheUser>) {
         let role: Arc<str> = format!("cache:{name}").into();
         self.users.retain(|(user, _)| *user != name);
-        self.roles.retain(|(user, _)| *user != name);
+        self.roles.retain(|(user, held)| *held != role || after.is_some() && *user != name);
         self.rights.retain(|(other, _)| *other != role);
         if let Some(CacheUser { password_hash, rules }) = after {
             self.users.push((name.clone(), password_hash));

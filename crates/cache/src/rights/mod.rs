@@ -15,6 +15,22 @@ use crate::{
 };
 use std::sync::Arc;
 
+/// Commands that no selector can allow. Accounts also give access to the registry and the config center, so rights to the cache
+/// must not lead to other accounts. The `ACL` commands read or change accounts. The other commands can make the store connect to a
+/// new primary, which then receives the password of `primary_user`.
+const ADMINISTRATOR_COMMANDS: [&str; 10] = [
+    "acl|deluser",
+    "acl|dryrun",
+    "acl|getuser",
+    "acl|list",
+    "acl|setuser",
+    "acl|users",
+    "replicaof",
+    "slaveof",
+    "cluster|meet",
+    "cluster|replicate",
+];
+
 /// Rights of a user. The default allows only the commands that need no login, such as `AUTH`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rights {
@@ -51,6 +67,11 @@ impl Rights {
     pub fn check(&self, command: &Command, args: Arguments<'_>) -> Result<(), CommandError> {
         if self.is_administrator {
             return Ok(());
+        }
+        if ADMINISTRATOR_COMMANDS.contains(&command.name) {
+            let text =
+                format!("NOPERM only a user with the role ROLE_ADMIN may run '{}'", command.name);
+            return Err(CommandError::Other(text.into()));
         }
         let mut denial = None;
         for selector in self.selectors.iter().filter(|it| it.allows_command(command)) {

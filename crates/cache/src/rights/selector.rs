@@ -9,9 +9,6 @@ use std::{fmt, sync::LazyLock};
 const ORDINARY_COMMANDS: &str = "+@all -@admin -@dangerous -randomkey -script|flush -function|flush -function|restore \
                                  +info +role +psync +replconf +sync +sort +sort_ro";
 
-/// Characters with a special meaning in a glob pattern.
-const WILDCARDS: [char; 4] = ['*', '?', '[', '\\'];
-
 /// Reason why a rule is invalid. The texts are those of Redis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RuleError {
@@ -183,9 +180,14 @@ fn allows(patterns: &Patterns, needed: Use, is_match: impl Fn(&str) -> bool) -> 
     patterns.iter().any(|(pattern, allowed)| allowed.covers(needed) && is_match(pattern))
 }
 
-/// Whether `pattern` matches every text that `wanted` matches. This is known if both are equal, or if `pattern` has the form
-/// `PREFIX*` and `wanted` begins with this prefix. Matching `wanted` as a text would be unsafe: `a?` matches the text `a*`.
+/// Whether `pattern` matches every text that `wanted` matches. If in doubt, the result is false.
+///
+/// The function matches `wanted` as a text. This is safe only if `*` is the sole wildcard in `pattern`. For example, `a?` matches
+/// the text `a*`, but does not include the pattern `a*`.
 fn includes_pattern(pattern: &str, wanted: &[u8]) -> bool {
-    let prefix = pattern.strip_suffix('*').filter(|prefix| !prefix.contains(WILDCARDS));
-    pattern.as_bytes() == wanted || prefix.is_some_and(|it| wanted.starts_with(it.as_bytes()))
+    // Sets and escapes are not analysed. The rest of `wanted`, from the first of them on, is treated as `*`.
+    let end = wanted.iter().position(|byte| b"[\\".contains(byte));
+    let widened = end.map_or(wanted.to_vec(), |end| [&wanted[..end], b"*"].concat());
+    pattern.as_bytes() == wanted
+        || !pattern.contains(['?', '[', '\\']) && glob::matches(pattern.as_bytes(), &widened)
 }

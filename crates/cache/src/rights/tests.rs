@@ -34,6 +34,13 @@ fn rules_allow_commands_keys_and_channels() {
         ("~b &a* +@all", "ssubscribe a1 a2", "subscribe a1 b"),
         ("&a* +@all", "psubscribe a1*", "psubscribe *"),
         ("&a? +@all", "psubscribe a?", "psubscribe a*"),
+        ("&*:a:* +@all", "psubscribe b:a:[xy]", "psubscribe [:a:]*"),
+        ("%W~a +@all", "set a x nx", "set a x ifeq y"),
+        ("%W~a +@all", "del a", "delifeq a y"),
+        ("%R~a +@all", "bitfield a get u8 0", "bitfield a get u8 0 set u8 0 1"),
+        ("~a +@all", "migrate h 1  0 1 keys a", "migrate h 1  0 1 keys b keys a"),
+        ("~a +@all", "migrate h 1 a 0 1", "migrate h 1  0 1"),
+        ("+@all", "flushall", "replicaof host 1"),
     ] {
         assert!(is_allowed(&rights(&[rules]), allowed), "{rules}: {allowed}");
         assert!(!is_allowed(&rights(&[rules]), denied), "{rules}: {denied}");

@@ -3,6 +3,9 @@
 use cache::{Rights, RuleError, Selector, Use};
 use std::{fmt, sync::Arc};
 
+/// Rules for a user who has no permission for the cache. Client libraries send these commands when they connect.
+const WITHOUT_PERMISSION: &str = "+@connection -@dangerous +info +acl|whoami";
+
 /// The ACL of one user, without the password. The access plane stores it as text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct UserAcl {
@@ -55,8 +58,9 @@ pub(crate) fn rights(view: &access::View, user: &str) -> Option<Arc<Rights>> {
     let acls = rules.iter().filter_map(|rules| UserAcl::parse(rules).ok());
     let mut selectors: Vec<Selector> =
         acls.filter(|acl| acl.is_enabled).map(|acl| acl.selector).collect();
-    // A user without any permission gets a selector without patterns, which allows commands such as `PING`.
-    if !patterns.is_empty() || rules.is_empty() {
+    if patterns.is_empty() && rules.is_empty() {
+        selectors.push(Selector::parse(WITHOUT_PERMISSION).expect("the rules are valid"));
+    } else if !patterns.is_empty() {
         let pattern = |(pattern, reads, writes)| (pattern, Use { reads, writes });
         selectors.insert(0, Selector::for_patterns(patterns.into_iter().map(pattern)));
     }

@@ -4,7 +4,7 @@ use super::{AccountReply, AccountRequest, DEFAULT_USER, STARTING, is_disabled};
 use crate::{
     Clients, commands,
     server::Server,
-    session::{Replies, Session, Waits},
+    session::{Session, Waits},
 };
 use cache::{ClientId, Reply, Rights};
 use std::{collections::BTreeMap, mem, sync::Arc};
@@ -25,9 +25,7 @@ impl Clients {
         self.step(client, |session, server, scratch, output| {
             let start = output.len();
             session.end_account_request(reply, server, output);
-            if session.replies == Replies::Off {
-                output.truncate(start);
-            }
+            session.suppress(start, output);
             session.receive(&[], server, scratch, output);
         });
         self.deliver();

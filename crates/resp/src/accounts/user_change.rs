@@ -114,7 +114,9 @@ impl UserChange {
             self.names.retain(|name| view.users.contains_key(name));
         }
         // Checks all names, so that a refusal comes before the first removal.
-        self.names.iter().try_for_each(|name| read_user(view, name).map(drop))?;
+        if self.changed == 0 {
+            self.names.iter().try_for_each(|name| read_user(view, name).map(drop))?;
+        }
         let Some(name) = self.names.front().cloned() else {
             return Ok(Step::Finish(AccountReply::Changed {
                 users: self.changed,
@@ -172,6 +174,6 @@ impl UserUpdate {
 
 fn read_user(view: &access::View, name: &str) -> Result<Option<CacheUser>, String> {
     view.cache_user(name).map_err(|role| {
-        format!("user {name} has permissions from the role {role}: change this user with `trine user` and `trine role`")
+        format!("ACL commands cannot change the user {name}, because they do not manage the role {role}: use `trine user` and `trine role`")
     })
 }

@@ -51,14 +51,17 @@ async fn redis_clients_log_in_with_accounts_of_the_cluster() {
     target.normal("POST", "/nacos/v1/auth/roles", "role=cache&username=reader").await;
     let mut reader = connect(target.running.redis().expect("open")).await;
     assert_eq!(ask(&mut reader, "auth reader \"a long password\"").await, "+OK");
-    let denied = "-NOPERM No permissions to access keys such as 'a'";
+    let denied = "-NOPERM this user has no permissions to run the 'get' command";
     assert_eq!(ask(&mut reader, "get a").await, denied);
     let permission = "role=cache&resource=cache/a*&action=r";
     target.normal("POST", "/nacos/v1/auth/permissions", permission).await;
     // The store learns of the new permission a moment later.
     soon("the permission", async { while ask(&mut reader, "get a").await == denied {} }).await;
     assert_eq!(ask(&mut reader, "").await, "1");
-    assert_eq!(ask(&mut reader, "set a 2").await, denied);
+    assert_eq!(
+        ask(&mut reader, "set a 2").await,
+        "-NOPERM No permissions to access keys such as 'a'"
+    );
     for command in
         ["flushall", "keys *", "script flush", "config set maxmemory 1", "client kill id 1"]
     {

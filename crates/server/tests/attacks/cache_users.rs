@@ -91,13 +91,14 @@ async fn acl_user_needs_on_and_its_only_password() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acl_cannot_take_over_or_reveal_accounts() {
     let (target, mut administrator, mut root) = start().await;
-    let has_role = "-ERR user nacos has permissions from the role ROLE_ADMIN";
+    let has_role = "-ERR ACL commands cannot change the user nacos";
     let steps = [
         ("config set slowlog-log-slower-than 0", "+OK"),
         ("acl setuser root on >password1 ~* &* +@all", "+OK"),
         ("acl setuser nacos resetpass >password1", has_role),
         ("acl deluser root nacos", has_role),
         ("acl setuser ../a on", "-ERR user name"),
+        ("client reply skip\r\nacl setuser quiet\r\nping", "+PONG"),
         ("multi", "+OK"),
         ("acl setuser ann on", "+QUEUED"),
         ("exec", "*1"),
@@ -111,6 +112,7 @@ async fn acl_cannot_take_over_or_reveal_accounts() {
         ("flushall", "+OK"),
         ("acl setuser ann on", denied),
         ("acl deluser root", denied),
+        ("replicaof 127.0.0.1 1", denied),
         ("acl list", denied),
         ("acl getuser nacos", denied),
     ];
@@ -118,6 +120,29 @@ async fn acl_cannot_take_over_or_reveal_accounts() {
     let first_line = ask(&mut root, "slowlog get -1\r\nquit").await;
     let log = first_line + &String::from_utf8_lossy(&read_to_end(&mut root).await);
     assert!(log.contains("flushall") && !log.contains("password1"), "{log}");
+    target.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn role_of_acl_user_is_neither_adopted_nor_left_behind() {
+    let (target, mut administrator, mut bob) = start().await;
+    let grant = || target.normal("POST", "/nacos/v1/auth/roles", "role=cache:app&username=bob");
+    target.normal("POST", "/nacos/v1/auth/users", "username=bob&password=password1").await;
+    grant().await;
+    let create = "acl setuser app on ~* +@all";
+    expect(&mut administrator, &[(create, "-ERR ACL commands cannot change the user app")]).await;
+    target.normal("DELETE", "/nacos/v1/auth/roles?role=cache:app&username=bob", "").await;
+    expect(&mut administrator, &[(create, "+OK")]).await;
+    grant().await;
+    // The reply to a change brings the store's copy of the users up to date.
+    expect(&mut administrator, &[(create, "+OK")]).await;
+    expect(&mut bob, &[("auth bob password1", "+OK"), ("set a 1", "+OK")]).await;
+    expect(&mut administrator, &[("acl deluser app", ":1"), (create, "+OK")]).await;
+    expect(
+        &mut bob,
+        &[("get a", "-NOPERM"), ("eval \"return 1\" 0", "-NOPERM"), ("ping", "+PONG")],
+    )
+    .await;
     target.running.stop().await;
 }
 

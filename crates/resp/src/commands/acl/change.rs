@@ -1,6 +1,5 @@
 //! `ACL SETUSER`, `ACL DELUSER` and `ACL SAVE`. The store validates the arguments, and the node commits the change.
 
-use super::check_administrator;
 use crate::{
     accounts::{AccountOperation, DEFAULT_USER, UserAcl},
     commands::{Context, login::send_to_node, shown},
@@ -71,14 +70,12 @@ pub(super) fn remove_users(context: &mut Context<'_, '_>) -> Result<(), CommandE
 
 /// `ACL SAVE` has nothing to do, because each change of a user is already durable when its reply is sent.
 pub(super) fn save(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    check_administrator(context)?;
     context.reply.ok();
     Ok(())
 }
 
-/// Checks that the client may change users, and returns the arguments after the subcommand.
+/// Returns the arguments after the subcommand, and checks their size.
 fn read_arguments<'a>(context: &Context<'_, 'a>) -> Result<Vec<&'a str>, CommandError> {
-    check_administrator(context)?;
     let is_short = context.args.iter_from(2).all(|it| it.len() <= ARGUMENT_BYTES_MAX);
     if context.args.len() - 2 > ARGUMENTS_MAX || !is_short {
         let text = format!(

@@ -1,10 +1,9 @@
-//! `ACL`: shows and changes the users of the access plane.
+//! `ACL`: shows and changes the users of the access plane. `cache::Rights` allows most subcommands only to administrators.
 
 mod change;
 mod show;
 
-use super::{Context, Handler};
-use cache::CommandError;
+use super::Handler;
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("acl|cat", show::categories),
@@ -17,12 +16,3 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("acl|users", show::users),
     ("acl|whoami", show::own_name),
 ];
-
-/// Refuses users who are no administrators of Trine, even if their ACL allows the command. The accounts also give access to
-/// the registry and the config center, so rights to the cache are not enough to manage them.
-fn check_administrator(context: &Context<'_, '_>) -> Result<(), CommandError> {
-    if context.session.caller.rights.is_administrator {
-        return Ok(());
-    }
-    Err("NOPERM only a user with the role ROLE_ADMIN may read or change users".into())
-}

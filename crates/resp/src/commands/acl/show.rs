@@ -1,6 +1,5 @@
 //! The subcommands of `ACL` that only read. They show users with permissions for `cache/PATTERN` as ACL rules, too.
 
-use super::check_administrator;
 use crate::{
     accounts::{self, DEFAULT_USER, UserAcl},
     commands::{self, Context, shown},
@@ -110,9 +109,8 @@ pub(super) fn dry_run(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     Ok(())
 }
 
-/// Checks that the client may read users, and returns the store's copy of them.
+/// Returns the store's copy of the users and permissions.
 fn read_accounts(context: &Context<'_, '_>) -> Result<Arc<View>, CommandError> {
-    check_administrator(context)?;
     context.server.access.clone().ok_or(accounts::STARTING.into())
 }
 

@@ -24,7 +24,7 @@ ERROR_CODE = re.compile(
 # Defaults that are words.
 CHINESE = {
     "disabled": "不启用",
-    "the listen address for other nodes": "节点间通信的监听地址",
+    "the address of --listen-peer": "节点间通信的监听地址",
     "the port of --listen-api + 1000": "`--listen-api` 的端口 + 1000",
 }
 

@@ -51,7 +51,7 @@ impl Access {
         match input {
             Input::Request { from, id, request } => self.request(now, from, id, request),
             Input::Restore(piece) => self.restore(&piece),
-            // Publishes nothing, so decisions use the old view until the first rows are restored.
+            // The empty view is not published, so sessions keep using the old view until the first rows are restored.
             Input::Reset => self.view = Arc::new(View::empty()),
             Input::Wake => {} // This plane has no timers.
         }

@@ -9,12 +9,12 @@ use std::sync::Arc;
 /// Resource name of all locks in Nacos.
 const ALL_LOCKS: &str = "grpc/lock";
 
-/// Permissions for the cache that the roles of a user have.
+/// A user's permissions for the cache, collected from all of the user's roles.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct CachePermissions<'a> {
     /// Permissions for `cache/PATTERN`: each pattern, whether it allows reads, and whether it allows writes.
     pub patterns: Vec<(&'a str, bool, bool)>,
-    /// Permissions for `cache-acl/RULES`: the ACL rules of each.
+    /// The `RULES` part of each `cache-acl/RULES` permission: Redis ACL rules such as `~app:* +@read`.
     pub rules: Vec<&'a str>,
 }
 
@@ -130,7 +130,8 @@ fn includes(right: &Permission, action: Action) -> bool {
     }
 }
 
-/// A pattern that starts with `:` refers to `public`, because Nacos stored the default namespace as an empty text.
+/// Whether the pattern `right` matches the resource name. A pattern that starts with `:` refers to the namespace `public`,
+/// because Nacos stored the default namespace as an empty string.
 fn matches_resource(right: &str, resource: &str) -> bool {
     if right.starts_with(':') {
         let without_namespace = resource.strip_prefix(crate::PUBLIC_NAMESPACE);

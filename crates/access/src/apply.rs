@@ -19,8 +19,8 @@ pub const NAMESPACES_MAX: usize = 10_000;
 pub(crate) type Decision = Result<Vec<Edit>, Outcome>;
 
 impl Access {
-    /// Applies a committed command. Poll the outputs before reporting the outcome, so that the client can read its own
-    /// write.
+    /// Applies a committed command. Carry out the outputs of `poll` before reporting the outcome: they publish the new view,
+    /// which the client needs to read its own write.
     pub fn apply(&mut self, index: LogIndex, command: &Command) -> Applied {
         let mut edits = match decide(&self.view, &command.change) {
             Ok(edits) if edits.is_empty() => return unchanged(Outcome::Unchanged),

@@ -11,7 +11,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, fmt, sync::Arc};
 
-/// Prefix of the resource of a permission that contains ACL rules.
+/// Marks a permission that stores ACL rules: its `resource` is this prefix, followed by the rules.
 pub(crate) const RULES_PREFIX: &str = "cache-acl/";
 
 /// Hash of a user who has no password and cannot log in. Salt and digest are all zeros, and no known password has this digest.
@@ -47,8 +47,10 @@ impl View {
     /// Returns the password hash and the ACL rules of a user, or `None` if the user does not exist.
     ///
     /// # Errors
-    /// The name of a role that prevents changes by `ACL` commands. This is any other role of the user, because the rules would
-    /// not describe all its rights. It is also the role `cache:NAME` if an administrator uses it for another purpose.
+    /// If `ACL` commands must not change this user. The error is the name of the role that prevents it:
+    ///
+    /// * A role of the user other than `cache:NAME`. The ACL rules would not describe all rights of the user.
+    /// * `cache:NAME` itself, if it has a permission that is not ACL rules, or if only other users have this role.
     pub fn cache_user(&self, name: &str) -> Result<Option<CacheUser>, Arc<str>> {
         let own = role_of(name);
         let roles = self.roles.get(name);
@@ -73,13 +75,13 @@ impl View {
         Ok(self.users.get(name).map(user))
     }
 
-    /// Names of the users who have a role.
+    /// Names of the users who have the given role.
     pub(crate) fn holders(&self, role: &str) -> impl Iterator<Item = &Arc<str>> {
         self.roles.iter().filter(move |(_, roles)| roles.contains(role)).map(|(user, _)| user)
     }
 }
 
-/// Decides `Change::ReplaceCacheUser`.
+/// Checks a `Change::ReplaceCacheUser`. Returns the edits that apply it, or the reason why it is refused.
 pub(crate) fn replace(
     view: &View,
     name: &Arc<str>,

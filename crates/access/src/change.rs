@@ -1,4 +1,4 @@
-//! `Debug` output of changes without their secrets, and the subjects of changes for the journal.
+//! Describes a `Change`: `Debug` output that hides secrets, and the affected user, role or namespace for the journal.
 
 use crate::{Change, PasswordDigest, User};
 use std::fmt;

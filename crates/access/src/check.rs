@@ -12,8 +12,7 @@ pub const TOKEN_KEY_BYTES: usize = 32;
 const NAME_CHARS_MAX: usize = 64;
 const NAMESPACE_NAME_CHARS_MAX: usize = 256;
 const DESCRIPTION_CHARS_MAX: usize = 1024;
-/// Maximum length of a permission pattern. Limits the cost of matching: at most length of the pattern × length of the
-/// name.
+/// Maximum length of a permission pattern. Limits the cost of matching, which grows with pattern length × resource name length.
 const PATTERN_CHARS_MAX: usize = 1024;
 
 /// Checks a change, independent of the state.
@@ -79,7 +78,8 @@ pub fn change(change: &Change) -> Result<(), String> {
     }
 }
 
-/// Browsers and proxies remove these names from the path of a URL. The request would then change something else.
+/// Whether the name is `.` or `..`. Browsers and proxies remove such segments from a URL path, so a request for this name
+/// would reach a different resource.
 fn is_dots(name: &str) -> bool {
     [".", ".."].contains(&name)
 }
@@ -127,7 +127,7 @@ fn permission(permission: &Permission) -> Result<(), String> {
 /// cost 31 would keep a CPU busy for days.
 ///
 /// # Errors
-/// The problem, without the hash.
+/// A description of the problem. It does not contain the hash.
 pub fn bcrypt_hash(hash: &str) -> Result<(), String> {
     // The message must not contain the hash.
     let wrong = |why: &str| Err(format!("password hash: {why}; a bcrypt hash is needed"));

@@ -7,7 +7,7 @@ use std::{
     sync::Arc,
 };
 
-/// Number of different wrong passwords within `WINDOW` that causes the first delay.
+/// Logins are delayed once a user has sent this many different wrong passwords from one address within `WINDOW`.
 pub const FAILURES_MAX: u32 = 5;
 /// Period for counting failures, and also the first delay. Every further failure doubles the delay.
 pub const WINDOW: Duration = Duration::from_secs(60);
@@ -17,8 +17,8 @@ pub const DELAY_MAX: Duration = Duration::from_secs(3600);
 /// oldest is dropped.
 pub const SOURCES_MAX: usize = 100_000;
 
-/// A delayed source is forgotten this long after its last failure. This is longer than every delay, so waiting for the
-/// end of a delay does not reset the count.
+/// A source that has reached the failure limit is forgotten this long after its last failure. The time exceeds `DELAY_MAX`,
+/// so waiting for the end of a delay does not reset the count.
 const EXPIRY: Duration = Duration::from_secs(2 * 3600);
 /// Maximum number of wrong passwords stored per source. A dropped one counts again when it is repeated.
 const PASSWORDS_MAX: usize = 16;

@@ -4,15 +4,15 @@
 //!
 //! Anyone who can reach the port of an unprotected registry can take over all services. Similar servers were attacked
 //! through default passwords, default token keys, authorization by request path, and lax token validation. Therefore
-//! this plane has no default secrets, authorization uses a typed `Resource` at the place where the request is handled,
-//! and tokens must use a single algorithm without parameters.
+//! this plane has no default secrets. The handler of a request names the `Resource` to authorize; the path is not used.
+//! Tokens must be signed with HS256, and their header cannot select a key.
 //!
 //! # Data flow
 //!
-//! `step` validates a change, adds the time and proposes it. `apply` decides uniqueness, limits and protection of the
-//! last administrator as a pure function of state and command. Every change produces a new immutable `View`, which is
-//! published before the outcome is reported. Sessions authenticate and authorize with this view, without a request to
-//! this plane:
+//! `step` validates a change, adds the time and proposes it. `apply` checks that names are unique, that limits are kept and
+//! that an administrator remains. Its result depends only on the state and the command. Every change produces a new immutable
+//! `View`, which is published before the outcome is reported. Sessions authenticate and authorize with this view, without a
+//! request to this plane:
 //!
 //! ```text
 //!   session ── view.authenticate(token) ── Principal ── view.allows(principal, action, resource)
@@ -21,10 +21,9 @@
 //! ```
 //!
 //! Failed logins are counted per node and never enter the log, because an attacker must not cause writes on every node.
-//! Only different wrong passwords count, per user and address, so a program that repeats an outdated password delays
-//! nobody. Attempts are counted when they fail, so several can run before the first one is counted. Such a burst
-//! exceeds the limit by at most the number of passwords that the node hashes concurrently, and then causes a longer
-//! delay.
+//! They are counted per user and address. The same wrong password counts only once, so a program that repeats an outdated
+//! password delays nobody. An attempt is counted only after it has failed, so concurrent attempts can exceed the limit.
+//! The excess is at most the number of passwords that the node hashes concurrently. Each extra failure lengthens the delay.
 //!
 //! # State
 //!
@@ -49,9 +48,9 @@
 //!
 //! * `Principal::Open` may do everything, as in Nacos without authentication.
 //! * `Principal::Guest` may use services, configs and locks.
-//! * A permission can only be given to a role that some user has, as in Nacos. It remains when the last user loses the
-//!   role, and is removed when `Revoke` without a user deletes the role. A new role with the same name then starts
-//!   without permissions.
+//! * A permission can only be given to a role that some user has, as in Nacos. The role keeps its permissions when its last
+//!   user loses it. `Revoke` with `user: None` deletes the role and its permissions. A new role with the same name then
+//!   starts without permissions.
 //! * Removing a user invalidates its tokens at once, because a token requires an existing user. Changing a password
 //!   does not invalidate tokens: like those of Nacos, they contain only a name and an expiry.
 //!

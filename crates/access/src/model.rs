@@ -51,10 +51,10 @@ pub enum Principal {
     Anonymous,
     /// Authenticated by a token or a password.
     User(Arc<str>),
-    /// The listener requires no authentication (`--auth off` or `trine dev`).
+    /// Authentication is turned off for the port that the client uses (`--auth off` or `trine dev`).
     Open,
-    /// The client has no sufficient login, but the listener only warns of it (`--auth warn`). It can use services,
-    /// configs and locks, as SDKs do.
+    /// The client is not logged in or lacks a permission, but is admitted with a warning (`--auth warn`). It can use only
+    /// services, configs and locks.
     Guest,
 }
 
@@ -91,10 +91,10 @@ pub enum Resource {
         /// `*` to list the data ids of the group.
         data_id: Arc<str>,
     },
-    /// The lock with this key, or `*` to list all locks. Locks have no namespace. The matching permissions are
-    /// `lock/<key>`, and `grpc/lock` for all locks, as in Nacos.
+    /// The lock with this key, or `*` to list all locks. Locks have no namespace. The permission `lock/<key>` covers this lock.
+    /// The permission `grpc/lock` covers all locks, as in Nacos.
     Lock(Arc<str>),
-    /// The key of the cache, or `*` to list all keys. The matching permission is `cache/<key>`.
+    /// A key in the cache, or `*` to list all keys. The matching permission is `cache/<key>`.
     Cache(Arc<str>),
     /// The list of namespaces. Every user may read it, only administrators change it.
     Namespaces,

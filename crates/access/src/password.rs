@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 /// Default minimum length of a new password, in characters.
 pub const PASSWORD_CHARS_MIN: usize = 8;
-/// Maximum length of a new password in bytes. Bcrypt ignores further bytes, so any ending would be accepted.
+/// Maximum length of a new password in bytes. Bcrypt ignores further bytes, so a login would check only the start of a
+/// longer password.
 const NEW_PASSWORD_BYTES_MAX: usize = 72;
-/// Maximum length of a password in a login, in bytes. Users that were copied from Nacos can have a longer password than
-/// new ones.
+/// Maximum length of a password in a login, in bytes. It exceeds the limit for new passwords, because users that were
+/// copied from Nacos can have longer passwords.
 pub const PASSWORD_BYTES_MAX: usize = 1_024;
 
 /// Checks a new password. Existing passwords are not checked again.
@@ -31,8 +32,8 @@ pub fn check_new_password(password: &str, chars_min: usize) -> Result<(), String
     Ok(())
 }
 
-/// Fingerprint of a bcrypt hash. Shows whether two hashes are equal. Does not help to guess the password, because the
-/// random salt is known only to those who know the hash.
+/// Fingerprint of a bcrypt hash, used to compare hashes without revealing them. Testing a guessed password against the
+/// fingerprint requires the random salt, which is stored only in the hash.
 #[must_use]
 pub fn password_fingerprint(hash: &str) -> Arc<str> {
     URL_SAFE_NO_PAD.encode(Sha256::digest(hash.as_bytes())).into()

@@ -2,9 +2,9 @@
 
 /// Whether the pattern matches the whole text.
 ///
-/// Only the most recent star is extended on a mismatch, because it can match everything that an earlier star could. The
-/// cost is therefore at most `pattern × text` steps, while regular expressions or recursion can need exponentially
-/// many.
+/// On a mismatch, the most recent `*` takes one more byte and matching resumes after it. Earlier stars are never retried,
+/// because the most recent one can take any extra text. The cost is at most pattern length × text length. A backtracking
+/// regular expression or a recursive matcher can take exponential time.
 #[must_use]
 pub fn matches(pattern: &str, text: &str) -> bool {
     walk(pattern.as_bytes(), text.as_bytes()).0
@@ -13,7 +13,7 @@ pub fn matches(pattern: &str, text: &str) -> bool {
 /// Returns the result and the number of steps.
 fn walk(pattern: &[u8], text: &[u8]) -> (bool, usize) {
     let (mut at, mut done, mut steps) = (0, 0, 0);
-    // Position after the most recent star, and the end of the text that it matches.
+    // For the most recent `*`: the position after it in `pattern`, and the end of its match in `text`.
     let mut star: Option<(usize, usize)> = None;
     while done < text.len() {
         steps += 1;

@@ -29,8 +29,8 @@ pub struct LoginAttempt {
     pub password: PasswordDigest,
 }
 
-/// Keyed digest of user, password and stored hash. It changes with the stored hash, so everything remembered about a
-/// password becomes invalid when the password is changed. The key is random and never leaves memory.
+/// Keyed digest of the user name, the password of a login, and the user's stored hash. A password change replaces the stored
+/// hash, so results remembered under old digests no longer match. The digest key is random and never leaves memory.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PasswordDigest(pub [u8; 16]);
 

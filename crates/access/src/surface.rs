@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Input {
-    /// A client request. The plane answers it with one `Reply`, or emits one `Propose`. Then the node sends the outcome
+    /// A client request. The plane emits either one `Reply` or one `Propose`. After a `Propose`, the node sends the outcome
     /// of the proposal to the client.
     Request {
         from: ConnectionId,
@@ -14,7 +14,7 @@ pub enum Input {
         id: RequestId,
         request: Request,
     },
-    /// Load these rows of the state tables, at start or from a snapshot. After each part, a new view is published.
+    /// Load one batch of rows of the state tables, at start or from a snapshot. A new view is published after each batch.
     Restore(Vec<Row>),
     /// Clear the state. The rows of a snapshot follow as `Restore`.
     Reset,

@@ -9,8 +9,8 @@ use sha2::Sha256;
 
 /// Lifetime of a token, as SDKs expect it (5 hours).
 pub const TOKEN_TTL: Duration = Duration::from_secs(18_000);
-/// Maximum difference between the clocks of the issuing node and this one. A token that expires later than `TOKEN_TTL`
-/// plus this time from now is refused.
+/// Maximum difference between the clocks of the issuing node and this one. A token is refused if its remaining lifetime
+/// exceeds `TOKEN_TTL + CLOCK_SKEW_MAX`.
 pub const CLOCK_SKEW_MAX: Duration = Duration::from_secs(300);
 pub const TOKEN_BYTES_MAX: usize = 4096;
 
@@ -23,13 +23,13 @@ pub enum TokenError {
     /// Not three parts of base64url, or longer than `TOKEN_BYTES_MAX`.
     #[error("token is malformed: log in again")]
     Malformed,
-    /// The header is not `{"alg":"HS256"}`, optionally with `"typ":"JWT"`. For example, it names another algorithm or a
-    /// key.
+    /// The header is not accepted, for example because it names another algorithm or a key. It must be `{"alg":"HS256"}`,
+    /// optionally with `"typ":"JWT"`.
     #[error("token has a header that is not accepted: only alg HS256 without a key is")]
     Header,
     #[error("token has a wrong signature: log in again")]
     Signature,
-    /// Correctly signed, but without a user or an expiry in whole seconds.
+    /// The signature is correct, but the user (`sub`) or the expiry (`exp`, in whole seconds) is missing or malformed.
     #[error("token lacks a usable sub or exp: log in again")]
     Claims,
     #[error("token expired: log in again")]
@@ -71,14 +71,14 @@ impl View {
     /// Verifies a token and returns its user.
     ///
     /// # Errors
-    /// The reason to refuse the token, without any part of it.
+    /// The reason why the token is refused. The error contains no part of the token.
     pub fn authenticate(&self, token: &str, now_unix_ms: u64) -> Result<Principal, TokenError> {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(TokenError::Malformed);
         }
         let (signed, signature) = token.rsplit_once('.').ok_or(TokenError::Malformed)?;
         let (header, claims) = signed.split_once('.').ok_or(TokenError::Malformed)?;
-        // A fourth part is refused by the decoder, because the dot is not in its alphabet.
+        // If the token has more than three parts, `claims` contains a dot. That is not valid base64url, so decoding fails.
         let [header, claims, signature] = [decoded(header)?, decoded(claims)?, decoded(signature)?];
         check_header(&header)?;
         self.mac(signed)

@@ -1,5 +1,6 @@
-//! Reads a file of Redis or Valkey, and writes its keys to another one:
-//! `cargo run -p cache --example copy_rdb FROM TO [valkey]`. With `valkey`, fields that expire are written for Valkey.
+//! Reads an RDB file from Redis or Valkey, and writes its keys to another RDB file:
+//! `cargo run -p cache --example copy_rdb FROM TO [valkey]`.
+//! With `valkey`, hash fields that have an expiry are written in Valkey's format.
 #![allow(clippy::disallowed_methods)] // arguments and files belong to a program
 
 use base::{Now, Rng};

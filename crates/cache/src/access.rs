@@ -14,10 +14,10 @@ const COUNT_FACTOR: u32 = 10;
 /// Encodes and decodes the last access of keys, for the current time and eviction policy.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Access {
-    /// In seconds for LRU policies, in minutes for LFU policies.
+    /// Current time: in seconds for LRU policies, in minutes for LFU policies.
     time: u16,
     pub counts: bool,
-    /// Whether existing keys keep their last access.
+    /// If true, using a key does not update its last access.
     pub is_kept: bool,
     /// Random number that decides whether a counter grows. Drawn again for each command.
     pub chance: u32,
@@ -39,7 +39,7 @@ impl Access {
         if self.counts { self.pack(FIRST_COUNT) } else { self.time }
     }
 
-    /// Returns the access bits of a key that is used again. `before` are its present bits.
+    /// Returns the access bits of a key after another access. `before` holds the bits before this access.
     pub fn again(self, before: u16) -> u16 {
         if self.is_kept {
             return before;
@@ -52,7 +52,7 @@ impl Access {
         self.pack(count.saturating_add(u8::from(self.chance < u32::MAX / steps)))
     }
 
-    /// Returns the access bits for a value of the counter.
+    /// Encodes the current minute and the LFU counter `count` in 16 bits.
     pub fn pack(self, count: u8) -> u16 {
         u16::from_be_bytes([self.time as u8, count])
     }

@@ -37,7 +37,7 @@ impl<'a> Arguments<'a> {
         self.spans.is_empty()
     }
 
-    /// Length of all arguments together, including the protocol bytes between them.
+    /// Total length of all arguments in bytes, including the protocol bytes between them.
     #[must_use]
     pub fn size(&self) -> usize {
         match self.spans {

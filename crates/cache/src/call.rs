@@ -5,17 +5,17 @@ use crate::{
     store::Store, waiting::Wait,
 };
 
-/// The arguments, the client and the store of the command, and the writer for its reply.
+/// Context of a running command: its arguments, the client, the store and the reply writer.
 pub(crate) struct Call<'c, 'a> {
     pub store: &'c mut Store,
     pub args: Arguments<'a>,
-    /// Location of the first key.
+    /// Location of the command's first key in the store.
     pub at: KeyLocation,
     pub reply: Reply<'c>,
     pub caller: &'c Caller,
     /// Name of the command, for error messages.
     pub name: &'static str,
-    /// Set by a command that has found no elements and waits for some.
+    /// Set by a blocking command, such as `BLPOP`, that has found no elements and must wait.
     pub wait: Option<Wait>,
 }
 

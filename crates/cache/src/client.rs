@@ -3,16 +3,16 @@
 use crate::{reply::Protocol, rights::Rights};
 use std::sync::Arc;
 
-/// Number of a connection of the store. A number is never used for another connection.
+/// Identifies a client connection within one store. Ids are never reused.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClientId(pub u64);
 
-/// Access of a command to its keys.
+/// The way a command uses a key: reading, writing, or both.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Use {
-    /// Values are returned or influence the reply.
+    /// Whether the command returns the key's value, or its reply depends on that value.
     pub reads: bool,
-    /// Keys or values change.
+    /// Whether the command can change the key or its value.
     pub writes: bool,
 }
 
@@ -24,7 +24,7 @@ impl Use {
     /// Reads and changes the value.
     pub(crate) const BOTH: Self = Self { reads: true, writes: true };
 
-    /// Whether a permission for this access also allows the access `needed`.
+    /// Whether `self` includes every kind of access (read, write) that is set in `needed`.
     pub(crate) fn covers(self, needed: Self) -> bool {
         (self.reads || !needed.reads) && (self.writes || !needed.writes)
     }
@@ -45,7 +45,7 @@ pub struct Caller {
     pub is_script: bool,
     /// Whether the command runs even if the memory is full. True in scripts that must not stop halfway.
     pub ignores_memory_limit: bool,
-    /// Whether commands leave the last access of keys as it is, see `CLIENT NO-TOUCH`.
+    /// Whether `CLIENT NO-TOUCH` is on: commands then do not update the LRU time or LFU counter of a key.
     pub keeps_access: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Changes that commands of several types of collections have in common.
+//! Operations that hashes, lists, sets and sorted sets have in common.
 
 use crate::{
     keyspace::KeyLocation,
@@ -9,7 +9,7 @@ use crate::{
 };
 
 impl Store {
-    /// Reports that elements were removed from a collection, and the removal of its key if none is left.
+    /// Reports that elements were removed from a collection. If no element is left, also reports that its key was removed.
     pub(crate) fn removed_elements(
         &mut self,
         at: KeyLocation,
@@ -23,7 +23,8 @@ impl Store {
         }
     }
 
-    /// Replaces a value of any type by a collection, and reports it. An empty collection removes the key.
+    /// Stores a collection under a key, replacing any former value, and reports the change. If the collection is empty,
+    /// removes the key.
     pub(crate) fn set_collection<C: Collection>(
         &mut self,
         at: KeyLocation,

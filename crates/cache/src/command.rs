@@ -1,8 +1,8 @@
 //! The table of all commands.
 //!
-//! `commands.tsv` has a line for every command of Redis 7.0, as its `COMMAND` describes it: name, group, number of
-//! arguments, flags, first and last key with their distance, categories, tips, and key specifications. `COMMAND`, the
-//! checks before a command runs, and the manual all read this table.
+//! `commands.tsv` has one line for each command of Redis 7.0. The columns are those of Redis's `COMMAND` reply: name, group,
+//! number of arguments, flags, key positions, categories, tips and key specifications. The table is the source for `COMMAND`,
+//! for the checks before a command runs, and for the manual.
 
 use crate::{
     arguments::Arguments,
@@ -29,26 +29,26 @@ pub struct Command {
     pub name: &'static str,
     /// Group in Redis's documentation.
     pub group: &'static str,
-    /// Number of arguments including the name. If negative, the minimum number.
+    /// Number of arguments including the name. A negative value `-n` means at least `n` arguments.
     pub arity: i32,
     /// Flags, as `COMMAND` shows them.
     pub flags: Vec<&'static str>,
-    /// First key, last key and the distance between keys. A negative last key counts from the end.
+    /// Positions of the keys among the arguments.
     pub keys: KeyRange,
-    /// Categories without `@`.
+    /// ACL categories of the command, without the leading `@`.
     pub categories: Vec<&'static str>,
     /// Command tips, as `COMMAND` shows them.
     pub tips: Vec<&'static str>,
     key_specs: Vec<KeySpec>,
     /// Whether the command has subcommands.
     pub is_container: bool,
-    /// Whether the name has two parts. Clients send them as two arguments.
+    /// Whether this is a subcommand, such as `config|get`. Clients send the two parts of the name as two arguments.
     pub is_subcommand: bool,
     /// Whether the command changes keys.
     pub is_write: bool,
-    /// Whether a call with few arguments takes about a microsecond.
+    /// Whether the command is fast: with few arguments, it runs in about a microsecond.
     pub is_short: bool,
-    /// Whether the command can need more memory.
+    /// Whether the command can increase memory use, and is therefore refused when the memory is full (flag `denyoom`).
     pub denies_oom: bool,
     /// Whether the command always has one key, which is the first argument.
     pub has_one_key: bool,
@@ -58,9 +58,9 @@ pub struct Command {
 /// Positions of keys among the arguments.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct KeyRange {
-    /// The first key, or 0 if there is none at a fixed position.
+    /// Position of the first key, or 0 if no key has a fixed position.
     pub first: usize,
-    /// The last key. Counts from the end if it is negative.
+    /// Position of the last key. A negative position counts from the end: -1 is the last argument.
     pub last: i32,
     /// Distance between keys.
     pub step: usize,
@@ -170,7 +170,7 @@ pub fn all() -> &'static [Command] {
     &COMMANDS
 }
 
-/// Names of commands as integers, because integers are compared faster than text.
+/// Lookup table for commands whose names have at most 16 bytes. Each name is packed into an integer for fast comparison.
 type ShortNames = Vec<(u128, &'static Command)>;
 
 /// Finds a command by its name in any letter case.
@@ -222,7 +222,7 @@ pub const CATEGORIES: [&str; 21] = [
     "scripting",
 ];
 
-/// Returns a name in lower case as one integer, or `None` if it has more than 16 bytes.
+/// Converts a name to lower case and packs it into one integer. Returns `None` if the name has more than 16 bytes.
 fn short_name(name: &[u8]) -> Option<u128> {
     let mut bytes = [0; 16];
     bytes.get_mut(..name.len())?.copy_from_slice(name);

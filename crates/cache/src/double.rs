@@ -8,8 +8,8 @@ pub(crate) fn format_double(number: f64) -> String {
     format_general(number, DIGITS)
 }
 
-/// Formats a number like `%.Ng` in C with at least 14 digits: without trailing zeros, and with an exponent if it is
-/// very large or small.
+/// Formats a number like `%.Ng` in C, where N is `precision`. Trailing zeros are dropped.
+/// Very large and very small numbers get an exponent.
 #[must_use]
 pub fn format_general(number: f64, precision: i32) -> String {
     if number.fract() == 0.0

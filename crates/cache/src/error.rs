@@ -1,4 +1,4 @@
-//! Errors of commands, with the texts of Redis: clients compare the first word, and some clients the whole text.
+//! Errors of commands. The texts are those of Redis, because clients compare the first word or even the whole text.
 
 use std::borrow::Cow;
 use thiserror::Error;
@@ -12,7 +12,7 @@ pub enum CommandError {
     /// The arguments do not match the syntax of the command.
     #[error("ERR syntax error")]
     Syntax,
-    /// An argument or a stored value is not a decimal number of 64 bits.
+    /// An argument or a stored value is not a decimal integer that fits into 64 bits.
     #[error("ERR value is not an integer or out of range")]
     NotInteger,
     /// An argument or a stored value is not a floating point number.
@@ -33,7 +33,7 @@ pub enum CommandError {
     /// The number of arguments is wrong for this command.
     #[error("ERR wrong number of arguments for '{0}' command")]
     Arity(&'static str),
-    /// An expiry is zero, negative or too far away.
+    /// An expiry is zero, negative or too far in the future.
     #[error("ERR invalid expire time in '{0}' command")]
     InvalidExpiry(&'static str),
     /// Any other reason. The text begins with an error code such as `ERR`.
@@ -42,7 +42,7 @@ pub enum CommandError {
 }
 
 impl CommandError {
-    /// The user has no right to a command.
+    /// Creates the `NOPERM` error for a command that the user may not run.
     #[must_use]
     pub fn no_command_right(name: &str) -> Self {
         Self::Other(
@@ -50,13 +50,13 @@ impl CommandError {
         )
     }
 
-    /// The user has no right to a key.
+    /// Creates the `NOPERM` error for a key that the user may not access.
     #[must_use]
     pub fn no_key_right(key: &[u8]) -> Self {
         Self::no_right("keys", key)
     }
 
-    /// The user has no right to a channel.
+    /// Creates the `NOPERM` error for a channel that the user may not access.
     #[must_use]
     pub fn no_channel_right(channel: &[u8]) -> Self {
         Self::no_right("channels", channel)

@@ -1,7 +1,7 @@
 //! Removal of keys when the memory is full.
 //!
-//! Eviction compares the keys of a random segment, at most 128, and removes the one that the policy evicts first. If
-//! the segment has few keys, several segments are compared.
+//! Eviction picks a random segment, which has at most 128 keys, and removes the key that the policy ranks first. If
+//! the segment has few keys, the keys of further segments are compared too.
 
 use crate::{
     access::Access,
@@ -14,13 +14,12 @@ use crate::{
 };
 use base::Rng;
 
-/// Maximum number of keys that one command can evict. If this does not free enough memory, the command is refused, but
-/// the keys stay evicted.
+/// Maximum number of keys that one command can evict. If the memory is still full after that, the command is refused.
 const VICTIMS_MAX: usize = 16 * 1024;
-/// Number of keys that one turn evicts after the limit was lowered.
+/// Maximum number of keys that one turn evicts after the memory limit was lowered.
 const VICTIMS_PER_TURN: usize = 128;
 
-/// Minimum number of keys to compare, and maximum number of segments in which to search for them.
+/// Eviction examines random segments until it has seen this many keys. It stops earlier after `COMPARED_SEGMENTS` segments.
 const COMPARED_KEYS: usize = 16;
 const COMPARED_SEGMENTS: usize = 16;
 
@@ -36,11 +35,11 @@ pub enum EvictionPolicy {
     AllKeysLfu,
     /// A random key.
     AllKeysRandom,
-    /// The least recently used key that expires.
+    /// The least recently used key among the keys with an expiry.
     VolatileLru,
-    /// The least frequently used key that expires.
+    /// The least frequently used key among the keys with an expiry.
     VolatileLfu,
-    /// A random key that expires.
+    /// A random key among the keys with an expiry.
     VolatileRandom,
     /// The key that expires next.
     VolatileTtl,
@@ -51,7 +50,7 @@ use EvictionPolicy::{
     VolatileTtl,
 };
 
-/// Names in the settings of Redis.
+/// Policy names, as in the Redis setting `maxmemory-policy`.
 const NAMES: [(&str, EvictionPolicy); 8] = [
     ("noeviction", NoEviction),
     ("allkeys-lru", AllKeysLru),
@@ -90,8 +89,8 @@ impl EvictionPolicy {
         matches!(self, VolatileLru | VolatileLfu | VolatileRandom | VolatileTtl)
     }
 
-    /// Chooses the key of a segment that is evicted first. Returns its rank and its number in the segment. Keys with
-    /// lower ranks are evicted earlier.
+    /// Chooses the key to evict from a segment: the key with the lowest rank under this policy.
+    /// Returns the rank and the index of the key in the segment.
     fn victim(
         self,
         segment: &Segment<Value>,
@@ -112,8 +111,8 @@ impl EvictionPolicy {
 }
 
 impl Store {
-    /// Limits the memory of keys and values, in bytes. `None` removes the limit. If the keys exceed the new limit, the next
-    /// turns evict some.
+    /// Limits the memory of keys and values, in bytes. `None` removes the limit. If the store already uses more memory, it
+    /// evicts keys in the next turns.
     pub fn limit_memory(&mut self, max_memory: Option<usize>, policy: EvictionPolicy) {
         self.max_memory = max_memory.unwrap_or(usize::MAX);
         self.eviction = policy;
@@ -121,7 +120,7 @@ impl Store {
         self.access = Access::new(self.now.instant, policy.counts_accesses());
     }
 
-    /// Number of keys that expire.
+    /// Number of keys that have an expiry.
     #[must_use]
     pub fn expiring(&self) -> usize {
         self.keys.expiring()
@@ -152,8 +151,8 @@ impl Store {
         self.heap_size() > self.max_memory && evictable == 0
     }
 
-    /// Sets the last access of a key that comes from another server. LRU policies use the idle time in seconds, LFU
-    /// policies use the access counter.
+    /// Sets the LRU time or LFU counter of a restored key. LRU policies use `idle`, the seconds since the last access.
+    /// LFU policies use `frequency`, the access counter.
     pub(crate) fn restore_access(
         &self,
         at: KeyLocation,
@@ -174,7 +173,8 @@ impl Store {
 
     /// Evicts keys until `needed` more bytes fit into the memory limit.
     pub(crate) fn ensure_memory(&mut self, needed: usize) -> Result<(), CommandError> {
-        // The keys had room when the log was written. Evicting some of them now would change the result of the rest.
+        // A store that loads its log or follows a primary replays writes that have already succeeded.
+        // Evicting keys now would change the results of later writes.
         if self.is_loading || self.is_replica {
             return Ok(());
         }
@@ -193,7 +193,7 @@ impl Store {
         if is_full(self) { Err(CommandError::OutOfMemory) } else { Ok(()) }
     }
 
-    /// Evicts some keys after the limit was lowered, so that writes need not do it.
+    /// Evicts some keys in the background after the limit was lowered, so that write commands have fewer keys to evict.
     pub(crate) fn shrink(&mut self) {
         for _ in 0..VICTIMS_PER_TURN {
             self.is_shrinking = self.is_shrinking

@@ -1,7 +1,7 @@
 //! Removal of expired keys, even if no client accesses them.
 //!
-//! A sweep goes through all slots and segments with expired keys. It can take several turns, which are iterations of
-//! the thread's event loop. Between two sweeps there is a short pause.
+//! A sweep visits all slots and segments that have expired keys. One sweep can take several iterations (turns) of the thread's
+//! event loop. A short pause separates two sweeps.
 
 use crate::{
     keyspace::{Cursor, KeyLocation},
@@ -13,17 +13,18 @@ use base::{Duration, Instant};
 
 /// Pause between two sweeps. Under normal load, expired keys are removed with at most this delay.
 const REST: Duration = Duration::from_millis(100);
-/// Number of keys and segments that one turn handles. After many changes, a turn handles more.
+/// Base number of steps that a sweep may take in one turn. A step is one visited segment or one removal.
+/// Each change to the store since the last turn allows two more steps.
 const STEPS_MIN: u64 = 256;
 
 #[derive(Debug, Default)]
 pub(crate) struct Sweep {
     /// The next segment, if the sweep has stopped within a slot.
     at: Option<Cursor>,
-    /// The next slot.
+    /// Hash slot at which the sweep resumes its search for expired keys.
     slot: usize,
     rest_until: Instant,
-    /// Number of changes of the store until the last turn.
+    /// Value of the store's change counter in the previous turn.
     changes: u64,
 }
 
@@ -35,14 +36,14 @@ impl Store {
         }
     }
 
-    /// Whether a key has expired, but its removal by the primary has not arrived yet.
+    /// Whether this store is a replica and the key has expired. The key stays stored until the primary sends its removal.
     pub(crate) fn is_hidden(&self, at: KeyLocation, key: &[u8]) -> bool {
         let expires_at = self.keys.find(at, key).map(|found| found.entry().expires_at);
         self.is_replica && expires_at.is_some_and(|time| time <= self.now.unix_ms)
     }
 
-    /// Removes a key if it has expired, otherwise a bounded number of its expired fields. Returns the number of
-    /// removals. Does nothing on a replica.
+    /// Removes the key if it has expired. Otherwise removes a limited number of its expired hash fields.
+    /// Returns the number of removals. Does nothing on a replica.
     pub(crate) fn expire_part(&mut self, at: KeyLocation, key: &[u8]) -> usize {
         if self.is_replica {
             return 0;
@@ -55,7 +56,7 @@ impl Store {
         1
     }
 
-    /// Removes a key that has expired or is evicted. Commands call [`Self::remove`] instead.
+    /// Removes an expired or evicted key. Commands that delete a key use [`Self::remove`] instead.
     pub(crate) fn remove_unasked(
         &mut self,
         at: KeyLocation,
@@ -90,7 +91,7 @@ impl Store {
         self.changed(key, Class::Generic, "persist");
     }
 
-    /// Time at which the next turn must remove keys, even if no client sends a command.
+    /// Time at which the store must wake up to remove expired keys, even if no client sends a command.
     pub(crate) fn expiry_deadline(&self) -> Option<Instant> {
         if self.is_replica {
             return None;
@@ -103,8 +104,8 @@ impl Store {
         (next != NEVER).then(|| self.now.instant.after(wait).max(self.sweep.rest_until))
     }
 
-    /// Removes expired keys. The more changes there were since the last turn, the more keys are handled, so expired
-    /// keys never pile up.
+    /// Removes some expired keys. The work per turn grows with the number of changes since the last turn,
+    /// so expired keys do not pile up.
     pub(crate) fn sweep(&mut self) {
         let mut steps = STEPS_MIN + 2 * (self.changes - self.sweep.changes);
         self.sweep.changes = self.changes;

@@ -5,15 +5,15 @@ pub const PATTERN_BYTES_MAX: usize = 1024;
 
 /// Whether the pattern matches the whole text.
 ///
-/// After a mismatch, only the most recent star is extended, because it can match everything that an earlier star could.
-/// The cost is therefore at most `pattern × text` steps.
+/// After a mismatch, the most recent `*` takes one more byte, and matching resumes there. Earlier stars need no retry, because
+/// the most recent one can take any extra bytes instead. The cost is therefore at most `pattern × text` steps.
 #[must_use]
 pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
     if pattern == b"*" {
         return true;
     }
     let (mut rest, mut at) = (pattern, 0);
-    // The pattern after the most recent star, and the end of the text that this star matches.
+    // The resume point after a mismatch: the pattern after the most recent `*`, and the position in `text` where that `*` ends.
     let mut star: Option<(&[u8], usize)> = None;
     while at < text.len() {
         if let Some(after) = rest.strip_prefix(b"*") {
@@ -33,7 +33,7 @@ pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
     rest.iter().all(|byte| *byte == b'*')
 }
 
-/// Matches one byte. Returns the rest of the pattern.
+/// Matches `byte` against the start of the pattern. Returns the rest of the pattern, or `None` on a mismatch.
 fn match_one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     match pattern {
         [] => None,

@@ -1,4 +1,4 @@
-//! Views of keys for operators. Viewing a key does not change its last access.
+//! Lets operators inspect keys. Inspecting a key does not count as an access to it.
 
 use crate::{
     glob,
@@ -10,7 +10,7 @@ use crate::{
 };
 use slots::SLOTS;
 
-/// Maximum number of bytes that are shown of a string.
+/// A string value is shown only up to this length, in bytes.
 const SHOWN_BYTES_MAX: usize = 4096;
 
 /// A key and its value.
@@ -29,7 +29,7 @@ pub struct KeyView {
 }
 
 impl Store {
-    /// Returns a key, if it exists.
+    /// Describes a key and its value. Returns `None` if the key does not exist.
     pub fn view_key(&mut self, key: &[u8]) -> Option<KeyView> {
         let now_ms = self.now.unix_ms;
         let entry = self.peek(self.locate(key), key)?;
@@ -63,7 +63,7 @@ impl Store {
         (found, next.map(Cursor::number))
     }
 
-    /// Number of sampled commands, and the keys that were most frequent in them.
+    /// Returns the number of sampled commands, and up to `limit` keys that these commands used most often.
     #[must_use]
     pub fn hot_keys(&self, limit: usize) -> (usize, Vec<HotKey>) {
         self.usage.hot_keys(limit)

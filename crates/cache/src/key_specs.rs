@@ -1,8 +1,10 @@
 //! Finds the keys among the arguments of a command, by the key specifications of Redis.
 //!
-//! The notation in `commands.tsv` is `FLAGS:BEGIN FIND`, but without the space. `BEGIN` is the number of an argument,
-//! or `WORD@START` for the argument after a word. `FIND` is `..LAST/STEP/LIMIT` for a range, or `#COUNT/FIRST/STEP` if
-//! an argument contains the number of keys. `?` means that the positions cannot be derived from the arguments.
+//! In `commands.tsv`, a specification is `FLAGS:`, then `BEGIN`, then `FIND`. Example: `RO,access:STREAMS@1..-1/1/2`.
+//!
+//! - `BEGIN` is the position of an argument, or `WORD@START` for the argument after `WORD`. The search begins at `START`.
+//! - `FIND` is `..LAST/STEP/LIMIT` for a range of keys, or `#COUNT/FIRST/STEP` if an argument contains the number of keys.
+//! - `?` means that the positions cannot be derived from the arguments.
 
 use crate::{arguments::Arguments, client::Use};
 use std::ops::Range;
@@ -18,7 +20,8 @@ pub(crate) struct KeySpec {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Begin {
     Index(usize),
-    /// The keys follow this word. The search for the word begins at this argument, counted from the end if negative.
+    /// The keys follow this word, such as `STREAMS`. The search for the word begins at the given argument position.
+    /// A negative position counts from the end, and the search then runs backwards.
     Word(&'static str, i32),
 }
 
@@ -56,14 +59,14 @@ impl KeySpec {
         Some(Self { usage, begin, find })
     }
 
-    /// Adds the positions of the keys among the arguments.
+    /// Finds the keys in `args`, and appends their positions to `keys`.
     pub fn collect(&self, args: Arguments<'_>, keys: &mut Vec<(usize, Use)>) {
         let Some(begin) = self.begin.find(args) else { return };
         let (first, end, step) = match self.find {
             Find::Range { last, step, limit } => {
                 let end = match last {
                     0.. => begin + last as usize + 1,
-                    // With a limit, the keys are the first half, third … of the remaining arguments.
+                    // Only the first `1 / limit` of the remaining arguments are keys. For `XREAD`, that is the first half.
                     -1 if limit > 1 => begin + (args.len() - begin) / limit,
                     last => (args.len() + 1).saturating_sub(last.unsigned_abs() as usize),
                 };
@@ -103,8 +106,8 @@ impl Begin {
     }
 }
 
-/// Returns the positions of the keys of `MIGRATE`. Its key specification is not enough, because it would mistake a key or a
-/// password named `KEYS` for the option.
+/// Returns the positions of the keys of `MIGRATE`. The key specification only searches for the word `KEYS`, so it would
+/// mistake a key or a password with that text for the `KEYS` option.
 #[must_use]
 pub fn migrate_keys(args: Arguments<'_>) -> Range<usize> {
     let mut number = 6;
@@ -121,7 +124,8 @@ pub fn migrate_keys(args: Arguments<'_>) -> Range<usize> {
     3..args.len().min(4)
 }
 
-/// Returns how a call uses its key, if its options make it need less access than the key specification states.
+/// Returns the key permissions that this call needs, if it needs fewer than the key specification lists.
+/// For example, `SET` without `GET` or `IFEQ` needs only write access.
 pub(crate) fn narrower_use(command: &str, args: Arguments<'_>) -> Option<Use> {
     let has_any = |first: usize, words: [&[u8]; 2]| {
         args.iter_from(first).any(|arg| words.iter().any(|word| arg.eq_ignore_ascii_case(word)))

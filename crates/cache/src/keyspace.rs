@@ -16,12 +16,12 @@ use base::Rng;
 use slots::SLOTS;
 use triomphe::Arc;
 
-/// Number of keys whose memory [`Keyspace::touch`] loads together.
+/// Number of keys that [`Keyspace::touch`] prefetches in one batch.
 const TOUCHED: usize = 16;
-/// Number of slots in a group. A snapshot refers to whole groups.
+/// Number of neighbouring slots that form a group. A snapshot holds one shared pointer for each group.
 const GROUP: usize = 128;
 
-/// The slot of a key, and the location of the key in the table of this slot.
+/// Location of a key: its hash slot, and its place in that slot's hash table.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct KeyLocation {
     /// Hash slot.
@@ -29,7 +29,7 @@ pub struct KeyLocation {
     at: Location,
 }
 
-/// Tables of neighbouring slots.
+/// The hash tables for one group of slots, one table per slot.
 pub(crate) type Tables = Arc<Vec<Table<Value>>>;
 
 struct Group {
@@ -39,9 +39,9 @@ struct Group {
 
 pub(crate) struct Keyspace {
     groups: Vec<Group>,
-    /// For each slot, a time before which none of its keys expires.
+    /// One time per slot. No key in the slot expires before that time.
     earliest_expiry: Vec<u64>,
-    /// A time before which no key expires.
+    /// No key expires before this time.
     next_expiry: u64,
     hasher: KeyHasher,
     len: usize,
@@ -82,7 +82,7 @@ impl Keyspace {
         self.len
     }
 
-    /// Number of keys that expire.
+    /// Number of keys that have an expiry time.
     pub fn expiring(&self) -> usize {
         self.expiring
     }
@@ -101,7 +101,7 @@ impl Keyspace {
         KeyLocation { slot: slots::slot(key), at: self.hasher.locate(key) }
     }
 
-    /// Hash function of all tables, including those of hashes and sets.
+    /// The hash function that all tables share. Redis hashes and sets also use it for their elements.
     pub fn hasher(&self) -> KeyHasher {
         self.hasher
     }
@@ -130,7 +130,8 @@ impl Keyspace {
         self.table(at.slot).find(at.at, key)
     }
 
-    /// Stores a value. Returns `None` if the key is new. The inner option is the former value, if it was an object.
+    /// Stores a value. Returns `None` if the key is new. Otherwise, the inner option contains the former value, unless that
+    /// value was a short string.
     pub fn set(
         &mut self,
         at: KeyLocation,
@@ -175,24 +176,25 @@ impl Keyspace {
         Some(result)
     }
 
-    /// Removes a key. Returns `None` if the key does not exist. The inner option is the former value, if it was an
-    /// object.
+    /// Removes a key. Returns `None` if the key does not exist. Otherwise, the inner option contains the value, unless it was
+    /// a short string.
     pub fn remove(&mut self, at: KeyLocation, key: &[u8]) -> Option<Option<Value>> {
         self.update(at.slot, |table, _| table.remove(at.at, key))
     }
 
-    /// All keys at this moment, in the order of their slots. Takes constant time and memory.
+    /// Returns a copy-on-write snapshot of all tables, in slot order. Takes constant time and memory.
     pub fn tables(&self) -> Vec<Tables> {
         self.groups.iter().map(|group| group.tables.clone()).collect()
     }
 
-    /// Loads the memory that commands will read at these locations into the processor's caches. The loads of one pass
-    /// do not depend on each other, so the processor waits for all of them at once, instead of once for each command.
+    /// Prefetches the keys at these locations into the processor's caches, before the commands read them. Loads for different
+    /// keys are independent, so their cache misses overlap instead of delaying each command in turn.
     pub fn touch(&self, locations: &[KeyLocation]) {
         locations.chunks(TOUCHED).for_each(|locations| self.touch_some(locations));
     }
 
-    /// Each loop is a pass. It is short, because a processor executes only a few hundred instructions ahead.
+    /// Prefetches one batch. Each loop does one step of the lookup for all keys, so that the processor can overlap their cache
+    /// misses.
     fn touch_some(&self, locations: &[KeyLocation]) {
         let mut segments = [None; TOUCHED];
         for (segment, at) in segments.iter_mut().zip(locations) {

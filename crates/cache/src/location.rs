@@ -4,11 +4,11 @@ use base::Rng;
 use siphasher::sip::SipHasher13;
 use std::hash::Hasher;
 
-/// Bits of a position. With the 14 bits of a slot, a cursor of `SCAN` stays below 2^53, which clients written in
-/// JavaScript can represent.
+/// Number of hash bits in `Location::position`. A `SCAN` cursor adds 14 bits for the slot, and must stay below 2^53 for
+/// JavaScript clients.
 pub(crate) const POSITION_BITS: u32 = 38;
 
-/// Keyed hash function. Clients cannot find colliding keys, because they do not know the secret.
+/// Hash function with a random secret. Clients cannot find colliding keys, because they do not know the secret.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct KeyHasher(u64, u64);
 
@@ -28,8 +28,8 @@ impl KeyHasher {
 /// Hash of a key, in two independent parts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Location {
-    /// Tables are sorted by this number.
+    /// High bits of the hash. They select the segment of the table that holds the key.
     pub(crate) position: u64,
-    /// Byte that a search compares before it compares the key itself.
+    /// Lowest byte of the hash. A lookup compares it first, and compares the whole key only if this byte matches.
     pub(crate) tag: u8,
 }

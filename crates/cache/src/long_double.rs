@@ -7,14 +7,14 @@ use crate::error::CommandError;
 use num_bigint::{BigInt, BigUint, Sign};
 
 const MANTISSA_BITS: i64 = 64;
-/// Number of decimals in the text of a number.
+/// Maximum number of digits that are printed after the decimal point.
 const DECIMALS: usize = 17;
-/// Numbers with more characters are refused.
+/// `parse` refuses a text of this many bytes or more.
 const TEXT_MAX: usize = 5 * 1024;
-/// Numbers must be less than two to this power.
+/// Numbers must be less than `2^EXPONENT_MAX`.
 const EXPONENT_MAX: i64 = 16_384;
 
-/// Adds two numbers, and prints the sum.
+/// Adds two numbers that are given as text. Returns the sum as text.
 pub(crate) fn add(a: &[u8], b: &[u8]) -> Result<String, CommandError> {
     let parse = |text| LongDouble::parse(text).ok_or(CommandError::NotFloat);
     let (a, b) = (parse(a)?, parse(b)?);
@@ -78,9 +78,9 @@ impl LongDouble {
         self.mantissa.bits() as i64 + self.exponent <= EXPONENT_MAX
     }
 
-    /// Returns the number that is nearest to a fraction.
+    /// Rounds `numerator / denominator` to the nearest number with a 64-bit mantissa.
     fn round(sign: Sign, numerator: &BigUint, denominator: &BigUint) -> Self {
-        // The quotient gets as many bits as the mantissa, or one more.
+        // With this shift, the quotient has `MANTISSA_BITS` bits or one more. An extra bit is removed below.
         let mut shift = MANTISSA_BITS - (numerator.bits() as i64 - denominator.bits() as i64);
         let mut mantissa = divide(numerator, denominator, shift);
         if mantissa.bits() as i64 > MANTISSA_BITS {

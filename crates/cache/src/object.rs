@@ -1,11 +1,11 @@
-//! Values with their own allocations: collections, and strings that are too long for the buffer of a segment (a part of
-//! a table, see `segment.rs`).
+//! Values with their own allocations: collections and long strings. Short strings are stored in the buffer of a segment.
+//! A segment is a part of a table, see `segment.rs`.
 
 use crate::{segment::NEVER, trash::Trash};
 
-/// A value of a table that has its own allocations.
+/// A value that has its own heap allocations: a collection or a long string.
 ///
-/// Clones are cheap and share memory: a snapshot clones whole segments.
+/// Clones must be cheap and share memory, because copying a segment for a snapshot clones all objects in the segment.
 pub(crate) trait Object: Clone {
     /// Creates an object from a value that is too long for the buffer of a segment.
     fn from_bytes(bytes: &[u8]) -> Self;
@@ -16,11 +16,11 @@ pub(crate) trait Object: Clone {
     /// Heap memory in bytes. Takes constant time.
     fn heap_size(&self) -> usize;
 
-    /// No part of the value, such as a field of a hash, expires before this time.
+    /// No part of the value, such as a hash field, expires before this time.
     fn earliest_expiry(&self) -> u64 {
         NEVER
     }
 
-    /// Frees the value, either at once or step by step through the trash.
+    /// Frees the value at once, or passes it to `Trash`, which frees it step by step.
     fn discard(self, _trash: &mut Trash) {}
 }

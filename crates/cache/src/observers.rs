@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u16)]
 pub(crate) enum Class {
-    /// `g`: events of commands for keys of any type, such as `DEL`.
+    /// `g`: events from commands such as `DEL`, which work on any key type.
     Generic = 1,
     /// `$`
     String = 2,
@@ -30,18 +30,18 @@ pub(crate) enum Class {
     New = 2048,
 }
 
-/// Selection of the key events that are published, and of their channels.
+/// The setting `notify-keyspace-events`. It selects the key events to publish and the channels to publish them on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EventSelection {
     /// `K`: publish on `__keyspace@0__:KEY`.
     pub by_key: bool,
     /// `E`: publish on `__keyevent@0__:EVENT`.
     pub by_event: bool,
-    /// Classes, as bits.
+    /// Bit mask of the selected event classes. `LETTERS` lists the bits.
     pub(crate) classes: u16,
 }
 
-/// Letters of the classes. `A` stands for all except `n`.
+/// Each event class with its letter in `notify-keyspace-events` and its bit. The letter `A` selects all classes except `n`.
 const LETTERS: [(u8, u16); 10] = [
     (b'g', 1),
     (b'$', 2),
@@ -109,7 +109,7 @@ pub(crate) struct Observers {
 }
 
 impl Observers {
-    /// Whether no client must be notified of changes. Checked for every write.
+    /// True if no client observes changes. In that case, a write does not need to report its changes.
     pub fn is_idle(&self) -> bool {
         self.watched.is_empty() && self.events.classes == 0 && !self.records_changes
     }

@@ -93,7 +93,7 @@ impl PubSub {
         self.messages.len() - before
     }
 
-    /// Names of channels or patterns that have subscribers and match a pattern.
+    /// Lists the channels or patterns that have subscriptions of this `kind`. Only names that match `pattern` are included.
     pub fn names(&self, kind: Subscription, pattern: &[u8]) -> Vec<Arc<[u8]>> {
         let of_kind = self.subscribers.keys().filter(|(of, _)| *of == kind);
         of_kind.map(|(_, name)| name).filter(|name| glob::matches(pattern, name)).cloned().collect()

@@ -5,7 +5,7 @@
 use crate::{double::format_double, error::CommandError};
 use std::fmt::{self, Write as _};
 
-/// Maximum size of a reply that can contain the same value many times, such as that of `MGET`.
+/// Maximum size in bytes of a reply that can repeat a value. For example, `MGET` can name the same key many times.
 const REPEATED_BYTES_MAX: usize = 512 << 20;
 
 /// Version of the protocol that a client has chosen with `HELLO`.
@@ -39,12 +39,12 @@ impl<'a> Reply<'a> {
         self.protocol
     }
 
-    /// Returns a writer for the same output that uses another version of the protocol.
+    /// Returns a writer that appends to the same buffer, but uses `protocol`.
     pub fn with_protocol(&mut self, protocol: Protocol) -> Reply<'_> {
         Reply { start: self.start, output: self.output, protocol }
     }
 
-    /// The output buffer, for the reply of another command.
+    /// Returns the output buffer, so that another command can write its reply there.
     pub fn output(&mut self) -> &mut Vec<u8> {
         self.output
     }
@@ -61,7 +61,7 @@ impl<'a> Reply<'a> {
         if size > REPEATED_BYTES_MAX { Err(CommandError::TooLong) } else { Ok(()) }
     }
 
-    /// Appends encoded bytes.
+    /// Appends bytes that are already encoded as RESP.
     pub fn raw(&mut self, bytes: &[u8]) {
         self.output.extend_from_slice(bytes);
     }
@@ -134,8 +134,7 @@ impl<'a> Reply<'a> {
         }
     }
 
-    /// A text in a format whose name has three letters, such as `txt`. RESP2 clients receive a string without the
-    /// format.
+    /// A verbatim string. `format` is a three-letter name such as `txt`. RESP2 clients receive only `text`, as a string.
     pub fn verbatim_as(&mut self, format: &[u8], text: &[u8]) {
         match self.protocol {
             Protocol::V2 => self.bulk(text),

@@ -1,7 +1,7 @@
 //! Parser for requests: arrays of bulk strings, and inline commands.
 //!
-//! Arguments stay where they were received; the parser returns their positions. It can stop at any byte and continue
-//! when more have arrived, so a request that arrives in many pieces is parsed only once.
+//! The parser does not copy arguments; it returns their positions in the input. It can stop at any byte and continue later, so
+//! a request that arrives in many pieces is parsed only once.
 
 use crate::arguments::Span;
 use thiserror::Error;
@@ -10,9 +10,9 @@ use thiserror::Error;
 pub const ARGUMENTS_MAX: usize = 1024 * 1024;
 /// Maximum length of an argument in bytes.
 pub const BULK_BYTES_MAX: usize = 512 * 1024 * 1024;
-/// Maximum size of one request, and of the queue of a transaction, in bytes.
+/// Maximum size of one request in bytes. Also limits the total size of the commands that a transaction queues.
 pub const REQUEST_BYTES_MAX: usize = 1024 * 1024 * 1024;
-/// Maximum length of an inline command, and of a line that announces a length, in bytes.
+/// Maximum length of a line in bytes. Applies to inline commands and to header lines such as `*3` or `$5`.
 pub const LINE_BYTES_MAX: usize = 64 * 1024;
 
 /// A request that violates the protocol. The connection cannot continue, because the start of the next request is
@@ -43,10 +43,10 @@ pub enum ProtocolError {
     /// An inline command has a quote that is not closed.
     #[error("ERR Protocol error: unbalanced quotes in request")]
     Quotes,
-    /// A client that is not logged in sends more arguments than a login needs.
+    /// A client that is not logged in has sent too many arguments.
     #[error("ERR Protocol error: unauthenticated multibulk length")]
     AnonymousArrayLength,
-    /// A client that is not logged in sends a longer argument than a login needs.
+    /// A client that is not logged in has sent an argument that is too long.
     #[error("ERR Protocol error: unauthenticated bulk length")]
     AnonymousBulkLength,
 }
@@ -66,10 +66,10 @@ impl RequestLimits {
     /// Limits of a client that is logged in.
     pub const USER: Self =
         Self { arguments: ARGUMENTS_MAX, bulk_bytes: BULK_BYTES_MAX, bytes: REQUEST_BYTES_MAX };
-    /// Limits before the login, so that strangers cannot use memory.
+    /// Limits before the login. They are low, so that an anonymous client cannot make the server allocate much memory.
     pub const ANONYMOUS: Self = Self { arguments: 10, bulk_bytes: 16 * 1024, ..Self::USER };
-    /// Limits for the log of a store. An effect can have more arguments than a request: `SPOP` becomes a `SREM` that
-    /// names all removed members. [`Span`] stores positions in 32 bits.
+    /// Limits for commands in the log of a store. They are higher than for clients, because `SPOP` is logged as a `SREM` with
+    /// all removed members. The size must still fit into the 32 bits of a [`Span`].
     pub const LOG: Self = Self { arguments: 1 << 28, bytes: u32::MAX as usize, ..Self::USER };
 }
 
@@ -78,9 +78,9 @@ impl RequestLimits {
 pub struct Progress {
     /// Number of bytes that are parsed.
     pub parsed: usize,
-    /// Number of missing arguments, once it is known.
+    /// Number of arguments that remain to be parsed. `None` until the line with the argument count is parsed.
     missing: Option<usize>,
-    /// Minimum length of the request in bytes.
+    /// The request has at least this many bytes, according to the argument lengths read so far.
     pub expected: usize,
 }
 
@@ -118,7 +118,7 @@ pub fn parse(
                 return Err(ProtocolError::ArrayLength);
             }
             progress.parsed = next;
-            // Redis ignores requests without arguments.
+            // A negative count is treated as 0. Redis ignores such empty requests.
             let count = usize::try_from(count).unwrap_or(0);
             if count > limits.arguments {
                 return Err(ProtocolError::AnonymousArrayLength);
@@ -213,7 +213,7 @@ fn number(
     }
 }
 
-/// Finds the end of an inline command, whose words the caller separates.
+/// Finds the end of an inline command. The caller splits the line into words.
 fn parse_inline(input: &[u8]) -> Result<Parsed, ProtocolError> {
     match memchr::memchr(b'\n', &input[..input.len().min(LINE_BYTES_MAX)]) {
         Some(end) => Ok(Parsed::Inline(end + 1)),

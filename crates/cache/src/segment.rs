@@ -14,28 +14,28 @@ use crate::{access::Access, location::KeyHasher, object::Object};
 use std::sync::atomic::{AtomicU16, Ordering};
 
 pub(crate) const ENTRIES_MAX: usize = 128;
-/// Length of the longest key, and of the longest value, that is stored in `bytes`.
+/// Maximum length of a key or value that is stored in `bytes`. Longer keys and values are stored in `objects`.
 pub(crate) const INLINE_MAX: usize = u8::MAX as usize;
-/// Maximum length of `bytes`, because offsets have two bytes.
+/// Maximum length of the buffer `bytes`. Offsets into the buffer must fit in a `u16`.
 const BYTES_MAX: usize = u16::MAX as usize;
 const HEAD: usize = 3;
-/// Typical size of a small entry.
+/// Typical size of a small entry. To prefetch an entry, `touch_bytes` reads its first byte and the byte at this offset.
 const TOUCHED_BYTES: usize = 32;
 const EXPIRY: usize = size_of::<u64>();
-/// Overhead of the allocator for the blocks of a segment.
+/// Estimated allocator overhead per segment, in bytes: 16 for each of its four heap allocations.
 const BLOCKS_BYTES: usize = 4 * 16;
 /// Expiry of an entry that does not expire.
 pub(crate) const NEVER: u64 = u64::MAX;
 
 /// Flag of an entry that has an expiry.
 const EXPIRES: u8 = 1;
-/// Flag of an entry whose value is in `objects`. The value length is then the index in `objects`.
+/// Flag: the entry's value is in `objects`. The entry then stores an index into `objects` instead of the value length.
 const IS_OBJECT: u8 = 2;
 
 #[derive(Debug)]
 struct IndexEntry {
     offset: u16,
-    /// Can change while snapshots share the segment, because snapshots ignore it.
+    /// Last access of the entry. It may change even while a snapshot shares the segment, because snapshots do not use it.
     access: AtomicU16,
 }
 
@@ -54,13 +54,13 @@ struct Slot<V> {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Segment<V> {
-    /// Tags of the first `len` entries. This array is not behind a pointer, because every search begins with it.
+    /// One byte of each key's hash. Only the first `len` bytes are used. Stored inline, because every search reads it first.
     tags: [u8; ENTRIES_MAX],
     len: usize,
     places: Vec<IndexEntry>,
     bytes: Vec<u8>,
     objects: Vec<Option<Slot<V>>>,
-    /// Heap memory of `objects`.
+    /// Heap memory used by the keys and values in `objects`, in bytes.
     objects_bytes: usize,
     /// Number of bytes in `bytes` that belong to no entry.
     dead: u32,
@@ -137,7 +137,7 @@ impl Head {
         self.key - HEAD - if self.flags & EXPIRES == 0 { 0 } else { EXPIRY }
     }
 
-    /// Bytes of the whole entry.
+    /// Number of bytes that the entry takes up in `bytes`.
     fn size(&self) -> usize {
         let value = if self.flags & IS_OBJECT == 0 { self.value_len } else { 0 };
         HEAD + if self.flags & EXPIRES == 0 { 0 } else { EXPIRY } + self.key_len + value
@@ -195,7 +195,7 @@ impl<V: Object> Segment<V> {
         self.earliest_expiry = expiries.min().unwrap_or(NEVER);
     }
 
-    /// Time at which an entry or a part of it expires.
+    /// Earliest time at which the key of an entry, or one of its hash fields, expires.
     pub fn first_expiry(&self, number: usize) -> u64 {
         let head = self.head(number);
         let expires_at = self.expiry(&head);
@@ -239,24 +239,25 @@ impl<V: Object> Segment<V> {
         memchr::memchr_iter(tag, self.tags()).find(|number| self.key(*number) == key)
     }
 
-    /// Reads the memory with which a search begins. Like `touch_index` and `touch_bytes`, this only loads the memory
-    /// into the processor's caches.
+    /// Loads the tags into the processor's caches, because a search reads them first. The returned number has no meaning.
     pub fn touch_tags(&self) -> usize {
         self.places.len() + self.tags[0] as usize + self.tags[ENTRIES_MAX / 2] as usize
     }
 
-    /// Numbers of the first and the last entry with this tag, or 0. Every fifth key shares its tag with another one.
+    /// Returns the indexes of the first and the last entry with this tag, or `[0, 0]` if no entry has it. The first match alone
+    /// is not enough for prefetching, because about one key in five shares its tag with another key.
     pub fn candidates(&self, tag: u8) -> [usize; 2] {
         [memchr::memchr(tag, self.tags()), memchr::memrchr(tag, self.tags())]
             .map(|it| it.unwrap_or(0))
     }
 
-    /// Offset of an entry, or 0 if there is no such entry.
+    /// Loads the offset of an entry into the processor's caches. Returns the offset, or 0 if there is no such entry.
     pub fn touch_index(&self, number: usize) -> usize {
         self.places.get(number).map_or(0, |place| place.offset as usize)
     }
 
-    /// Reads two bytes of an entry, because it can continue in the next cache line.
+    /// Loads the entry at `offset` into the processor's caches. Reads two separate bytes, because an entry can span two
+    /// cache lines.
     pub fn touch_bytes(&self, offset: usize) -> usize {
         let byte = |offset: usize| self.bytes.get(offset).map_or(0, |byte| *byte as usize);
         byte(offset) + byte(offset + TOUCHED_BYTES)
@@ -290,7 +291,7 @@ impl<V: Object> Segment<V> {
         self.earliest_expiry = self.earliest_expiry.min(earliest_expiry);
     }
 
-    /// Last access in the unit of the eviction policy.
+    /// Last access of an entry, as `Access` encodes it: a time for LRU, or a time and a counter for LFU.
     pub fn access(&self, number: usize) -> u16 {
         self.places[number].access.load(Ordering::Relaxed)
     }
@@ -300,7 +301,7 @@ impl<V: Object> Segment<V> {
         let place = &self.places[number].access;
         let before = place.load(Ordering::Relaxed);
         let after = access.again(before);
-        // Writing an equal value would still invalidate the cache line of a thread that reads the snapshot.
+        // Skips an unnecessary write, because it would slow down another thread that reads this segment for a snapshot.
         if before != after {
             place.store(after, Ordering::Relaxed);
         }
@@ -366,7 +367,7 @@ impl<V: Object> Segment<V> {
             self.compact();
         }
         if self.bytes.len() + size > self.bytes.capacity() {
-            // Grows by an eighth instead of doubling, because small entries use most of their memory in this buffer.
+            // Grows the buffer by only an eighth, because doubling it would waste much memory per key.
             self.bytes.reserve_exact(size.max(self.bytes.len() / 8).max(32));
         }
     }
@@ -385,7 +386,7 @@ impl<V: Object> Segment<V> {
         offset
     }
 
-    /// Changes the expiry of an entry. The segment must have room for it.
+    /// Changes the expiry of an entry. `has_room` must be true, because adding or removing an expiry writes the entry again.
     pub fn set_expiry(&mut self, number: usize, expires_at: u64) {
         let old = self.expires_at(number);
         if old == expires_at {
@@ -441,8 +442,7 @@ impl<V: Object> Segment<V> {
         Some(slot.value)
     }
 
-    /// Replaces value and expiry of an entry. The numbers of entries can change. Returns the former object, if there
-    /// was one.
+    /// Replaces the value and the expiry of an entry. This can reorder the entries. Returns the old value if it was in `objects`.
     pub fn replace(
         &mut self,
         number: usize,
@@ -466,7 +466,7 @@ impl<V: Object> Segment<V> {
         }
     }
 
-    /// Replaces a value in `bytes` by one that is not longer.
+    /// Overwrites a value in `bytes`. The new value must not be longer than the old value.
     fn overwrite(&mut self, head: &Head, value: &[u8], expires_at: u64) {
         let start = head.key + head.key_len;
         self.bytes[start..start + value.len()].copy_from_slice(value);
@@ -481,7 +481,7 @@ impl<V: Object> Segment<V> {
         }
     }
 
-    /// Removes an entry. Another entry can get its number. Returns its object, if it has one.
+    /// Removes an entry and moves the last entry into its place. Returns the removed value if it was in `objects`.
     pub fn remove(&mut self, number: usize) -> Option<V> {
         let head = self.head(number);
         let object = self.drop_object(&head);
@@ -499,7 +499,7 @@ impl<V: Object> Segment<V> {
         }
     }
 
-    /// Removes dead bytes, and computes the earliest expiry again.
+    /// Removes the unused gaps between the entries in `bytes`, and computes the earliest expiry again.
     pub fn compact(&mut self) {
         let old = std::mem::take(&mut self.bytes);
         self.bytes.reserve_exact(old.len() - self.dead as usize);
@@ -516,14 +516,15 @@ impl<V: Object> Segment<V> {
         }
     }
 
-    /// Splits the segment at the median position. Returns the upper half as a new segment, with its first position.
+    /// Splits the segment at the median hash position of its keys. Returns the lowest position in the upper half, and the upper
+    /// half as a new segment.
     pub fn split(&mut self, hasher: &KeyHasher) -> (u64, Self) {
         let positions: Vec<u64> =
             (0..self.len()).map(|number| hasher.locate(self.key(number)).position).collect();
         let mut sorted = positions.clone();
         sorted.sort_unstable();
         let middle = sorted[sorted.len() / 2];
-        // If many keys have the median position, the segment is split at the next greater position.
+        // If the median is also the lowest position, the lower half would be empty. The next greater position is used then.
         let bound = if middle > sorted[0] {
             Some(middle)
         } else {
@@ -542,7 +543,7 @@ impl<V: Object> Segment<V> {
         (bound, high)
     }
 
-    /// Adds all entries of another segment, whose keys are different.
+    /// Adds all entries of another segment. The two segments must have no key in common.
     pub fn merge(&mut self, other: Self) {
         other.take_entries(|_, entry| self.add(entry));
     }

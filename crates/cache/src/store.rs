@@ -22,7 +22,7 @@ use crate::{
 };
 use base::{Instant, Now, Rng};
 
-/// Maximum number of parts of removed values that one turn frees. Each part has up to 128 entries.
+/// Removed values are freed gradually, in parts of up to 128 entries. One turn frees at most this many parts.
 const FREED_PARTS: usize = 64;
 
 /// Keys and values of one thread, and the commands that use them.
@@ -38,21 +38,21 @@ pub struct Store {
     pub(crate) observers: Observers,
     pub(crate) waiting: Waiting,
     pub(crate) effects: Effects,
-    /// Whether the store receives its keys from a file or a log. Until then, no key expires.
+    /// Whether the store is loading its keys from a file or a log. No key expires during loading.
     pub is_loading: bool,
-    /// Whether the store follows a primary. Its keys do not expire by themselves, because the primary sends their
-    /// removal. Until then, an expired key looks missing.
+    /// Whether the store is a replica. A replica does not remove expired keys itself, but waits for the primary to send
+    /// the removal. In the meantime, commands treat the key as missing.
     pub is_replica: bool,
-    /// Whether the store has only the keys of some slots. `SORT` then refuses patterns, which can name any key.
+    /// Whether the store has only the keys of some slots. `SORT` then refuses patterns, because they can name keys of any slot.
     pub is_in_cluster: bool,
-    /// Unix time of the current turn in milliseconds, from which relative expiry times count. Unlike `now`, it is also
-    /// set while a log is applied.
+    /// Unix time of the current turn in milliseconds. Relative expiry times are added to it. It stays the real time while a
+    /// log is applied, unlike `now.unix_ms`.
     pub(crate) clock_ms: u64,
     pub(crate) sweep: Sweep,
     pub(crate) trash: Trash,
     pub(crate) max_memory: usize,
     pub(crate) eviction: EvictionPolicy,
-    /// Whether the keys exceed a limit that was lowered.
+    /// Whether the memory limit was lowered, and the keys still exceed it.
     pub(crate) is_shrinking: bool,
     pub(crate) usage: Usage,
     /// Number of keys that have expired.
@@ -104,7 +104,8 @@ impl Store {
         if !self.waiting.is_empty() {
             self.waiting.end_overdue(now.instant);
         }
-        // A replica may have had many keys before it receives those of its primary.
+        // While loading its own files, the store frees all removed values at once. A replica frees them gradually, because a
+        // full synchronisation removes all its old keys.
         let frees_all = self.is_loading && !self.is_replica;
         self.trash.free(if frees_all { usize::MAX } else { FREED_PARTS });
         if !self.is_loading {
@@ -146,7 +147,8 @@ impl Store {
         self.keys.heap_size()
     }
 
-    /// Computes the location of a key, once for all commands of a batch.
+    /// Computes the location of a key from its hash. The caller can use the result twice: to prefetch the key, and to run the
+    /// command.
     #[must_use]
     pub fn locate(&self, key: &[u8]) -> KeyLocation {
         self.keys.locate(key)
@@ -225,8 +227,8 @@ impl Store {
         None
     }
 
-    /// Runs the commands of clients that wait for a key, if the key now has elements. Must be called after each command
-    /// and after each transaction.
+    /// Serves the clients that wait for keys which now have elements. Must be called after each command and after each
+    /// transaction.
     pub fn serve_waiting(&mut self) {
         self.effects.end_group();
         while let Some(key) = self.waiting.take_ready() {
@@ -263,17 +265,17 @@ impl Store {
         self.waiting.take_reply()
     }
 
-    /// Starts or stops writing the log, for replicas, the disk or a migrating slot.
+    /// Starts or stops recording writes in the log. Replication, persistence and slot migration read this log.
     pub fn record_log(&mut self, has_reader: bool) {
         self.effects.has_reader = has_reader;
     }
 
-    /// Starts or stops suppressing the effects of commands in a script.
+    /// Sets whether the effects of commands are left out of the log. A script requests this with `redis.set_repl`.
     pub fn suppress_effects(&mut self, is_suppressed: bool) {
         self.effects.is_suppressed = is_suppressed;
     }
 
-    /// Moves the new part of the log to the end of `log`. The part contains whole commands and transactions.
+    /// Moves the writes recorded since the last call to the end of `log`. Only whole commands and transactions are moved.
     pub fn take_log(&mut self, log: &mut Vec<u8>) {
         self.effects.take(log);
     }
@@ -291,7 +293,7 @@ impl Store {
 
     /// Returns an entry that has not expired, and marks it as used.
     pub(crate) fn entry(&mut self, at: KeyLocation, key: &[u8]) -> Option<Entry<'_, Value>> {
-        // Counts a miss until the key is found.
+        // Counts a miss in advance. The count is corrected below if the key is found.
         self.usage.lookups.misses += 1;
         if self.keys.find(at, key)?.first_expiry() <= self.now.unix_ms {
             self.expire_part(at, key);
@@ -394,16 +396,14 @@ impl Store {
         self.notify(key, class, event);
     }
 
-    /// Counts a change of a key that has no event. Notifies only transactions that watch the key, and clients that
-    /// cache keys.
+    /// Counts a change of a key without publishing a keyspace event. Only `WATCH` and client-side caching are notified.
     pub(crate) fn changed_quietly(&mut self, key: &[u8]) {
         self.changes += 1;
         self.observers.touch(key);
         self.observers.record(Some(key), true);
     }
 
-    /// Sends notifications about a change of a key. Called directly for changes that no command has made, such as an
-    /// expiry.
+    /// Sends notifications about a change of a key. Call it directly only for a change without a command, such as an expiry.
     pub(crate) fn notify(&mut self, key: &[u8], class: Class, event: &'static str) {
         if !self.observers.is_idle() && !self.is_loading {
             self.observers.touch(key);
@@ -416,7 +416,7 @@ impl Store {
     }
 }
 
-/// Functions for commands that the connection runs, such as `WATCH`.
+/// Functions for commands that the connection handles itself, such as `WATCH`.
 impl Store {
     /// Time of the current turn.
     #[must_use]
@@ -447,7 +447,7 @@ impl Store {
         true
     }
 
-    /// Clients that wait for keys, each with the first of these keys.
+    /// All waiting clients, each with the first key that it waits for.
     pub fn waiting_keys(&self) -> impl Iterator<Item = (ClientId, &[u8])> {
         self.waiting.first_keys()
     }
@@ -479,13 +479,13 @@ impl Store {
         self.peek(self.locate(key), key).is_some()
     }
 
-    /// Memory of a key with its value in bytes.
+    /// Bytes of memory that a key and its value use together.
     pub fn key_size(&mut self, key: &[u8]) -> Option<usize> {
         let entry = self.peek(self.locate(key), key)?;
         Some(entry.heap_size())
     }
 
-    /// Selection of the key events that are published.
+    /// The kinds of keyspace events that are published (`notify-keyspace-events` in Redis).
     #[must_use]
     pub fn event_selection(&self) -> EventSelection {
         self.observers.events
@@ -501,7 +501,7 @@ impl Store {
         self.keys.slot_keys(slot, self.now.unix_ms)
     }
 
-    /// Numbers of keys that commands have found, and not found.
+    /// Counts of key lookups by commands: hits and misses.
     #[must_use]
     pub fn lookups(&self) -> Lookups {
         self.usage.lookups

@@ -8,13 +8,13 @@ use crate::{
     value::{Text, Value},
 };
 
-/// Length of the longest string.
+/// Maximum length of a string value, in bytes.
 pub(crate) const VALUE_BYTES_MAX: usize = 512 * 1024 * 1024;
 
-/// Extends a shorter string with zeros to this length.
+/// Pads `bytes` with zeros to the length `len`. A longer string stays unchanged.
 pub(crate) fn extend(bytes: &mut Vec<u8>, len: usize) {
     if bytes.is_empty() {
-        // The operating system provides zeros faster than a loop writes them.
+        // Allocates a new zeroed buffer, which is faster than writing zeros in a loop.
         *bytes = vec![0; len];
     } else if len > bytes.len() {
         if len > bytes.capacity() {
@@ -49,7 +49,7 @@ impl Store {
         }
     }
 
-    /// Makes room for a string that grows to `len` bytes. This can evict the key itself.
+    /// Evicts keys if needed, so that the string at `key` can grow to `len` bytes. `key` itself can be evicted.
     pub(crate) fn ensure_string(
         &mut self,
         at: KeyLocation,

@@ -1,4 +1,4 @@
-//! A hash table in bounded parts: a tree of segments, ordered by the hash of the keys.
+//! A hash table that is split into segments of limited size. The segments form a tree, ordered by the hash of the keys.
 //!
 //! Each operation visits only one path of the tree, so it does not take longer in a large table. Snapshots share the
 //! parts of the table. The first change of a shared part copies it.
@@ -20,7 +20,7 @@ use triomphe::Arc;
 
 /// Maximum number of children of one branch.
 const CHILDREN_MAX: usize = 64;
-/// A segment with fewer entries is merged with its neighbour, if possible.
+/// A segment with fewer entries than this is merged with its neighbour, if possible.
 const ENTRIES_MIN: usize = 16;
 
 #[derive(Clone, Debug)]
@@ -37,7 +37,7 @@ struct Branch<V> {
 
 #[derive(Clone, Debug)]
 struct Child<V> {
-    /// Lowest position in the node. The first child also contains all lower positions.
+    /// Start of the range of hash positions that this child covers. The first child of a branch also covers all lower positions.
     first: u64,
     node: Node<V>,
 }
@@ -69,17 +69,17 @@ impl<'a, V: Object> Found<'a, V> {
         self.segment.entry(self.number)
     }
 
-    /// Time at which the entry or a part of it expires.
+    /// Earliest time at which the key, or one of its hash fields, expires.
     pub fn first_expiry(&self) -> u64 {
         self.segment.first_expiry(self.number)
     }
 
-    /// Last access in the unit of the eviction policy.
+    /// Last access, as `Access` encodes it: a time for LRU, or a time and a counter for LFU.
     pub fn access(&self) -> u16 {
         self.segment.access(self.number)
     }
 
-    /// Replaces the last access.
+    /// Overwrites the last access with an encoded value, for a key that comes from an RDB file or from `RESTORE`.
     pub fn restore_access(&self, access: u16) {
         self.segment.restore_access(self.number, access);
     }
@@ -121,7 +121,7 @@ impl<V: Object> Node<V> {
         }
     }
 
-    /// Splits the segment of a position. Returns the new right neighbour of this node, if it was split as well.
+    /// Splits the segment that contains `position`. If this node is split as a result, returns its new right neighbour.
     fn split(
         &mut self,
         position: u64,
@@ -153,7 +153,7 @@ impl<V: Object> Node<V> {
         }
     }
 
-    /// Merges the segment of a position with a neighbour, if both fit into one.
+    /// Merges the segment that contains `position` with a neighbour, if both fit into one segment.
     fn merge(&mut self, position: u64, heap_size: &mut usize) {
         let Self::Branch(branch) = self else { return };
         let branch = Arc::make_mut(branch);
@@ -213,7 +213,7 @@ impl<V: Object> Table<V> {
         self.root.as_ref().map(|root| root.segment(at.position))
     }
 
-    /// Changes the segment of a position.
+    /// Runs `change` on the segment that contains `position`. Updates the table's heap size and its count of expiring keys.
     fn update<R>(&mut self, position: u64, change: impl FnOnce(&mut Segment<V>) -> R) -> R {
         let segment =
             self.root.get_or_insert_with(|| Node::Leaf(Arc::default())).segment_mut(position);
@@ -224,7 +224,8 @@ impl<V: Object> Table<V> {
         result
     }
 
-    /// Stores a value. Returns `None` if the key is new. The inner option is the former value, if it was an object.
+    /// Stores a value. Returns `None` if the key is new, `Some(Some(object))` if an object was replaced, and `Some(None)` if
+    /// inline bytes were replaced.
     pub fn set(
         &mut self,
         at: Location,
@@ -290,7 +291,7 @@ impl<V: Object> Table<V> {
         }
     }
 
-    /// Determines the earliest expiry of the segment at a position.
+    /// Recomputes and returns the earliest expiry in the segment that contains `position`.
     pub fn update_earliest_expiry(&mut self, position: u64) -> u64 {
         if self.root.is_none() {
             return NEVER;

@@ -1,16 +1,16 @@
-//! Removed values that are freed step by step, so that no command takes longer because a removed value is large.
+//! Frees removed values step by step, so that removing a large value does not slow down a command.
 
 use crate::{object::Object, value::Value};
 
-/// Larger values are freed step by step.
+/// Values up to this size are freed at once. Larger values are freed step by step.
 const AT_ONCE_BYTES: usize = 64 * 1024;
-/// Size of an allocation that glibc cannot serve from its caches of small blocks.
+/// Size of the dummy allocation in `Trash::free`. It is too large for glibc's caches of small blocks.
 const UNCACHED_BYTES: usize = 4096;
 
 /// A part of a removed value.
 pub(crate) trait Part: Send {
-    /// Frees a bounded part of the memory, and adds the rest to `trash`. Memory that a snapshot shares is freed with
-    /// the snapshot.
+    /// Frees a limited amount of memory, and adds the rest of this part to `trash`. Memory that a snapshot still uses is
+    /// freed later, by the snapshot.
     fn free(self: Box<Self>, trash: &mut Trash);
 }
 
@@ -44,8 +44,8 @@ impl Trash {
             let Some(part) = self.parts.pop() else { break };
             part.free(self);
         }
-        // glibc sorts all freed blocks during the next uncached allocation. Without this one, a later command would pay
-        // for the blocks of the whole value at once.
+        // This dummy allocation makes glibc sort the blocks that were just freed. Otherwise, the freed blocks would pile up,
+        // and a later command would have to wait while glibc sorts all of them.
         std::hint::black_box(Vec::<u8>::with_capacity(UNCACHED_BYTES));
     }
 }

@@ -1,17 +1,17 @@
-//! Statistics about the use of keys: numbers of found and missing keys, and a sample of the keys that are used most.
+//! Statistics about the use of keys: counts of hits and misses, and samples from which the most used keys are estimated.
 
 use crate::{arguments::Arguments, command::Command};
 use base::Rng;
 use std::collections::{BTreeMap, VecDeque};
 
-/// On average, one of this many commands is sampled.
+/// Average number of commands from one sample to the next.
 const SAMPLE_INTERVAL: u64 = 64;
 /// Number of sampled commands that are remembered.
 const SAMPLES_MAX: usize = 1024;
 /// Longer keys are not sampled.
 const KEY_BYTES_MAX: usize = 1024;
 
-/// Statistics of a store, and the newest samples.
+/// A store's counts of hits and misses, and its most recently sampled keys.
 #[derive(Debug, Default)]
 pub(crate) struct Usage {
     pub lookups: Lookups,
@@ -20,7 +20,7 @@ pub(crate) struct Usage {
     samples: VecDeque<Box<[u8]>>,
 }
 
-/// Numbers of keys that commands have found and not found.
+/// Counts of key lookups by commands: hits and misses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Lookups {
     /// Keys that existed.
@@ -51,7 +51,7 @@ impl Usage {
 
     #[cold]
     fn sample(&mut self, command: &Command, args: Arguments<'_>, rng: &mut Rng) {
-        // The distance is random, because clients can repeat the same sequence of commands.
+        // The interval is random. With a fixed interval, a repeating sequence of commands could always yield the same sample.
         self.countdown = rng.below(2 * SAMPLE_INTERVAL - 1);
         if let Some(key) = command.first_key(args).filter(|key| key.len() <= KEY_BYTES_MAX) {
             if self.samples.len() == SAMPLES_MAX {
@@ -61,7 +61,7 @@ impl Usage {
         }
     }
 
-    /// Number of samples, and the most frequent keys among them.
+    /// Returns the total number of samples, and up to `limit` keys that were sampled most often.
     pub fn hot_keys(&self, limit: usize) -> (usize, Vec<HotKey>) {
         let mut counts: BTreeMap<&[u8], usize> = BTreeMap::new();
         for key in &self.samples {

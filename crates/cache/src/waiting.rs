@@ -1,8 +1,7 @@
 //! Clients that wait for elements in a key, for example with `BLPOP`.
 //!
-//! The store keeps the command of each waiting client. When one of its keys gets elements, the command runs again for
-//! this key alone: the first key that was written is served, not the first one among the arguments. Clients are served
-//! in the order in which they began to wait, until the key has no elements left.
+//! The store keeps the command of each waiting client. When one of the command's keys gets elements, the command runs again
+//! and examines only that key. Clients are served in the order in which they began to wait, until the key is empty again.
 
 use crate::{
     arguments::OwnedArguments,
@@ -20,7 +19,7 @@ use std::{
     ops::Bound,
 };
 
-/// The wait of a command that has found no elements.
+/// Describes how a blocking command waits when it has found no elements.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Wait {
     /// The client waits for elements in any of these keys.
@@ -58,7 +57,7 @@ pub(crate) struct Waiting {
     deadlines: BTreeSet<(Instant, ClientId)>,
     /// Keys that have changed, and may have elements now.
     ready: VecDeque<Box<[u8]>>,
-    /// The changed key, while the command of a waiting client runs again.
+    /// The changed key for which the command of a waiting client is running again. `None` at all other times.
     served: Option<Box<[u8]>>,
     /// Replies for clients that have stopped waiting.
     replies: VecDeque<(ClientId, Vec<u8>)>,
@@ -115,7 +114,7 @@ impl Waiting {
         Some(key)
     }
 
-    /// Returns the client with the next ticket after `after` that waits for a key.
+    /// Returns the next client in the queue of `key`: the one with the lowest ticket above `after`.
     pub fn next_client(&self, key: &[u8], after: Ticket) -> Option<(Ticket, ClientId)> {
         let clients = &self.by_key.get(key)?.clients;
         let (ticket, client) = clients.range((Bound::Excluded(after), Bound::Unbounded)).next()?;
@@ -162,8 +161,8 @@ impl Waiting {
 }
 
 impl<'a> Call<'_, 'a> {
-    /// Finds the first key with elements, for a command that can wait. If the command runs again for a waiting client,
-    /// only the changed key is examined, and a value of another type counts as missing.
+    /// Returns the first key that has elements, for a blocking command. When the command runs again for a waiting client, only
+    /// the changed key is examined. In that case, a value of the wrong type is ignored instead of causing an error.
     pub fn find_elements<C: Collection>(
         &mut self,
         keys: impl Iterator<Item = &'a [u8]>,
@@ -192,7 +191,7 @@ impl<'a> Call<'_, 'a> {
         });
     }
 
-    /// Reads a timeout in seconds. Zero means that there is no timeout.
+    /// Parses the argument at index `number` as a timeout in seconds. Returns `None` for zero, which means no timeout.
     pub fn timeout(&self, number: usize) -> Result<Option<Duration>, CommandError> {
         let invalid = "ERR timeout is not a float or out of range";
         let seconds = parse_float(self.arg(number)?).ok_or(invalid)?;

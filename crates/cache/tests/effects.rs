@@ -1,4 +1,4 @@
-//! Applying the log of a store to another one results in the same keys.
+//! A store that applies the log of another store ends up with the same keys.
 #![allow(missing_docs)]
 
 mod common;
@@ -8,8 +8,10 @@ use cache::{LogReader, Store};
 use common::run;
 use proptest::prelude::*;
 
-/// Commands whose effect can be another command, and commands that prepare keys for them. `G`, `H`, `S` and `T` are keys
-/// of one type, `K` is any key, `m` a member, `n` a number and `ms` a short time.
+/// Commands that the log may record in a different form than the client sent, and commands that create data for them.
+///
+/// The placeholders `G`, `H`, `S` and `T` are keys of a geo index, a hash, a set and a string. `K` is any key, `m` a member,
+/// `n` a number and `ms` a short time.
 const COMMANDS: &[&str] = &[
     "hset H m n m n",
     "hset H m n",

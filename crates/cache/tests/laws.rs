@@ -64,7 +64,7 @@ fn content(store: &mut Store) -> Vec<String> {
     content
 }
 
-/// Replicas and the disk apply the log. Their keys are the same, although they draw other random numbers.
+/// A store that applies the log gets the same keys as the primary, although it draws different random numbers.
 #[test]
 fn log_leads_to_equal_keys() {
     let (mut rng, mut time) = (Rng::from_seed([7; 32]), now());
@@ -147,7 +147,7 @@ fn unused_keys_are_evicted_first() {
     }
 }
 
-/// No client reads the keys. A turn only begins at the deadline of the store.
+/// No client reads the keys. The test begins a turn only when `Store::deadline` requests one.
 #[test]
 fn expired_keys_disappear_within_a_second() {
     let (mut store, mut time) = (store(6), now());

@@ -68,7 +68,7 @@ fn incomplete_transaction_is_not_applied() {
     assert_eq!(run(&mut copy, "mget a b"), "*2\r\n$1\r\n1\r\n$1\r\n2\r\n");
 }
 
-/// The limit can be lower than at the time when the log was written.
+/// A log must load completely, even if the memory limit was lowered after the log was written.
 #[test]
 fn memory_limit_does_not_apply_to_logs() {
     let mut primary = store(1);
@@ -131,7 +131,8 @@ fn command_can_arrive_in_pieces() {
     assert_eq!(run(&mut copy, "mget a b"), "*2\r\n$1\r\n2\r\n$4\r\n2345\r\n");
 }
 
-/// Many changes make the next turn remove more keys. Those of the time as a replica must not count.
+/// A turn removes more expired keys if there were many recent changes. Changes that the store received as a replica must not
+/// count, or the first turn after its promotion would remove too many keys at once.
 #[test]
 fn promoted_replica_removes_expired_keys_in_steps() {
     const KEYS: usize = 20_000;

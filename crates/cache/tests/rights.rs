@@ -1,4 +1,4 @@
-//! Commands that concern all keys, sent by a user who may read some of them.
+//! Tests commands such as `SCAN` with a user who may access only some keys.
 #![allow(missing_docs)]
 
 use base::{Now, Rng};
@@ -32,7 +32,7 @@ fn scan_returns_only_keys_that_the_user_may_read() {
     assert!(run(&mut store, &user, "randomkey").starts_with("-NOPERM"));
 }
 
-/// The check of rights finds the key after the first `STORE`, so a second destination must be refused.
+/// The permission check sees only the key after the first `STORE`. A second destination would be unchecked, so it is refused.
 #[test]
 fn georadius_stores_only_in_a_checked_key() {
     let mut store = Store::new(Now::START, Rng::from_seed([1; 32]));

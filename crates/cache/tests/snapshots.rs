@@ -42,7 +42,7 @@ fn content(store: &mut Store, key: &str) -> Vec<Vec<u8>> {
     parts
 }
 
-/// Reads a file in pieces.
+/// Loads an RDB file into a new store, `piece` bytes at a time.
 fn load(file: &[u8], piece: usize) -> Store {
     let (mut store, mut loader) = (store(9), Loader::default());
     for bytes in file.chunks(piece) {
@@ -115,7 +115,7 @@ fn damaged_snapshot_is_refused() {
     assert!(loader.receive(&mut copy, &file).is_err());
 }
 
-/// Commands that the servers ran before they saved the files. Redis 7.0 does not know the last command.
+/// Commands that Redis and Valkey ran before they saved the RDB files in `files/`. Redis 7.0 does not know the last command.
 const SAVED: &str = "set text 12
 set long LONG pxat 9000000000000
 rpush list a 1 b

@@ -34,8 +34,8 @@ impl Inventory {
         }
     }
 
-    /// Removes permissions that name the namespace `public`, because they would take effect here. Nacos before version
-    /// 3 ignores them: its default namespace has an empty id, which only resources such as `:*:*` and `*:*:*` include.
+    /// Removes permissions that name the namespace `public`: Nacos before version 3 ignores them, but Trine would apply them.
+    /// In those versions the default namespace has an empty id, so only resources such as `:*:*` and `*:*:*` match it.
     pub(crate) fn remove_wider_permissions(&mut self) {
         let (wider, kept) = std::mem::take(&mut self.permissions)
             .into_iter()

@@ -70,7 +70,7 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
     if !settings.cluster.is_configured()
         && let Some(socket) = peer.take()
     {
-        // The listener stays closed for now, but its address is advertised from the start.
+        // No cluster is configured, so the peer listener is closed again. Its address is kept, because the node advertises it.
         settings.listen.peer = socket.local_addr().ok();
     }
     let cache = open_cache(&settings.cache)?;
@@ -190,7 +190,7 @@ impl BoundServer {
             })
         };
         let api = self.api.as_ref().map(|listener| match listener.address.ip() {
-            // Only this machine reaches the API, and not at the advertised address.
+            // An API on a loopback address is not reachable at the advertised host, so the loopback address is used.
             ip if ip.is_loopback() => address(&ip.to_string(), listener.address.port()),
             _ => address(&host, listener.address.port()),
         });

@@ -51,8 +51,8 @@ async fn is_healthy(check: &Check) -> bool {
 
 /// HTTP request of a check; `None` if the configured path or headers are invalid.
 ///
-/// Everyone who can register a service can configure its check. So the request cannot name another host, which a proxy
-/// would contact, and cannot announce a body.
+/// Everyone who can register a service can configure its check, so the input is restricted. The path must start with `/`,
+/// because a proxy would follow a full URL to another host. `Content-Length` and `Transfer-Encoding` are refused.
 fn request(check: &Check, path: &str, headers: &str) -> Option<Request<Empty<Bytes>>> {
     let path = if path.is_empty() { "/" } else { path };
     if !path.starts_with('/') {

@@ -13,8 +13,8 @@ use std::{
 };
 use tokio::sync::watch;
 
-/// Interval at which notices are written, and maximum number of warnings per interval, so that an attacker cannot fill
-/// the log.
+/// Interval at which notices are logged. The number of warnings per interval is limited, so that an attacker cannot fill the
+/// log.
 const NOTICES_INTERVAL: Duration = Duration::from_millis(250);
 const WARNINGS_PER_INTERVAL: usize = 1;
 /// Interval at which denied requests are written. Equal requests within an interval share one line.
@@ -27,8 +27,8 @@ pub(crate) fn accessible_to_others(directory: &Path) -> Option<u32> {
     (mode & 0o077 != 0).then_some(mode)
 }
 
-/// Logs the permissions of the data directory, which is in use now. `before` are the original permissions, if other
-/// users had any.
+/// Logs a line if other users can access the data directory, or could before the node started to use it. `before` holds the
+/// earlier permissions, if they gave other users access.
 pub(crate) fn log_permissions(directory: &Path, before: Option<u32>) {
     let path = directory.display();
     if let Some(bits) = accessible_to_others(directory) {

@@ -1,8 +1,8 @@
 //! The official console of Nacos, version 2 or 3, served from a directory that the operator provides.
 //!
-//! All files are read at the start. A request only looks up its path in a map, so no spelling of a path reaches the
-//! file system. Only files with the extensions of a web page are read: so a key that lies in the directory is not
-//! published, and no file hides a path of the API.
+//! All files are read at the start. A request only looks up its path in a map, so a crafted path cannot reach the file system.
+//! Only files with web extensions, such as `.html` and `.js`, are read. So a private key in the directory is not published, and
+//! no file can shadow an API path.
 
 use crate::{http::response_body::ResponseBody, web_console};
 use bytes::Bytes;
@@ -91,7 +91,7 @@ impl NacosConsole {
                 if name.starts_with('.') {
                     // Hidden files and directories, such as `.git`, are not part of a console.
                 } else if entry.file_type().map_err(error_at(&path))?.is_dir() {
-                    // The file type is that of a link itself, so links to directories are not entered.
+                    // `file_type` does not follow symbolic links, so links to directories are not entered.
                     pending.push(format!("{parent}{name}/"));
                 } else if let Some(content_type) = content_type(&name) {
                     let content = files::read_unlinked(&path).map_err(error_at(&path))?;
@@ -144,12 +144,12 @@ impl NacosConsole {
     }
 }
 
-/// Converts a request to the port of the console into the same request to the API port.
+/// Prepends `/nacos` to the path, so that a request on the console port looks like a request on the API port.
 pub(crate) fn add_context_path<B>(request: &mut Request<B>) {
     let mut parts = request.uri().clone().into_parts();
     let Some(target) = parts.path_and_query else { return };
     parts.path_and_query = format!("{CONTEXT_PATH}{target}").parse().ok();
-    // If the target has become too long, it stays as it is, and is not found.
+    // If the prefix makes the URI too long, the request stays unchanged and matches no route.
     if let (true, Ok(uri)) = (parts.path_and_query.is_some(), Uri::from_parts(parts)) {
         *request.uri_mut() = uri;
     }

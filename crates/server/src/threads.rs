@@ -66,7 +66,7 @@ impl Threads {
         self.stop.store(true, Ordering::Release);
         for handle in self.handles {
             handle.thread().unpark();
-            // A panic has already halted the node.
+            // The error can be ignored: if the thread panicked, the panic has already halted the node.
             let _ = handle.join();
         }
     }

@@ -20,12 +20,12 @@ async fn start(listen: SocketAddr) -> RunningServer {
     running
 }
 
-/// Runs the steps of a client, which block.
+/// Runs blocking client code on a separate thread.
 async fn run(steps: impl FnOnce() -> RedisResult<()> + Send + 'static) {
     tokio::task::spawn_blocking(steps).await.expect("no panic").expect("no error");
 }
 
-/// The steps that both kinds of clients have.
+/// Runs the key commands that are tested with both the standalone client and the cluster client.
 fn use_keys(redis: &mut impl ConnectionLike) -> RedisResult<()> {
     let _: () = redis.set_ex("greeting", "hello", 100)?;
     assert_eq!(redis.get::<_, Option<String>>("greeting")?.as_deref(), Some("hello"));

@@ -51,7 +51,7 @@ async fn service_change_is_pushed_by_udp() {
     let list = http(server, "GET", &poll).await;
     assert!(list.contains(r#""hosts":[]"#), "{list}");
     http(server, "POST", "instance?serviceName=s&ip=10.0.0.1&port=80").await;
-    // If the registration took longer than the push window, the previous state of the service may be pushed as well.
+    // The server delays a push briefly to merge changes. If the registration took longer, the empty list may be pushed first.
     let (mut first, mut from) = push(&socket).await;
     if first.contains(r#"\"hosts\":[]"#) {
         (first, from) = push(&socket).await;

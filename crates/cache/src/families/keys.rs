@@ -4,16 +4,16 @@ use crate::{call::Call, error::CommandError};
 
 /// `numkeys key [key ...] END [COUNT count]`
 pub(super) struct ManyKeys<E> {
-    /// Number of the first key among the arguments.
+    /// Position of the first key among the arguments.
     first: usize,
     keys: usize,
-    /// The end of a collection from which elements are removed.
+    /// The end to pop from: `LEFT` or `RIGHT` for a list, `MIN` or `MAX` for a sorted set.
     pub end: E,
     pub count: usize,
 }
 
 impl<E> ManyKeys<E> {
-    /// Reads the arguments from `numkeys` on.
+    /// Parses the arguments, starting at position `numkeys`, which holds the number of keys.
     pub fn parse(
         call: &Call<'_, '_>,
         numkeys: usize,

@@ -17,7 +17,7 @@ pub(crate) use generic::sort_target;
 
 use crate::command::Handler;
 
-/// Returns the function of a command that the store runs.
+/// Looks up the handler of a command by name, in all families.
 pub(crate) fn handler(name: &str) -> Option<Handler> {
     let families = [
         string::COMMANDS,

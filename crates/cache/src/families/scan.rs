@@ -13,7 +13,7 @@ pub(super) struct Options<'a> {
     /// Number of elements to examine.
     pub count: usize,
     pattern: Option<&'a [u8]>,
-    /// Type of the keys, only for `SCAN`.
+    /// `TYPE`: only keys of this type are returned. Only `SCAN` has this option.
     pub kind: Option<&'a [u8]>,
     /// Whether the values of fields are left out, only for `HSCAN`.
     pub without_values: bool,
@@ -52,7 +52,7 @@ impl<'a> Options<'a> {
     }
 }
 
-/// Checks a pattern before it is used for many keys.
+/// Refuses a pattern that is too long, because it would be matched against many keys.
 pub(super) fn check_pattern(pattern: &[u8]) -> Result<(), CommandError> {
     if pattern.len() > PATTERN_BYTES_MAX {
         return Err(CommandError::Other(

@@ -11,7 +11,7 @@ use base::Rng;
 use slots::SLOTS;
 use triomphe::Arc;
 
-/// Position in the order of all keys: the slot, then the position in the slot. As a number it stays below 2^53.
+/// Position of a `SCAN`: a slot, and a position within that slot. Its numeric form is less than 2^53.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Cursor(u64);
 
@@ -26,7 +26,7 @@ impl Cursor {
         Self::new(slot, 0)
     }
 
-    /// Converts a number that a client has sent. A number that is too large points behind the last key.
+    /// Converts a number that a client has sent. A number that is too large means the end of the keyspace.
     pub fn from_number(number: u64) -> Self {
         Self(number)
     }
@@ -44,8 +44,8 @@ impl Cursor {
     }
 }
 
-/// Maximum number of segments of a slot in which to search for a key that expires. Only slots with about 100 000 keys
-/// have more segments.
+/// A search for a key with an expiry time gives up after this many segments. A slot needs about 100 000 keys to have
+/// this many segments.
 const SEGMENTS_MAX: usize = 1000;
 
 impl Part for Tables {
@@ -55,7 +55,7 @@ impl Part for Tables {
 }
 
 impl Keyspace {
-    /// Returns the segment at a cursor, or the next one, with its slot and the cursor after it.
+    /// Finds the first segment at or after the cursor. Returns its slot, the segment, and the cursor at which to continue.
     pub fn segment_from(&self, from: Cursor) -> Option<(u16, &Segment<Value>, Cursor)> {
         let (mut slot, mut position) = (from.slot(), from.position());
         while slot < SLOTS {
@@ -72,7 +72,7 @@ impl Keyspace {
         None
     }
 
-    /// Passes at least `count` entries to `accept`. Returns the cursor for the next call.
+    /// Passes at least `count` entries to `accept`, unless the keys run out. Returns the next cursor, or `None` at the end.
     pub fn scan<'a>(
         &'a self,
         from: Cursor,
@@ -137,30 +137,30 @@ impl Keyspace {
         None
     }
 
-    /// Returns the first slot from `first` on that can have expired keys.
+    /// Returns the next slot that may contain expired keys. The search begins at slot `first`.
     pub fn slot_to_sweep(&self, first: usize, now: u64) -> Option<usize> {
         let slots = self.earliest_expiry.iter().skip(first);
         slots.into_iter().position(|earliest| *earliest <= now).map(|slot| first + slot)
     }
 
-    /// A time before which no key expires.
+    /// Returns a time before which no key expires.
     pub fn next_expiry(&self) -> u64 {
         self.next_expiry
     }
 
-    /// Begins to determine the earliest expiry of a slot. [`Self::end_segment`] must be called for each of its segments.
+    /// Resets the earliest expiry of a slot. To recompute it, call [`Self::end_segment`] for each segment of the slot.
     pub fn begin_slot(&mut self, slot: usize) {
         self.earliest_expiry[slot] = NEVER;
     }
 
-    /// Determines the earliest expiry of the segment at a cursor, after its expired keys were removed.
+    /// Recomputes the earliest expiry of the segment at a cursor. Call it after removing the segment's expired keys.
     pub fn end_segment(&mut self, at: Cursor) {
         let slot = at.slot() as u16;
         let earliest = self.update(slot, |table, _| table.update_earliest_expiry(at.position()));
         self.will_expire(slot, earliest);
     }
 
-    /// Determines the next expiry, after all slots with expired keys were read.
+    /// Recomputes the earliest expiry of the whole keyspace. Call it after a pass over all slots has removed expired keys.
     pub fn end_sweep(&mut self) {
         self.next_expiry = self.earliest_expiry.iter().copied().min().unwrap_or(NEVER);
     }

@@ -1,7 +1,8 @@
 //! Records effects of commands.
 //!
-//! The effect of most commands is the command itself. A command that depends on time or chance names another one as its
-//! effect: `EXPIRE` names `PEXPIREAT`, `SPOP` names `SREM`. Effects are recorded only while something reads them.
+//! An effect is the command that is written to the log. Most commands are logged unchanged. A command that depends on time or
+//! randomness is replaced in the log: `EXPIRE` is logged as `PEXPIREAT`, and `SPOP` as `SREM`.
+//! Effects are recorded only while the log has a reader.
 
 use crate::{
     arguments::Arguments,
@@ -14,12 +15,11 @@ const EXEC: &[u8] = b"*1\r\n$4\r\nEXEC\r\n";
 #[derive(Debug, Default)]
 pub(crate) struct Effects {
     pub has_reader: bool,
-    /// Whether the effects of the current command are not recorded, because a script has requested this with
-    /// `redis.set_repl`.
+    /// Whether a script has turned off the recording of effects with `redis.set_repl`. Applies to the current command.
     pub is_suppressed: bool,
     /// Encoded effects that no reader has taken yet.
     log: Vec<u8>,
-    /// Start of the current group in `log`: the effects of one command, script or transaction.
+    /// Offset in `log` at which the current group starts. A group holds the effects of one command, script or transaction.
     group: usize,
     /// Number of effects in the current group.
     group_len: usize,
@@ -29,7 +29,7 @@ pub(crate) struct Effects {
 }
 
 impl Effects {
-    /// Names a command that is recorded instead of the current command. Several calls name several commands.
+    /// Adds a replacement command, which is recorded instead of the current command. A command can have several replacements.
     pub fn name<'a, I>(&mut self, args: I)
     where
         I: IntoIterator<Item = &'a [u8], IntoIter: Clone>,
@@ -54,13 +54,13 @@ impl Effects {
         self.named_len = 0;
     }
 
-    /// Records that the store itself has removed a key, for example because the key has expired. This effect comes
-    /// before the effect of the current command.
+    /// Records a `DEL` for a key that the store has removed on its own, for example because the key expired. In the log, the
+    /// `DEL` precedes the current command.
     pub fn record_removal(&mut self, key: &[u8]) {
         self.record_unasked([b"DEL", key]);
     }
 
-    /// Records a change that the store itself has made. This effect comes before the effect of the current command.
+    /// Records a change that no command has requested. In the log, it precedes the current command.
     pub fn record_unasked<'a, I>(&mut self, args: I)
     where
         I: IntoIterator<Item = &'a [u8], IntoIter: Clone>,
@@ -71,7 +71,7 @@ impl Effects {
         }
     }
 
-    /// Drops the named effect of the current command, because the command has changed nothing.
+    /// Discards the replacements for the current command, for example because the command has changed nothing.
     pub fn discard(&mut self) {
         self.named.clear();
         self.named_len = 0;
@@ -86,7 +86,7 @@ impl Effects {
         self.group_len += effects;
     }
 
-    /// Ends the group of a command, script or transaction.
+    /// Ends the current group of effects. Appends `EXEC` if the group has more than one effect.
     pub fn end_group(&mut self) {
         if self.group_len > 1 {
             self.log.extend_from_slice(EXEC);

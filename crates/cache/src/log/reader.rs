@@ -14,7 +14,7 @@ use std::mem;
 /// Reason why a log cannot be applied.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LogError {
-    /// The bytes are no command.
+    /// The bytes are not a valid command.
     #[error("a command was expected")]
     Malformed,
     /// The store refuses a command of the log.
@@ -27,21 +27,21 @@ pub enum LogError {
     },
 }
 
-/// Applies a log to a store, while the log arrives.
+/// Applies a log to a store incrementally, as its bytes arrive.
 pub struct LogReader {
     caller: Caller,
-    /// Arguments of the next command that have arrived.
+    /// Positions of the arguments received so far, while a command is incomplete.
     spans: Vec<Span>,
-    /// Progress within the next command, so that a long one is parsed only once.
+    /// Progress of the parser in an incomplete command. Parsing resumes there when more bytes arrive.
     progress: Progress,
     reply: Vec<u8>,
     /// Commands since `MULTI`. They run at `EXEC`.
     transaction: Option<Vec<OwnedArguments>>,
-    /// Bytes up to the end of the last applied command or transaction.
+    /// Byte offset in the log after the last applied command or transaction.
     offset: u64,
     /// Number of bytes that were read after `offset`.
     pending: u64,
-    /// Whether the log also contains messages between servers.
+    /// Whether the log is the replication stream of a primary, which also contains messages such as `PING`.
     is_stream: bool,
     wants_offset: bool,
 }
@@ -49,7 +49,7 @@ pub struct LogReader {
 impl Default for LogReader {
     fn default() -> Self {
         let caller = Caller {
-            // The store that wrote the log had room for the changes.
+            // Ignores the memory limit, because these changes have already succeeded on the store that wrote the log.
             ignores_memory_limit: true,
             keeps_access: true,
             ..Caller::new(ClientId::default(), Rights::all())
@@ -81,14 +81,14 @@ impl LogReader {
         mem::take(&mut self.wants_offset)
     }
 
-    /// Position after the last applied command or transaction: the number of bytes that were read, without those of an
-    /// unfinished transaction.
+    /// Offset in the log after the last applied command or transaction. An unfinished transaction is not counted.
     #[must_use]
     pub fn offset(&self) -> u64 {
         self.offset
     }
 
-    /// Counts bytes that are not part of a command, such as a comment in a file.
+    /// Advances the offset by `bytes` without running anything, for example to skip a comment in a file. Inside a
+    /// transaction, the offset advances only at `EXEC`.
     pub fn skip(&mut self, bytes: u64) {
         self.pending += bytes;
         if self.transaction.is_none() {
@@ -102,12 +102,14 @@ impl LogReader {
         self.transaction.is_some()
     }
 
-    /// Runs the complete commands at the beginning of `bytes`, up to the first comment (`#`). Returns the number of
-    /// bytes that were read. The caller must pass the other bytes again, followed by new ones. Keys do not expire
-    /// during this call, because the log contains their removal.
+    /// Runs the complete commands at the beginning of `bytes`, up to the first comment (`#`). Returns the number of bytes read.
+    /// The next call must begin with the unread bytes.
+    ///
+    /// Keys do not expire during this call, because the log has its own commands that remove expired keys.
     ///
     /// # Errors
-    /// If the bytes are not commands, or if the store refuses one. No command is skipped. The reader cannot continue then.
+    /// If the bytes are not valid commands, or if the store refuses a command. The reader never skips a command, so it cannot
+    /// continue after an error.
     pub fn apply(&mut self, store: &mut Store, bytes: &[u8]) -> Result<usize, LogError> {
         let time = mem::replace(&mut store.now.unix_ms, 0);
         let mut done = 0;
@@ -183,7 +185,7 @@ impl LogReader {
 }
 
 impl LogReader {
-    /// Handles a command of the stream that changes no key. Returns false if it is another command.
+    /// Handles a message in the replication stream, such as `PING` or `PUBLISH`. Returns false if `args` is an ordinary command.
     fn accept_message(&mut self, store: &mut Store, args: Arguments<'_>) -> bool {
         let is = |number: usize, word: &str| {
             args.get(number).is_some_and(|arg| arg.eq_ignore_ascii_case(word.as_bytes()))
@@ -194,8 +196,8 @@ impl LogReader {
             let kind = if is(0, "publish") { Subscription::Channel } else { Subscription::Shard };
             store.pubsub.publish(kind, &args[1], &args[2]);
         } else if is(0, "cluster") && (is(1, "setslot") || is(1, "syncslots")) {
-            // Valkey also informs its replicas of slots that move. This store learns the owners over the cluster bus, and
-            // the keys follow as other commands.
+            // Valkey sends these commands to its replicas when a slot moves. They can be ignored: this store learns slot owners
+            // over the cluster bus, and the keys arrive in separate commands.
         } else {
             return is(0, "ping");
         }
@@ -212,20 +214,20 @@ fn describe(args: Arguments<'_>) -> String {
 /// Returns the length of the command at the beginning of `bytes`, or 0 if it is incomplete.
 ///
 /// # Errors
-/// If the bytes are no command.
+/// If `bytes` does not begin with a well-formed command.
 pub fn command_len(bytes: &[u8]) -> Result<usize, LogError> {
     parse(bytes, &mut Progress::default(), &mut Vec::new())
 }
 
-/// Finds the arguments of the command at the beginning of `bytes`. Returns its length, or 0 if it is incomplete. The next
-/// call continues with the same `progress` and `spans`.
+/// Parses the first command in `bytes`, and adds the positions of its arguments to `spans`. Returns the command's length.
+/// Returns 0 if the command is incomplete. In that case, pass the same `progress` and `spans` to the next call.
 fn parse(bytes: &[u8], progress: &mut Progress, spans: &mut Vec<Span>) -> Result<usize, LogError> {
     if bytes.len() < progress.expected {
         return Ok(0);
     }
     match request::parse(bytes, progress, spans, RequestLimits::LOG) {
         Ok(Parsed::Incomplete) => Ok(0),
-        // Requests are not checked for this. Here, it finds damage.
+        // The request parser does not check the `\r\n` after each argument. Checking it here detects a damaged log.
         Ok(Parsed::Request(length))
             if !spans.is_empty()
                 && spans.iter().all(|span| bytes[span.end as usize..].starts_with(b"\r\n")) =>

@@ -7,7 +7,7 @@ use std::fmt;
 /// A set of commands, and the rules that have built it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct CommandSet {
-    /// Whether each command is in the set, by `Command::number`.
+    /// One flag per command, true if the command is in the set. The index is `Command::number`.
     members: Vec<bool>,
     /// Rules such as `+get` and `-@write`, in their order. The first rule is `+@all` or `-@all`.
     rules: Vec<String>,

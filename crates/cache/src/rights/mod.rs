@@ -15,9 +15,11 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// Commands that no selector can allow. Accounts also give access to the registry and the config center, so rights to the cache
-/// must not lead to other accounts. The `ACL` commands read or change accounts. The other commands can make the store connect to a
-/// new primary, which then receives the password of `primary_user`.
+/// Commands that only an administrator may run, even if the user's ACL rules allow them. They could expose other accounts,
+/// and accounts also give access to the registry and the config center.
+///
+/// The `ACL` commands read or change accounts. The other commands can make the store connect to a new primary. The store
+/// would send that primary the password of the replication account (setting `primary_user`).
 const ADMINISTRATOR_COMMANDS: [&str; 10] = [
     "acl|deluser",
     "acl|dryrun",
@@ -36,7 +38,7 @@ const ADMINISTRATOR_COMMANDS: [&str; 10] = [
 pub struct Rights {
     /// Whether the user may run every command on every key.
     pub is_administrator: bool,
-    /// A call is allowed if one selector allows both its command and all its keys or channels.
+    /// Sets of ACL rules. A command may run if a single selector allows the command and every key or channel that it uses.
     pub selectors: Vec<Selector>,
 }
 
@@ -86,13 +88,13 @@ impl Rights {
         Err(denial.unwrap_or_else(|| CommandError::no_command_right(command.name)))
     }
 
-    /// Whether the user has this access to a key, with at least one command.
+    /// Whether the user has the `needed` access to a key. The rules for commands are not checked.
     #[must_use]
     pub fn allow(&self, key: &[u8], needed: Use) -> bool {
         self.is_administrator || self.selectors.iter().any(|it| it.allows_key(key, needed))
     }
 
-    /// Whether the user may read all keys with the command that has this name.
+    /// Whether the user may run `command` with read access to every key.
     #[must_use]
     pub fn allow_reading_all_keys(&self, command: &[u8]) -> bool {
         let allows = |command| {

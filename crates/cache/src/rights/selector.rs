@@ -4,8 +4,8 @@ use super::commands::CommandSet;
 use crate::{arguments::Arguments, client::Use, command::Command, error::CommandError, glob};
 use std::{fmt, sync::LazyLock};
 
-/// Commands of a user who has permissions for `cache/PATTERN`. Commands that concern all keys or other clients are left out.
-/// The added commands reveal no keys, or check the rights to their keys themselves.
+/// ACL rules for the commands that a `cache/PATTERN` permission allows. The `-` rules exclude commands that concern all keys
+/// or other clients. The final `+` rules are exceptions: these commands reveal no keys, or do their own key permission checks.
 const ORDINARY_COMMANDS: &str = "+@all -@admin -@dangerous -randomkey -script|flush -function|flush -function|restore \
                                  +info +role +psync +replconf +sync +sort +sort_ro";
 
@@ -42,7 +42,7 @@ impl Selector {
         Self { commands: ORDINARY.commands.clone(), channels: keys.clone(), keys }
     }
 
-    /// Parses rules that are separated by spaces. This is the format of `Display`.
+    /// Parses rules that are separated by spaces. `Display` writes the same format.
     ///
     /// # Errors
     /// If a rule is invalid.
@@ -105,7 +105,7 @@ impl Selector {
         allows(&self.keys, Use::READ, |pattern| pattern == "*")
     }
 
-    /// Checks the keys or channels of a call.
+    /// Checks whether this selector allows the keys or channels in `args`.
     pub(super) fn check_arguments(
         &self,
         command: &Command,
@@ -182,10 +182,10 @@ fn allows(patterns: &Patterns, needed: Use, is_match: impl Fn(&str) -> bool) -> 
 
 /// Whether `pattern` matches every text that `wanted` matches. If in doubt, the result is false.
 ///
-/// The function matches `wanted` as a text. This is safe only if `*` is the sole wildcard in `pattern`. For example, `a?` matches
-/// the text `a*`, but does not include the pattern `a*`.
+/// The check matches `pattern` against `wanted` as plain text. This is safe only if `pattern` has no wildcards except `*`:
+/// `a?` matches the text `a*`, but allows fewer channels than the pattern `a*`.
 fn includes_pattern(pattern: &str, wanted: &[u8]) -> bool {
-    // Sets and escapes are not analysed. The rest of `wanted`, from the first of them on, is treated as `*`.
+    // Sets (`[a-z]`) and escapes are not analysed. Everything in `wanted` from the first `[` or `\` on is replaced by `*`.
     let end = wanted.iter().position(|byte| b"[\\".contains(byte));
     let widened = end.map_or(wanted.to_vec(), |end| [&wanted[..end], b"*"].concat());
     pattern.as_bytes() == wanted

@@ -9,7 +9,7 @@ fn rights(selectors: &[&str]) -> Rights {
     Rights { is_administrator: false, selectors: selectors.iter().map(parse).collect() }
 }
 
-/// `line` names a subcommand as `command|subcommand`.
+/// Whether `rights` allow the command in `line`. Write a subcommand as `command|subcommand`.
 fn is_allowed(rights: &Rights, line: &str) -> bool {
     let args: OwnedArguments = line.split(' ').map(str::as_bytes).collect();
     let command = command::find(&args.borrow()[0]).expect("a command");

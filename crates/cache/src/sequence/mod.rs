@@ -1,8 +1,8 @@
-//! An ordered sequence of strings in bounded parts, for lists and sorted sets.
+//! An ordered sequence of strings, stored in parts of limited size. Lists and sorted sets use it.
 //!
-//! Small elements are packed into parts of at most 128 elements and 4 KiB. The parts are the leaves of a tree whose
-//! branches count their elements, so finding or changing a position visits only one path of the tree. Snapshots share
-//! the parts. The first change of a shared part copies it.
+//! Small elements are packed into parts of at most 128 elements and 4 KiB. The parts are the leaves of a tree. Each branch
+//! counts its elements, so an access by index visits only one path of the tree. Snapshots share the parts with the sequence.
+//! A shared part is copied before it is changed.
 
 mod part;
 mod parts;
@@ -65,7 +65,7 @@ impl Sequence {
         Some(part.get(number))
     }
 
-    /// Returns the elements of a range that must not reach beyond the end.
+    /// Returns the elements in `range`. The range must not reach beyond the end of the sequence.
     pub fn range(&self, range: Range<usize>) -> Iter<'_> {
         debug_assert!(range.is_empty() || range.end <= self.len());
         Iter { sequence: self, range, front: None, back: None }
@@ -100,7 +100,7 @@ impl Sequence {
         }
     }
 
-    /// Removes the elements of a range that must not reach beyond the end.
+    /// Removes the elements in `range`. The range must not reach beyond the end of the sequence.
     pub fn remove(&mut self, range: Range<usize>) {
         let mut left = range.len();
         while left > 0 {
@@ -112,7 +112,7 @@ impl Sequence {
 /// The part that was read last, and the index of its first element.
 type Cursor<'a> = Option<(&'a Part, usize)>;
 
-/// Elements of a range, in both directions.
+/// Iterates over the elements in a range, forwards or backwards.
 #[derive(Clone, Debug)]
 pub(crate) struct Iter<'a> {
     sequence: &'a Sequence,

@@ -1,12 +1,12 @@
-//! A bounded run of elements in one buffer: all elements, then the offset of each.
+//! A part of a sequence, with a limited number of elements. One buffer holds the elements, followed by their offsets.
 
 pub(super) const ELEMENTS_MAX: usize = 128;
 const BYTES_MAX: usize = 4096;
-/// Maximum length of an element that shares its part with others. A longer element has its own part, so changes of
-/// other elements never copy it.
+/// Maximum length of an element that is packed together with other elements. A longer element gets its own part, so that it is
+/// not copied when its neighbours change.
 const SHARED_MAX: usize = 1024;
 const OFFSET: usize = size_of::<u16>();
-/// Reference counter, reference, and the overhead of the allocator for two blocks.
+/// Extra bytes per part: its reference count (8), its `Subtree` (24), and allocator overhead for two heap allocations (8 each).
 const OVERHEAD: usize = 8 + 24 + 2 * 8;
 
 #[derive(Clone, Debug, Default)]
@@ -37,7 +37,7 @@ impl Part {
         self.buffer.len() - self.len * OFFSET
     }
 
-    /// Offset of the element with this number, or of the end if there is no such element.
+    /// Offset of the element with this number. If `number` is past the last element, returns the end offset.
     fn offset(&self, number: usize) -> usize {
         let at = self.bytes() + number * OFFSET;
         match self.buffer.get(at..at + OFFSET) {
@@ -70,7 +70,7 @@ impl Part {
         self.len == 0 || is_shared && self.len < ELEMENTS_MAX && !self.is_long()
     }
 
-    /// Whether the only element is too long to share the part.
+    /// Whether the part holds a single element that is longer than `SHARED_MAX`. No other element may be added then.
     fn is_long(&self) -> bool {
         self.len == 1 && self.bytes() > SHARED_MAX
     }
@@ -80,7 +80,7 @@ impl Part {
         let (start, size, old) = (self.offset(number), element.len(), self.buffer.len());
         let new = old + size + OFFSET;
         if new > self.buffer.capacity() {
-            // Grows by an eighth instead of doubling, because small elements use most of their memory in these buffers.
+            // Grows the buffer by only an eighth, because doubling it would waste much memory per element.
             self.buffer.reserve_exact((size + OFFSET).max(old / 8));
         }
         self.buffer.resize(new, 0);
@@ -122,7 +122,7 @@ impl Part {
         }
     }
 
-    /// Number of the element at which to split the part, so that both sides have room for a short element.
+    /// Returns the index at which to split the part. After the split, each half has room for a short element.
     pub fn middle(&self) -> usize {
         let half = self.bytes() / 2;
         let by_count = self.len / 2;
@@ -138,7 +138,7 @@ impl Part {
         right
     }
 
-    /// Appends the element `first` of another part, and all later ones.
+    /// Appends the elements of `other`, from number `first` to its end.
     pub fn append(&mut self, other: &Self, first: usize) {
         let (bytes, start) = (self.bytes(), other.offset(first));
         let added = &other.buffer[start..other.bytes()];

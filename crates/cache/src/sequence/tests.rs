@@ -111,7 +111,7 @@ proptest! {
     }
 }
 
-/// Elements that arrive in order fill their parts, at either end.
+/// Inserting always at the front, or always at the back, produces full parts.
 #[test]
 fn ordered_elements_cost_few_extra_bytes() {
     let (mut forwards, mut backwards) = (Sequence::default(), Sequence::default());

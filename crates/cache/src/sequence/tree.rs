@@ -11,7 +11,7 @@ const CHILDREN_MAX: usize = 64;
 pub(super) struct Subtree {
     /// Number of elements.
     pub len: usize,
-    /// The first bytes of the first element. With them, a search seldom has to read the element itself.
+    /// Prefix of the subtree's first element. A search compares the prefix first, and rarely needs to read the element itself.
     first: u64,
     pub node: Node,
 }
@@ -22,13 +22,14 @@ pub(super) enum Node {
     Branch(Arc<Branch>),
 }
 
-/// At least two subtrees that are not empty.
+/// An inner node of the tree. It has at least two children, and no child is empty.
 #[derive(Clone, Debug)]
 pub(super) struct Branch {
     children: Vec<Subtree>,
 }
 
-/// Returns the first eight bytes of an element as a number. Numbers that differ have the same order as their elements.
+/// Returns the first eight bytes of an element as a number. If the numbers of two elements differ, the element with the
+/// smaller number sorts first.
 fn prefix(element: &[u8]) -> u64 {
     let mut bytes = [0; 8];
     let len = element.len().min(bytes.len());
@@ -64,8 +65,8 @@ impl Branch {
         (child.expect("a branch counts its elements"), index)
     }
 
-    /// Finds the child and the index at which to insert an element: after the preceding element if its part has room,
-    /// otherwise before the following element.
+    /// Chooses the child that receives a new element, and the index within that child. At the border between two children, it
+    /// chooses the left child, unless that child is full and the right child is not.
     fn locate_insertion(&self, index: usize, element: &[u8]) -> (usize, usize) {
         let Some(previous) = index.checked_sub(1) else { return (0, 0) };
         let (child, previous) = self.locate(previous);
@@ -129,7 +130,7 @@ fn change<R>(
     result
 }
 
-/// Inserts an element. Returns the new parts that follow this one.
+/// Inserts an element. Returns any additional parts, which the caller must place after `part`.
 fn insert(
     part: &mut Arc<Part>,
     index: usize,
@@ -141,7 +142,7 @@ fn insert(
         return Vec::new();
     }
     if index == part.len() {
-        // The full part is not split, so parts stay full if the elements arrive in order.
+        // Starts a new part instead of splitting the full one. This keeps parts full when elements arrive in order.
         return vec![Subtree::part(Part::new(element), heap_size)];
     }
     if index == 0 {
@@ -228,7 +229,7 @@ impl Subtree {
         }
     }
 
-    /// Inserts an element. Returns the new subtrees that follow this one.
+    /// Inserts an element. Returns any additional subtrees, which the caller must place after this subtree.
     pub fn insert(&mut self, index: usize, element: &[u8], heap_size: &mut usize) -> Vec<Self> {
         let new = match &mut self.node {
             Node::Part(part) => insert(part, index, element, heap_size),
@@ -256,7 +257,8 @@ impl Subtree {
     pub fn remove(&mut self, index: usize, count: usize, heap_size: &mut usize) -> usize {
         let removed = match &mut self.node {
             Node::Part(part) if index == 0 && count >= part.len() => {
-                // Replaces the whole part with an empty one. `change` would first copy a part that a snapshot shares.
+                // Replaces the part with an empty part. Calling `change` instead would needlessly copy a part that a snapshot
+                // shares.
                 *heap_size -= part.heap_size();
                 let removed = std::mem::take(part).len();
                 *heap_size += part.heap_size();

@@ -4,11 +4,11 @@ use rdb::{Error, Event, FileError, FileReader, KeyFacts};
 /// Maximum number of auxiliary fields. Redis writes about ten.
 const FACTS_MAX: usize = 1000;
 
-/// Loads a file into a store, while the file arrives.
+/// Loads an RDB file into a store incrementally, as its bytes arrive.
 #[derive(Default)]
 pub struct Loader {
     reader: FileReader,
-    /// Bytes that were received, but not read yet.
+    /// Bytes that were received, but not parsed yet.
     pending: Vec<u8>,
     current: Option<(Box<[u8]>, KeyFacts, Value)>,
     facts: Vec<(String, String)>,

@@ -11,27 +11,27 @@ use triomphe::Arc;
 /// Minimum size of a part of the file. Only the last part can be smaller.
 const PART_BYTES: usize = 64 * 1024;
 
-/// Writes all keys as they were at one moment, while the store runs further commands. A segment that the store
-/// changes is in memory twice until it is written.
+/// Writes a snapshot of all keys while the store continues to run commands. If the store changes a segment, the writer keeps
+/// the old version until it has written that segment.
 ///
-/// The writer releases each segment as soon as it is written. Releasing a large table at once would stop the store,
-/// because the store's next allocation must sort all the freed blocks.
+/// The writer releases each segment right after writing it. Freeing all segments at once would stall the store in its next
+/// allocation, because the allocator then sorts all freed blocks.
 #[derive(Clone)]
 pub struct SnapshotWriter {
-    /// Groups of slots that were not begun. The next group is the last element.
+    /// Tables that remain to be written, in groups of neighbouring slots. The last group in the vector is written next.
     tables: Vec<Tables>,
-    /// Segments of the current group that were not begun.
+    /// Segments of the current group that remain to be written.
     segments: IntoSegments<Value>,
     /// The current segment.
     segment: Arc<Segment<Value>>,
     /// Number of completely written keys of the current segment.
     written: usize,
-    /// The next element, if a value is only partly written.
+    /// Position at which to continue in the current value, if that value is only partly written.
     element: Option<ReadCursor>,
     dialect: Dialect,
-    /// `None` after the last part.
+    /// Encodes the RDB file. `None` after the last part of the file was returned.
     file: Option<FileWriter>,
-    /// Whether the next part is the length of the file.
+    /// Whether the writer must first return the length of the file.
     announces_length: bool,
 }
 
@@ -57,8 +57,8 @@ impl Store {
 }
 
 impl SnapshotWriter {
-    /// Makes the first part `$LENGTH\r\n`, as before a string of RESP. To find the length without keeping the file in
-    /// memory, this part encodes all keys once more.
+    /// Sends `$LENGTH\r\n` before the file, like the header of a RESP bulk string. The writer finds the length by encoding
+    /// all keys an extra time, so it does not have to keep the file in memory.
     pub fn announce_length(&mut self) {
         self.announces_length = true;
     }
@@ -91,7 +91,7 @@ impl SnapshotWriter {
         Some(file.end())
     }
 
-    /// Moves to the next segment until the current one has a key left. Returns `None` if all keys are written.
+    /// Advances to a segment that still has a key to write. Returns `None` if all keys are written.
     fn find_key(&mut self) -> Option<()> {
         while self.written == self.segment.len() {
             match self.segments.next() {
@@ -103,7 +103,8 @@ impl SnapshotWriter {
     }
 }
 
-/// Writes a key, or continues with its value. Returns the cursor for the next element, if there are more.
+/// Writes the next piece of an entry: the key and the start of its value, or more of the value if `element` is set.
+/// Returns the position at which to continue, or `None` if the value is complete.
 fn write_entry(
     file: &mut FileWriter,
     entry: &Entry<'_, Value>,

@@ -9,7 +9,8 @@ use crate::{
 use base::Rng;
 
 impl<V: Object> Table<V> {
-    /// Returns the segment that contains `position`, and all later ones, each with the first position after it.
+    /// Iterates over the segments, starting with the segment that contains `position`. Each item also has the start position
+    /// of the following segment, if there is one.
     pub fn segments(&self, position: u64) -> impl Iterator<Item = (&Segment<V>, Option<u64>)> {
         std::iter::successors(self.segment_at(position), |(_, end)| self.segment_at((*end)?))
     }

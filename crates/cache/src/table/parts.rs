@@ -1,4 +1,4 @@
-//! Releases tables part by part: removed tables, and the tables of a snapshot.
+//! Frees tables step by step. A removed table is freed through the trash. A snapshot releases its tables segment by segment.
 
 use super::{Node, Table};
 use crate::{
@@ -8,10 +8,10 @@ use crate::{
 };
 use triomphe::Arc;
 
-/// Segments of tables, in order. The iterator keeps no reference to a segment that it has returned.
+/// Iterates over the segments of several tables, in order. It keeps no reference to segments that it has already returned.
 #[derive(Clone)]
 pub(crate) struct IntoSegments<V> {
-    /// Nodes that were not visited yet. The next one is the last element.
+    /// Stack of the tree nodes that are still to be visited.
     nodes: Vec<Node<V>>,
 }
 

@@ -7,10 +7,10 @@ use crate::{
     segment::{Entry, Segment},
 };
 
-/// Position between two elements of a value or table. It is valid as long as the value or table does not change.
+/// Marks where the next read of a collection or table continues. A change to the collection or table invalidates the cursor.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ReadCursor {
-    /// Position in the table, or number of the element in a sequence.
+    /// For a table, the hash position at which the current segment begins. For a sequence, the index of the next element.
     pub position: u64,
     /// Number of entries of the current segment that were already read.
     number: usize,
@@ -29,7 +29,7 @@ impl<V: Object> Table<V> {
         }
     }
 
-    /// Returns the segment of a position, and the first position after it.
+    /// Returns the segment that contains `position`, and the position at which the next segment begins, if there is one.
     pub fn segment_at(&self, position: u64) -> Option<(&Segment<V>, Option<u64>)> {
         let (mut node, mut end) = (self.root.as_ref()?, None);
         loop {
@@ -44,8 +44,8 @@ impl<V: Object> Table<V> {
         }
     }
 
-    /// Passes at least `count` entries to `accept`, beginning at a position. Returns the position at which the next
-    /// call must begin. Keys that exist during the whole series of calls are passed at least once.
+    /// Passes entries to `accept`, starting at `position`: at least `count`, unless the table ends first. Returns the position
+    /// for the next call, or `None` at the end. A key that exists during the whole scan is never missed.
     pub fn scan<'a>(
         &'a self,
         mut position: u64,

@@ -29,12 +29,12 @@ pub(crate) struct Expiring<V> {
     sweep: Sweep,
 }
 
-/// Progress of the removal of expired elements, see [`Dictionary::remove_expired`].
+/// Progress of one pass over the table that removes expired elements, see [`Dictionary::remove_expired`].
 #[derive(Clone, Copy, Debug)]
 struct Sweep {
-    /// All lower positions were already examined.
+    /// Hash position at which the pass continues.
     position: u64,
-    /// Earliest expiry of the examined elements that have not expired.
+    /// Earliest expiry that the pass has seen so far. Elements that it removed do not count.
     earliest_expiry: u64,
 }
 
@@ -91,7 +91,7 @@ impl<V: Object> Dictionary<V> {
 
     /// Heap memory in bytes.
     pub fn heap_size(&self) -> usize {
-        /// Reference counter, and overhead of the allocator.
+        /// Bytes that the `Arc` adds: 8 for its reference count, and 8 of allocator overhead.
         const SHARED: usize = 8 + 8;
         match self {
             Self::Packed(packed) => packed.heap_size(),
@@ -126,7 +126,7 @@ impl<V: Object> Dictionary<V> {
         elements.table.set(at, key, content, expires_at, Access::default(), hasher).is_none()
     }
 
-    /// Replaces the expiry of an element. Returns whether it exists.
+    /// Replaces the expiry of an element. Returns whether the element exists.
     pub fn set_expiry(&mut self, hasher: &KeyHasher, key: &[u8], expires_at: u64) -> bool {
         let elements = self.table_mut(hasher);
         elements.note_expiry(expires_at);
@@ -203,7 +203,7 @@ impl<V: Object> Dictionary<V> {
         rng: &mut Rng,
         is_wanted: impl Fn(&Element<'_>) -> bool,
     ) -> Option<Element<'_>> {
-        /// After this many failed attempts, almost no element is wanted, so all elements are searched.
+        /// Maximum number of random draws. If all of them fail, the function searches all elements instead.
         const ATTEMPTS: usize = 64;
         (0..ATTEMPTS)
             .filter_map(|_| self.pick(rng))
@@ -227,8 +227,8 @@ impl<V: Object> Dictionary<V> {
         rng: &mut Rng,
         is_wanted: impl Fn(&Element<'_>) -> bool,
     ) -> Vec<Element<'_>> {
-        // A small sample is drawn element by element. More attempts than needed allow for duplicates and unwanted
-        // elements.
+        // Draws a small sample one element at a time. A draw can return a duplicate or an unwanted element, so up to `4 *
+        // count` draws are made.
         if count < self.len() / 4 {
             let attempts = (0..count * 4).filter_map(|_| self.pick(rng)).filter(&is_wanted);
             let mut keys = BTreeSet::new();
@@ -247,8 +247,8 @@ impl<V: Object> Dictionary<V> {
         elements
     }
 
-    /// Passes the elements from a cursor on to `accept`, until `accept` returns true, and moves the cursor behind them.
-    /// Returns false if all elements were passed. Packed elements have no positions, so all of them are passed at once.
+    /// Passes elements to `accept`, starting at `cursor`, and advances the cursor. Stops and returns true when `accept`
+    /// returns true. Returns false after the last element. A packed dictionary is always read to its end.
     pub fn read_from(
         &self,
         cursor: &mut ReadCursor,
@@ -268,7 +268,7 @@ impl<V: Object> Dictionary<V> {
         }
     }
 
-    /// A time before which no element expires, or `None` if none expires at all.
+    /// Lower bound for the expiry times of the elements, or `None` if no element has an expiry.
     pub fn expires_since(&self) -> Option<u64> {
         match self {
             Self::Table(elements) if elements.table.expiring() > 0 => {
@@ -286,10 +286,10 @@ impl<V: Object> Dictionary<V> {
         }
     }
 
-    /// Removes elements that have expired, and returns their keys. One call examines a bounded part of the table. As long
-    /// as `earliest_expiry` is not later than `now`, another call is needed.
+    /// Removes expired elements, and returns their keys. One call examines only a part of the table. Call it again until
+    /// `earliest_expiry` is later than `now`.
     pub fn remove_expired(&mut self, hasher: &KeyHasher, now: u64) -> Vec<Box<[u8]>> {
-        /// Number of segments that one call examines. Segments without expired elements are skipped.
+        /// Maximum number of segments that one call visits. A segment counts even if it has no expired elements.
         const PARTS: usize = 8;
         let Self::Table(elements) = self else { return Vec::new() };
         if elements.earliest_expiry > now {

@@ -1,4 +1,4 @@
-//! Values of the keyspace that have their own allocations.
+//! Long strings and collections. Unlike short strings, these values have their own heap allocations.
 
 mod dictionary;
 mod hash;
@@ -31,7 +31,7 @@ pub(crate) enum Value {
     SortedSet(Arc<SortedSet>),
 }
 
-/// A type of value that consists of elements. A key is removed with the last element of its collection.
+/// A value that consists of elements, such as a list. When its last element is removed, its key is removed too.
 pub(crate) trait Collection: Clone + Default {
     fn wrap(self) -> Value;
     fn from_value(value: &Value) -> Option<&Self>;
@@ -40,7 +40,8 @@ pub(crate) trait Collection: Clone + Default {
     fn len(&self) -> usize;
 }
 
-/// Implements `Collection`. `shared` types are wrapped in an `Arc`; clones of the other types share their parts.
+/// Implements `Collection` for a type. With the keyword `shared`, the type is wrapped in an `Arc`. Other types need no
+/// `Arc`, because their clones already share memory.
 macro_rules! collection {
     (shared $type:ident) => {
         collection!($type, Arc::new, Arc::make_mut);
@@ -96,7 +97,7 @@ impl Object for Value {
     }
 
     fn heap_size(&self) -> usize {
-        /// Reference counter, and overhead of the allocator.
+        /// Bytes that an `Arc` adds: 8 for its reference count, and 8 of allocator overhead.
         const SHARED: usize = 8 + 8;
         match self {
             Self::Text(text) => text.heap_size(),

@@ -11,7 +11,7 @@ use triomphe::ThinArc;
 
 /// Maximum number of entries. It is low, because changes copy the whole allocation, and searches read all of it.
 const ENTRIES_MAX: usize = 128;
-/// Length of the longest key, and of the longest value.
+/// Maximum length of a key or a value, in bytes.
 const LENGTH_MAX: usize = 64;
 const HEAD: usize = 2;
 
@@ -29,7 +29,7 @@ impl Packed {
     }
 
     pub fn heap_size(&self) -> usize {
-        /// Reference counter, length, and overhead of the allocator.
+        /// Bytes that the `ThinArc` adds: 8 for its reference count, 8 for the length, and 8 of allocator overhead.
         const SHARED: usize = 8 + 8 + 8;
         self.0.as_ref().map_or(0, |bytes| SHARED + bytes.slice.len())
     }

@@ -11,7 +11,7 @@ use crate::{
 use rdb::{Dialect, Error, Form, Kind};
 use triomphe::Arc;
 
-/// A call stops when it has written this many bytes. The last element can exceed the limit.
+/// `write_part` stops after it has written this many bytes. The last element can exceed the limit.
 const PART_BYTES: usize = 64 * 1024;
 
 impl Stored<'_, Value> {
@@ -98,7 +98,7 @@ impl Value {
         }
     }
 
-    /// Adds an element that was read. An element that already exists is an error.
+    /// Adds an element that was read from RDB data. Fails if the element is a duplicate or has the wrong type.
     pub fn add(&mut self, hasher: &KeyHasher, element: rdb::Element<'_>) -> Result<(), Error> {
         let is_new = match (self, element) {
             (Self::Text(text), rdb::Element::Text(bytes)) => {
@@ -124,12 +124,12 @@ impl Value {
         if is_new { Ok(()) } else { Err(Error::Corrupt("an element occurs twice")) }
     }
 
-    /// Whether a collection has no elements. Keys cannot have such a value. Strings never count as empty here.
+    /// Whether this is a collection without elements, which must not be stored under a key. Always false for a string.
     pub fn is_empty(&self) -> bool {
         !matches!(self, Self::Text(_)) && Stored::Object(self).elements() == 0
     }
 
-    /// Returns this value as the content of an entry.
+    /// Returns this value in the form that a table stores: a short string as inline bytes, any other value as an object.
     pub fn content(&self) -> Content<'_, Self> {
         match self.as_bytes() {
             Some(bytes) if bytes.len() <= INLINE_MAX => Content::Bytes(bytes),

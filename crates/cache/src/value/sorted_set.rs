@@ -4,21 +4,21 @@ use crate::{location::KeyHasher, sequence::Sequence};
 use std::ops::Range;
 
 const SCORE: usize = size_of::<u64>();
-/// Length of an encoded hash position, which has 38 bits.
+/// Number of bytes that store a member's hash position (38 bits) in the index.
 const POSITION: usize = 5;
 
 /// Members with their scores, ordered by score and then by member.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SortedSet {
-    /// Each element is an encoded score, see [`encode_score`], followed by its member. The order of these bytes is the
-    /// order of the set.
+    /// The members in their sorted order. Each element is an encoded score ([`encode_score`]) followed by the member, so
+    /// comparing bytes gives the right order.
     ordered: Sequence,
-    /// Index by member: each element is the hash position of a member, its score and the member. `None` as long as
-    /// `ordered` has only one part, because a search can then read all members.
+    /// Index from member to score. Each element contains the member's hash position, its score and the member. A small set has
+    /// no index, and is searched linearly.
     by_member: Option<Box<Sequence>>,
 }
 
-/// Encodes a score in eight bytes that have the same order. `-0` and `0` have the same encoding.
+/// Encodes a score in eight bytes, so that encodings sort in the same order as scores. `-0` and `0` have the same encoding.
 fn encode_score(score: f64) -> [u8; SCORE] {
     let bits = (score + 0.0).to_bits();
     let is_negative = bits >> 63 == 1;
@@ -57,7 +57,7 @@ fn index_entry(hasher: KeyHasher, score: f64, member: &[u8]) -> Vec<u8> {
     [&position[..], &encode_score(score), member].concat()
 }
 
-/// Finds the index entry of a member.
+/// Looks up a member in `by_member`. Returns the index of its entry, and its score.
 fn find(by_member: &Sequence, hasher: KeyHasher, member: &[u8]) -> Option<(usize, f64)> {
     let position = encode_position(hasher.locate(member).position);
     let first = by_member.lower_bound(&position);
@@ -75,13 +75,13 @@ impl SortedSet {
     }
 
     pub fn heap_size(&self) -> usize {
-        /// Overhead of the allocator, and the sequence itself.
+        /// Bytes that the `Box` of the index takes: the `Sequence` struct, plus 8 of allocator overhead.
         const BOX: usize = size_of::<Sequence>() + 8;
         let index = self.by_member.as_ref();
         self.ordered.heap_size() + index.map_or(0, |index| BOX + index.heap_size())
     }
 
-    /// Returns the structures of a removed set, to free them.
+    /// Takes the set apart into its sequences, so that they can be freed step by step.
     pub fn into_sequences(self) -> impl Iterator<Item = Sequence> {
         [Some(self.ordered), self.by_member.map(|by_member| *by_member)].into_iter().flatten()
     }
@@ -115,7 +115,7 @@ impl SortedSet {
         former
     }
 
-    /// Creates the index when `ordered` gets a second part, and removes it when only one part is left.
+    /// Creates the index `by_member` when the set is no longer small (`Sequence::is_small`). Removes it when the set is small.
     fn update_index(&mut self, hasher: KeyHasher) {
         if self.ordered.is_small() {
             self.by_member = None;

@@ -17,8 +17,8 @@ impl Text {
         Self(Arc::new(bytes))
     }
 
-    /// Frees the end of the string, and adds the rest to the trash. The operating system takes back the end of a large
-    /// block, so the rest is not copied.
+    /// Frees up to `FREED_BYTES` from the end of the string, and puts the rest back into the trash. This is cheap, because
+    /// shrinking a large allocation does not copy it.
     pub fn free(self, trash: &mut Trash) {
         let Ok(mut bytes) = Arc::try_unwrap(self.0) else { return };
         if bytes.capacity() > FREED_BYTES {
@@ -44,7 +44,8 @@ impl Object for Text {
     }
 
     fn heap_size(&self) -> usize {
-        /// Reference counter, length, capacity, pointer, and overhead of the allocator for two blocks.
+        /// Bytes in addition to the buffer: 8 for the reference count, 24 for the `Vec` struct, and 8 of allocator overhead
+        /// for each of the two allocations.
         const HEAD: usize = 8 + 24 + 16;
         HEAD + self.0.capacity()
     }

@@ -136,8 +136,8 @@ impl UserChange {
         Ok(Step::Send(Request::Access(access::Request::Change(change))))
     }
 
-    /// Gives the password to `user`, or returns the request that is needed first. If the user already has a password, the new
-    /// one must be equal. Redis would accept both passwords from now on, so replacing the old one would lock clients out.
+    /// Gives the password to `user`, or returns the request that is needed first. If the user already has a different password,
+    /// the change is refused: Redis would keep both, so the caller expects the old one to stay valid, but Trine stores only one.
     fn add_password(&mut self, user: &mut CacheUser, password: Password) -> Option<HostRequest> {
         match (&*user.password_hash, &self.matching_hash) {
             (NO_PASSWORD, Some(hash)) => user.password_hash = hash.clone(),

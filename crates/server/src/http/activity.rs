@@ -20,7 +20,8 @@ pub(crate) struct Activity {
 
 struct RequestTable {
     last_number: u64,
-    /// Requests in progress, with the time of the response. The time is `None` before the response, and for streams.
+    /// Requests in progress: the number of each request, and the time at which its response was ready.
+    /// The time is `None` until then. It stays `None` if the response is a stream.
     requests: Vec<(u64, Option<Instant>)>,
     /// Time since which no request is in progress.
     idle_since: Instant,
@@ -76,13 +77,13 @@ impl Activity {
         }
     }
 
-    /// Records that the client aborted a request within its body.
+    /// Records that the client aborted a request while sending the body.
     pub(crate) fn record_aborted(&self) {
         self.table().count_abandoned();
     }
 
-    /// Whether the client has abandoned more requests than the limit allows, and more than one in three. Returns `true`
-    /// only once. A request that was aborted within its body counts both as abandoned and as answered.
+    /// Whether the client has abandoned too many requests: more than `abandoned_max`, and more than half the number of
+    /// responses. Returns `true` only once. A request with an aborted body counts as abandoned, and its response counts too.
     pub(crate) fn is_abusive(&self, limits: &Limits) -> bool {
         let mut table = self.table();
         let is_abusive = table.abandoned_count > limits.abandoned_max
@@ -100,8 +101,8 @@ impl RequestTable {
         self.abandoned_count = self.abandoned_count.saturating_add(1);
     }
 
-    /// Checks the limits. Returns the time of the next check if none is reached. No later request makes an earlier
-    /// check necessary.
+    /// Checks the timeouts. If none has expired, returns the time of the next check. The caller can sleep until then, even if
+    /// new requests arrive.
     fn check(&self, limits: &Limits, now: Instant) -> Decision {
         if self.requests.is_empty() {
             let (timeout, limit) = if self.last_number == 0 {
@@ -148,7 +149,7 @@ impl ActiveRequest {
         self.has_response = true;
         let mut table = self.activity.table();
         table.responses_count = table.responses_count.saturating_add(1);
-        // A stream can last for any time. Its client is disconnected if too much data waits for it.
+        // The answer timeout does not apply to streams. Their clients are disconnected if too much unsent data is queued.
         if !matches!(body, ResponseBody::Stream(_)) {
             let own = table.requests.iter_mut().find(|(number, _)| *number == self.number);
             own.expect("in the table until it is dropped").1 = Some(Instant::now());

@@ -59,7 +59,7 @@ pub(crate) struct SharedState {
     /// Whether the listener serves only the console of Nacos, without a context path.
     pub(crate) is_console_port: bool,
     pub(crate) peer_log: Arc<PeerLog>,
-    /// Numbers of each store that this node can run.
+    /// Metrics of each store that this node can run.
     pub(crate) stores: Arc<[Arc<CacheMetrics>]>,
     /// `None` if clients cannot use TLS.
     pub(crate) tls: Option<Arc<ClientTls>>,
@@ -119,7 +119,7 @@ impl Wake for HttpConnection {
 }
 
 impl SharedState {
-    /// The same state with the settings that a reload can change.
+    /// Returns this state, updated with the reloadable values of `settings`.
     pub(crate) fn with_settings(self, settings: &Settings) -> Self {
         let (allowed, login) = (settings.allowed_origins.clone(), settings.auth == Auth::On);
         Self {
@@ -197,7 +197,7 @@ impl HttpConnection {
     }
 }
 
-/// Calls without a reply. There is rarely more than one; the maximum is the number of streams.
+/// Calls that wait for their reply. A connection rarely has more than one, and at most one per stream.
 type PendingCalls = Vec<(CallId, oneshot::Sender<Sending>)>;
 
 fn take(calls: &mut PendingCalls, call: CallId) -> Option<oneshot::Sender<Sending>> {

@@ -37,7 +37,8 @@ enum Status {
     Unavailable = 14,
 }
 
-/// Whether this is a gRPC request. Requests of web pages are excluded, so that the rules for web pages apply to them.
+/// Whether this is a gRPC request. A request with `Origin` comes from a web page and never counts as gRPC, so it cannot bypass
+/// the origin checks.
 pub(crate) fn is_grpc(request: &Request<Incoming>) -> bool {
     let headers = request.headers();
     let is_grpc_type = |value: &HeaderValue| value.as_bytes().starts_with(b"application/grpc");
@@ -103,8 +104,8 @@ async fn unary(
 }
 
 fn stream(connection: Arc<HttpConnection>, request: Request<Incoming>) -> Response<ResponseBody> {
-    // The number must grow before `Host` ends the previous stream, because that wakes its reader, which checks the
-    // number.
+    // Increments the stream number before `Host` ends the previous stream. Ending that stream wakes its `StreamBody`, which
+    // compares the numbers to detect that it was replaced.
     let number = connection.grpc_streams.fetch_add(1, Ordering::AcqRel) + 1;
     connection.deliver(Arrival::StreamOpened);
     let (end_sender, request_end) = oneshot::channel();

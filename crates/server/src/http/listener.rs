@@ -14,8 +14,8 @@ use tokio::{
     task::JoinSet,
 };
 
-/// Pause after a client was rejected, unless a connection ends earlier. During a flood, further clients wait in the
-/// queue of the operating system.
+/// Pause in accepting connections after the total connection limit has rejected a client. The pause ends early if a connection
+/// closes. Meanwhile, new clients wait in the queue of the operating system.
 const REJECTION_BACKOFF: Duration = Duration::from_millis(10);
 /// Response to a rejected client.
 const REJECTION: &[u8] =
@@ -95,7 +95,8 @@ impl HttpListener {
                         Err(limit) => {
                             shared.borrow().host.counters.reject(limit);
                             reject(&socket);
-                            // An address at its own limit must not delay other clients.
+                            // Pauses only for the total limit. A client that reaches the limit per address must not delay other
+                            // clients.
                             (limit == Limit::Connections).then_some(REJECTION_BACKOFF)
                         }
                     },

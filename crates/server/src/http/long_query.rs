@@ -1,9 +1,9 @@
 //! Requests whose request line is too long for hyper.
 //!
 //! Some clients publish a config with the whole content in the query string, but hyper rejects targets above 64 KiB.
-//! Its connection then ends with the head still unread. This module reads the query from the socket, within the limits
-//! of a body, and a new hyper connection serves the request without it. For the Nacos API, query and form are one list
-//! of parameters, so the query is prepended to the body.
+//! The hyper connection then ends without having processed the request head. This module reads the query from the socket, and
+//! applies the limits for bodies to it. A new hyper connection then serves the request without the query. The query is prepended
+//! to the body, because the Nacos API treats query and form as one list of parameters.
 
 use super::{
     connection::HttpConnection,
@@ -81,7 +81,8 @@ pub(crate) async fn extract(
             None
         }
     };
-    // The client has not abandoned the request: it continues as another request, or has a response already.
+    // Marks the request as answered, so that it does not count as abandoned. Either a new hyper connection serves it, or it was
+    // rejected above.
     drop(request.respond(ResponseBody::Full(None)));
     query
 }
@@ -125,8 +126,8 @@ async fn read(
     Ok(query.into())
 }
 
-/// Responds instead of hyper, then reads and discards further data, because a client that is disconnected while it
-/// sends may lose the response.
+/// Writes the rejection directly to the socket, then reads and discards further data for a while. Closing the connection while
+/// the client still sends could make the client lose the response.
 async fn reject(socket: &mut Socket, connection: &HttpConnection, rejection: &Rejection) {
     let (status, text) = (rejection.status, rejection.text());
     let response = format!(

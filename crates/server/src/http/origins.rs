@@ -127,8 +127,8 @@ impl OriginPolicy {
             Some(_) => Err("web pages of other addresses may not use this server: nothing was done; to \
                             allow them, add their address to allowed_origins and send the request by CORS"
                 .to_owned()),
-            // Without a login, any web page could send this request, for example as the address of an image. With a
-            // login it cannot, because it does not know the token.
+            // If no login is required, any web page could send this request, for example as the address of an image. If a login
+            // is required, the request fails anyway, because a foreign page has no access token.
             None if !self.login && head.method.is_safe() && is_browser(&head.headers) => {
                 Err("this call changes something, and a browser does not say which page sends it: nothing was \
                      done; use curl, or open the page as localhost"
@@ -174,8 +174,8 @@ fn parse(origin: &HeaderValue) -> Option<Origin> {
     origin.to_str().ok()?.parse().ok()
 }
 
-/// Origin under which the client reached this server. The scheme is that of the page, because a proxy may use another
-/// one.
+/// Origin under which the client reached this server. `scheme` is taken from the page's origin, because a proxy may receive
+/// HTTPS and forward HTTP.
 fn own_origin(scheme: &str, head: &request::Parts) -> Option<Origin> {
     let host = || head.headers.get(header::HOST)?.to_str().ok()?.parse().ok();
     let authority = head.uri.authority().cloned().or_else(host)?;

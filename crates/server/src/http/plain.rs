@@ -16,7 +16,7 @@ use http::{HeaderValue, Method, Request, Response, StatusCode, header};
 use hyper::body::{Body as _, Incoming};
 use std::sync::Arc;
 
-/// Maximum size of the data around a config in a request to Trine's own API.
+/// Extra bytes that a request body for Trine's own API may have, in addition to the size limit for a config.
 const CONFIG_MARGIN_BYTES: usize = 1 << 20;
 
 /// Paths that are served without TLS in any case, because Kubernetes has no certificate for its probes.
@@ -27,7 +27,8 @@ pub(crate) async fn serve(
     connection: Arc<HttpConnection>,
     request: Request<Incoming>,
 ) -> Response<ResponseBody> {
-    // These are copies, because clones share the read buffer of hyper. It would need a second one while a long poll waits.
+    // Copies the path and the origin, because clones would keep hyper's read buffer in use. Hyper would then allocate a second
+    // buffer while a long poll waits.
     let (method, path) = (request.method().clone(), request.uri().path().to_owned());
     let origin = request.headers().get(header::ORIGIN);
     let origin = origin.and_then(|origin| HeaderValue::from_bytes(origin.as_bytes()).ok());
@@ -107,8 +108,8 @@ async fn respond(
             if error == BodyError::TooLarge {
                 rest.reject(limit, error);
             }
-            // If the client waits for permission to send the body (`Expect`), hyper would grant it as soon as the body
-            // is read.
+            // Discards the rest of the body, unless the client waits for permission to send it (`Expect`). In that case, reading
+            // would make hyper send `100 Continue`.
             if !head.headers.contains_key(header::EXPECT) {
                 rest.linger();
             }
@@ -150,8 +151,8 @@ async fn respond(
     }
 }
 
-/// Maximum length of a body, and the limit under which longer ones are counted. Bodies for Trine's own API may contain
-/// a config and some data around it; the config plane checks the config itself.
+/// Maximum body length for this path, and the `Limit` whose rejection counter counts longer bodies. Trine's own API allows the
+/// size of a config plus a margin; the config plane checks the size of the config itself.
 pub(crate) fn body_limit(limits: &Limits, path: &str) -> (usize, Limit) {
     if !nacos::serves(path) {
         return (limits.config_body_bytes_max + CONFIG_MARGIN_BYTES, Limit::ConfigBody);
@@ -160,8 +161,8 @@ pub(crate) fn body_limit(limits: &Limits, path: &str) -> (usize, Limit) {
     (limits.for_nacos().of_body(path), limit)
 }
 
-/// Size of all header lines. Over HTTP/1, hyper limits only its buffer, which grows in large steps. So a larger head
-/// than allowed can get here.
+/// Size of all header names and values. Over HTTP/1, hyper limits only its buffer, which grows in large steps. So hyper can
+/// accept headers that exceed the configured limit.
 fn header_bytes(request: &Request<Incoming>) -> usize {
     let headers = request.headers().iter();
     headers.map(|(name, value)| name.as_str().len() + value.len()).sum()

@@ -32,7 +32,7 @@ use std::{
 pub(crate) const PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// Interval of HTTP/2 pings, and timeout for the reply. A client that does not reply is disconnected.
 const PING_INTERVAL: Duration = Duration::from_secs(20);
-/// HTTP/2 window of a stream: maximum size of the data that a client sends before it is read.
+/// HTTP/2 flow-control window of a stream: a client can send this many bytes that the server has not read yet.
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
 /// HTTP/2 window of a connection, for all its streams.
 const CONNECTION_WINDOW_BYTES: u32 = 4 << 20;
@@ -44,8 +44,8 @@ pub(crate) enum Version {
     Http2,
 }
 
-/// Service that processes the requests of a connection. Its futures are boxed, because hyper moves them, and reserves
-/// space for one during the whole life of an HTTP/1 connection.
+/// Service that processes the requests of a connection. Its futures are boxed to keep them small: hyper moves them, and each
+/// HTTP/1 connection reserves space for one future as long as it is open.
 pub(crate) struct RequestService {
     connection: Arc<HttpConnection>,
     /// Query that was removed from the first request, if it was too long.

@@ -14,8 +14,8 @@ const FORWARDING: [HeaderName; 5] = [
     HeaderName::from_static("x-real-ip"),
 ];
 
-/// Header in which trusted proxies send the client address. The other header is ignored, because a proxy that does not
-/// support it forwards the value of the client.
+/// Header in which trusted proxies send the client address. Only the chosen header is read. A proxy may pass the other header on
+/// unchanged, so a client could forge it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, clap::ValueEnum)]
 pub enum ForwardedHeader {
     /// `X-Forwarded-For: client, proxy`.
@@ -35,7 +35,8 @@ pub struct Proxies {
     pub trusted: Vec<Network>,
     /// Header in which they send the client address.
     pub header: ForwardedHeader,
-    /// Rejects forwarded requests. This is needed if clients without a login are accepted because they are local.
+    /// Whether forwarded requests are rejected. Needed if the server trusts local clients without a login, because a local proxy
+    /// makes remote clients look local.
     pub reject_forwarded: bool,
 }
 

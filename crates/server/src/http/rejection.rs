@@ -36,7 +36,7 @@ impl Rejection {
         }
     }
 
-    /// The body could not be read. `limit` is the one for the size of this body.
+    /// The body could not be read. `limit` names the setting that `bytes_max` comes from.
     pub(crate) fn of_body(error: BodyError, bytes_max: usize, limit: Limit) -> Self {
         let (status, code, why, next) = match error {
             BodyError::TooLarge => {

@@ -1,4 +1,4 @@
-//! Request bodies, with limits of their size, duration and number.
+//! Request bodies, with limits on their size, their transfer time and the memory that they use together.
 
 use super::activity::Activity;
 use crate::{settings::limits::Limits, spawn::spawn};
@@ -39,7 +39,7 @@ pub(crate) struct BodyUsage {
     total_budget: Arc<BodyBudget>,
     connection_budget: Arc<BodyBudget>,
     host: Arc<Host>,
-    /// Share of both budgets.
+    /// Bytes that this body has reserved in each of the two budgets.
     reserved_bytes: usize,
     deadline: Option<Instant>,
 }
@@ -171,7 +171,7 @@ impl RequestBody {
         }
     }
 
-    /// Reads the complete body. If it is rejected, returns the rest of it with the reason.
+    /// Reads the complete body. On failure, returns the reason and `self`, so that the caller can discard the unread data.
     pub(crate) async fn read_all(mut self, bytes_max: usize) -> Result<Bytes, (BodyError, Self)> {
         let announced_bytes = self.incoming.size_hint().lower();
         if announced_bytes > bytes_max as u64 {

@@ -140,7 +140,7 @@ impl StreamBody {
     ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
         let now = self.clock.now();
         if !self.rest.is_empty() {
-            // Hyper polls only when it has sent almost everything.
+            // The previous part counts as sent, because hyper polls again only when it has sent almost all of its data.
             self.host.sent_part(now, self.connection, self.id, PART_BYTES);
             return Poll::Ready(Some(Ok(next_part(&mut self.rest))));
         }

@@ -20,8 +20,8 @@ use tokio::{
 };
 use tokio_rustls::TlsAcceptor;
 
-/// Maximum size of the collected writes. Before a write that exceeds it, the earlier ones are sent. Larger writes are
-/// not collected.
+/// Maximum size of the collected writes. If a new write does not fit, the collected data is sent first. A single write above
+/// this size goes directly to the socket.
 const OUTGOING_BYTES_MAX: usize = 64 * 1024;
 
 /// Handle of a socket. Hyper uses one to read and to collect writes, the driver of the connection uses the other one to
@@ -154,8 +154,8 @@ impl AsyncRead for Socket {
         let taken = state.unread.len().min(buffer.remaining());
         buffer.put_slice(&state.unread[..taken]);
         state.unread = state.unread.split_off(taken);
-        // More data is read from the socket in the same call, because hyper enlarges its buffer after each incomplete
-        // head.
+        // Also reads from the socket in this call. Otherwise hyper could get an incomplete request head, and would enlarge its
+        // buffer.
         if state.unread.is_empty()
             && let Poll::Ready(Err(error)) = Pin::new(&mut state.stream).poll_read(context, buffer)
         {

@@ -66,8 +66,8 @@ impl AsyncRead for Stream {
         match &mut *self {
             Self::Plain(socket) => Pin::new(socket).poll_read(context, buffer),
             Self::Tls(stream) => match ready!(Pin::new(stream).poll_read(context, buffer)) {
-                // Many clients close without announcing it. HTTP messages contain their length, so none is cut off
-                // unnoticed.
+                // Many clients close the connection without a TLS `close_notify`. This is harmless: HTTP messages contain their
+                // length, so a truncated message is still detected.
                 Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Poll::Ready(Ok(())),
                 result => Poll::Ready(result),
             },

@@ -5,9 +5,8 @@ use access::Denial;
 use http::{HeaderMap, header};
 use std::{net::IpAddr, sync::Arc};
 
-/// Checks access to the metrics. Local clients need no token, and neither do clients of a listener that only serves
-/// metrics if no metrics token is configured. Others need the metrics token, or the access token of a user who can read
-/// the server status.
+/// Checks access to the metrics. Local clients need no token. A metrics-only listener is open to all clients, unless a metrics
+/// token is configured. All other clients need the metrics token, or the access token of a user who can read the server status.
 pub(super) fn check(connection: &HttpConnection, headers: &HeaderMap) -> Result<(), Denial> {
     let is_local =
         is_loopback(connection.remote.ip()) && connection.forwarded_address(headers).is_none();

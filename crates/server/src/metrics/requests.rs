@@ -1,5 +1,5 @@
-//! Request counters. They are divided into shards per thread, whose locks are otherwise only used by scrapes. So a
-//! request costs one uncontended lock, one search among about a hundred paths, and two clock readings.
+//! Request counters, divided into shards. Each thread uses one shard, so its lock is rarely contended. A request costs one lock,
+//! one search among about a hundred paths, and two clock readings.
 
 use host::HistogramCounts;
 use http::Method;
@@ -12,13 +12,14 @@ use std::{
     time::Duration,
 };
 
-/// Number of shards. More threads than this share them.
+/// Number of shards. If there are more threads, some threads share a shard.
 const SHARDS: usize = 16;
 /// Label for unknown paths, methods and types.
 const OTHER: &str = "other";
 /// HTTP methods with their own label.
 const METHODS: [&str; 7] = ["GET", "POST", "PUT", "DELETE", "PATCH", "HEAD", OTHER];
-/// Paths with their own label, besides those of the Nacos API. Longer paths under `/v1` count for their prefix.
+/// Paths with their own label, besides those of the Nacos API. A longer path under `/v1` gets the label of its prefix:
+/// `/v1/configs/a` counts as `/v1/configs`.
 const OWN_PATHS: [&str; 12] = [
     "/livez",
     "/readyz",

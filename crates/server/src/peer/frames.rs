@@ -5,7 +5,8 @@ use bytes::{Buf, Bytes, BytesMut};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-/// Maximum size of the buffer beyond the received data. A large length alone therefore allocates no memory.
+/// Maximum buffer space that is reserved ahead of the received data. So a large length prefix alone cannot cause a
+/// large allocation.
 const READ_AHEAD_BYTES: usize = 64 * 1024;
 /// Maximum size of frames that are copied into a batch, to be sent together.
 const COPIED_BYTES_MAX: usize = 16 * 1024;

@@ -38,7 +38,7 @@ pub(super) struct Hello {
     pub(super) role: Role,
     /// Lane that the connection is used for.
     pub(super) lane: Lane,
-    /// Name of the key that both sides will prove.
+    /// Name of the key that both sides must prove they know.
     pub(super) key: KeyName,
     /// Random bytes that are never used again.
     pub(super) nonce: [u8; NONCE_BYTES],

@@ -13,7 +13,8 @@ const REFUSED: u8 = 1;
 /// Reply of the acceptor to an introduction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Reply {
-    /// Cluster secret for a node with a join token, or empty; or the reason for a refusal.
+    /// If accepted: the cluster secret for a dialer with a join token, and no bytes for any other dialer.
+    /// If refused: the reason.
     pub(super) result: Result<Vec<u8>, Refusal>,
     /// Introduction of the acceptor.
     pub(super) introduction: Vec<u8>,
@@ -49,7 +50,8 @@ impl Refusal {
             3 => Some(LinkRefusal::Removed),
             4 => Some(LinkRefusal::DuplicateIdentity),
             6 => Some(LinkRefusal::UnknownKey),
-            // The text names the versions (code 5), or a newer version has sent an unknown code. The text is still usable.
+            // Code 5 (`Outdated`) carries its versions only in the text, and unknown codes come from newer releases.
+            // In both cases, only the text is kept.
             _ => None,
         };
         // The text is written to the log, so it must not contain control characters.

@@ -23,8 +23,8 @@ use tracing::Instrument;
 
 type Stream = TlsStream<TcpStream>;
 
-/// Opens and closes links as `Host` requests, until the server has stopped. Sends `secret_known` when this node knows
-/// the cluster secret, so that other nodes can be verified.
+/// Opens and closes links at the request of `Host`, until the server has stopped. Signals `secret_known` once this node
+/// knows the cluster secret and can therefore authenticate other nodes.
 pub(crate) async fn run(
     peers: PeerContext,
     secret_known: oneshot::Sender<()>,

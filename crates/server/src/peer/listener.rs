@@ -31,7 +31,7 @@ use tracing::Instrument;
 
 type Stream = TlsStream<TcpStream>;
 
-/// Interval at which the acceptance is checked again while the cluster decides about a single-use join token.
+/// Interval at which `Host` is asked again to accept a connection, while the cluster decides about its single-use join token.
 const UNDECIDED_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The listener for other nodes.
@@ -41,15 +41,15 @@ pub(crate) enum PeerListener {
     Closed(SocketAddr),
 }
 
-/// Time for which a node without a cluster secret accepts connections after its start, to notice clusters that expect a
-/// member here. If it has noticed one, the time begins again.
+/// Time for which a node without a cluster secret keeps its peer port open after its start. This reveals whether another
+/// cluster expects a member at this address. If one does, the port stays open for another period.
 const STRANGER_WATCH: Duration = Duration::from_secs(60);
 /// Maximum number of these periods. Otherwise, anybody could keep the port open.
 const STRANGER_WATCHES_MAX: u32 = 60;
 
-/// Accepts other nodes until the server has stopped. Starts when this node knows the cluster secret; earlier
-/// connections would be rejected as having a wrong secret. They wait in the socket's queue. Before that, a closed port
-/// opens for [`watch_strangers`].
+/// Accepts other nodes until the server has stopped. Accepting starts when this node knows the cluster secret, because no
+/// node can be authenticated earlier. Until then, an `Open` listener leaves connections in the socket's queue, and a
+/// `Closed` listener opens its port only for [`watch_strangers`].
 pub(crate) async fn run(
     peers: PeerContext,
     listener: PeerListener,
@@ -86,10 +86,10 @@ pub(crate) async fn run(
     accept(peers, socket, phase).await;
 }
 
-/// Refuses all nodes, but reports members of a cluster that expect another member here. This happens if this node has
-/// lost its disk, and has formed a new cluster because its settings lack `join`.
+/// Refuses all nodes, but reports those whose cluster expects a member at this address. Such nodes connect if this node
+/// has lost its disk and then formed a new cluster, because its settings lack `join`.
 async fn watch_strangers(peers: &PeerContext, address: SocketAddr, phase: watch::Receiver<Phase>) {
-    // If another server uses the port, members of a cluster connect to that server.
+    // If another server already uses the port, no connection can reach this node, so there is nothing to watch.
     let Ok(socket) = TcpListener::bind(address).await else { return };
     let mut accepting = Box::pin(accept(peers.clone(), socket, phase));
     let are_known = || peers.host.cluster().is_some_and(|view| !view.strangers.is_empty());
@@ -273,8 +273,8 @@ async fn receive_frames(peers: &PeerContext, id: InboundId, stream: Stream) -> P
     let (flow_changed, waker) = waker::notify_one();
     peers.host.listen_inbound(id, waker);
     let mut reader = FrameReader::new(stream, FRAME_BYTES_MAX);
-    // Whether to ask `Host` again before the next frame. Its decision may have changed before the waker was
-    // registered.
+    // Whether to ask `Host` if the next frame may be read. Starts as true, because the answer may have changed before
+    // the waker was registered.
     let mut must_check = true;
     loop {
         if must_check {

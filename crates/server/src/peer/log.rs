@@ -75,8 +75,8 @@ impl PeerLog {
         let rejections = counts.rejections.entry(error.label()).or_default();
         rejections.count += 1;
         if is_network_failure(error) || matches!(error, PeerError::NoSecret) {
-            // A network failure is normal when a node stops, or when something probes the port. The cluster plane reports
-            // nodes that expect a member here.
+            // A network failure is normal when a node stops, or when something probes the port. `NoSecret` needs no warning
+            // either: the cluster plane already reports that another node takes this one for a member of its cluster.
             tracing::debug!(%from, %error, "connection of an unknown node ended");
             return;
         }

@@ -87,11 +87,11 @@ impl PeerContext {
     /// The key with this name, if this node knows it.
     pub(crate) fn key(&self, name: KeyName) -> Option<Secret> {
         let key = self.host.peer_key(self.clock.now(), name)?;
-        // The replacement for the cluster secret is public, so it is only valid if TLS verifies certificates.
+        // The placeholder secret is public, so it is only valid if TLS verifies certificates.
         (self.tls.is_certified() || key != placeholder_secret()).then_some(key)
     }
 
-    /// Counts a connection that ended at a limit.
+    /// Counts the error in the metrics if a limit or a timeout has ended the connection.
     fn count_rejection(&self, error: &PeerError) {
         let limit = match error {
             PeerError::Displaced => Limit::PeerHandshakes,

@@ -11,7 +11,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 /// Size of the keying material that TLS exports. Only both ends of the connection can compute it.
 pub(super) const BINDING_BYTES: usize = 32;
-/// Purpose of the proof, so that no other HMAC with the same key can be used as one.
+/// Label at the start of the HMAC input. It ensures that an HMAC made for another purpose is never a valid proof.
 const PURPOSE: &[u8] = b"trine peer proof 1";
 const PROOF_BYTES: usize = 32;
 
@@ -39,7 +39,7 @@ pub(super) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
     send(stream, &dialer, Step::Hello).await?;
     let acceptor = receive(stream, Step::Hello).await?;
     let theirs = Hello::decode(&acceptor, Role::Acceptor)?;
-    // A real acceptor uses its own nonce. The same nonce would be this node's hello, sent back.
+    // A real acceptor uses its own nonce. An equal nonce means that this node's hello was sent back to it.
     if theirs.lane != lane || theirs.key != key_name || theirs.nonce == nonce {
         return Err(PeerError::HelloMismatch);
     }

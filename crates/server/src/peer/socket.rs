@@ -26,8 +26,8 @@ pub(super) async fn connect(addresses: impl Iterator<Item = SocketAddr>) -> io::
     Err(last_error)
 }
 
-/// Configures a socket to send small frames immediately and to detect a lost peer. Without this, the operating system
-/// needs about 15 minutes to detect it. Even after the peer has returned, it can take minutes until data is sent again.
+/// Configures a socket to send small frames immediately and to detect a lost peer. By default, the operating system needs
+/// about 15 minutes to detect the loss. It can also take minutes to resume sending after the peer has returned.
 pub(super) fn configure(socket: &TcpStream, stall_timeout: Duration) {
     let result = socket.set_nodelay(true).and_then(|()| detect_lost_peer(socket, stall_timeout));
     if let Err(error) = result {

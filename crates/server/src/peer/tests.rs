@@ -94,7 +94,7 @@ async fn dialer_with_wrong_secret_gets_no_proof() {
 #[tokio::test]
 async fn acceptor_without_secret_is_refused() {
     let ((mut near, near_binding), (mut far, far_binding)) = channel().await;
-    // The impostor accepts any proof, and replies with the data that it has.
+    // The impostor does not know the secret. It skips the verification and sends the dialer's proof back.
     let impostor = async {
         let mut hello = [0; HELLO_BYTES];
         far.read_exact(&mut hello).await.expect("a hello");
@@ -171,7 +171,7 @@ async fn replayed_handshake_is_refused() {
     dialed.expect("accepted");
     accepted.expect("accepted");
     assert_eq!(recorded.len(), HELLO_BYTES + 32);
-    // First another connection, then the same one with a new nonce of the acceptor.
+    // Two replays: the first with the binding of another TLS connection, the second with a new nonce of the acceptor.
     for (binding, nonce) in [(Binding([7; 32]), [2; 32]), (far_binding, [3; 32])] {
         let (mut near, mut far) = duplex(4096);
         near.write_all(&recorded).await.expect("room");

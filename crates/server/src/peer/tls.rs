@@ -107,7 +107,7 @@ impl Tls {
         Ok(Self::Certificates(Arc::new(files)))
     }
 
-    /// Files to follow, if there are any.
+    /// Certificate files that are reloaded when they change. `None` with a temporary key.
     pub(crate) fn files(&self) -> Option<Arc<dyn Reload>> {
         match self {
             Self::Key(_) => None,

@@ -4,10 +4,10 @@ use super::socket::Socket;
 use crate::accept::ConnectionPermit;
 use std::io::{self, ErrorKind, Write};
 
-/// Maximum size of the replies that a client has not read, without those of the current turn. A client with more is
-/// disconnected.
+/// Maximum size of the replies that a client has not read yet. Replies of the current turn do not count. A client that
+/// exceeds the limit is disconnected.
 const UNREAD_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Like `UNREAD_BYTES_MAX`, for replicas. A replica with more must receive all keys again.
+/// Like `UNREAD_BYTES_MAX`, for replicas. A replica that exceeds the limit must receive all keys again.
 pub(super) const REPLICA_UNREAD_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 pub(super) struct Connection {
@@ -15,7 +15,7 @@ pub(super) struct Connection {
     pub(super) socket: Socket,
     /// Output that the socket has not accepted yet.
     unsent: Vec<u8>,
-    /// Bytes of `unsent` that are sent.
+    /// Number of bytes at the start of `unsent` that have been sent in the meantime.
     sent: usize,
     /// Number of outputs that wait until the changes before them are durable.
     pub(super) held: usize,
@@ -50,7 +50,7 @@ impl Connection {
         self.unsent.len() - self.sent
     }
 
-    /// Whether the client has not read more than the allowed number of bytes.
+    /// Whether the unsent output exceeds `unread_bytes_max`.
     pub(super) fn is_overfull(&self) -> bool {
         self.unsent_len() > self.unread_bytes_max
     }
@@ -89,7 +89,7 @@ impl Connection {
             return true;
         }
         self.unsent = unsent;
-        // The rest moves to the front only if it is shorter than the sent part. So no more bytes are moved than sent.
+        // Removing the sent part copies the rest to the front. Doing so only when the rest is shorter keeps copying cheap.
         if self.sent > self.unsent.len() / 2 {
             self.unsent.drain(..self.sent);
             self.sent = 0;

@@ -15,7 +15,7 @@ use std::{
 /// Maximum time for which one turn reads files. Between these turns, the store answers clients with `LOADING` errors.
 const LOAD_TIME: Duration = Duration::from_millis(20);
 
-/// Directory of the files with the keys, and when changes are durable.
+/// Settings for the files of a store: their directory, and the policy for syncing changes.
 #[derive(Clone, Debug)]
 pub(crate) struct FileSettings {
     /// Directory of the store.
@@ -66,7 +66,7 @@ impl Files {
         Ok(Self::Loading(Box::new(Loading { recovery, context })))
     }
 
-    /// Reads a part of the files, if they were not read completely.
+    /// Reads the next part of the files. Does nothing unless the store is loading.
     pub(super) fn load(&mut self, clients: &mut Clients) -> Result<(), FilesError> {
         let Self::Loading(loading) = self else { return Ok(()) };
         let Loading { recovery, context } = &mut **loading;
@@ -89,7 +89,7 @@ impl Files {
         if let Self::Open(disk) = self { Some(disk) } else { None }
     }
 
-    /// Time at which a turn must begin for the files.
+    /// Time at which the store must run its next turn, to continue loading or to retry after a disk error.
     pub(super) fn deadline(&self) -> Option<Instant> {
         match self {
             Self::None => None,

@@ -49,7 +49,7 @@ async fn send(
     let (read, mut write) = socket.split();
     let mut read = BufReader::new(read);
     let send = async {
-        // A slow network may need more time than `limit`, as long as it makes progress.
+        // `limit` applies to each part, so a slow transfer does not time out while it makes progress.
         for part in request.commands.chunks(REPLY_BYTES_MAX as usize) {
             timeout(limit, write.write_all(part)).await??;
         }

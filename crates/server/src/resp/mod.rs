@@ -33,7 +33,7 @@ use std::sync::{Arc, mpsc};
 /// Settings that can change while a store runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct StoreSettings {
-    /// Share of the store.
+    /// This store's share of the cache memory.
     pub(crate) memory: CacheMemory,
     /// Whether clients must log in. Also true for `auth = "warn"`, which exempts only Nacos clients from the login.
     pub(crate) login: bool,

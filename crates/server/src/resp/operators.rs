@@ -13,7 +13,8 @@ use tokio::{
 /// Time for the stores to answer an operator. A long command of a client delays them.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Returns a task that runs until the server stops. `stores` has the mailbox of each store while it runs.
+/// Returns a task that runs until the server stops. `stores` has one entry per store: its mailbox, or `None` while the
+/// store is not running.
 pub(crate) fn pass_operator_requests(
     host: Arc<Host>,
     clock: Clock,

@@ -48,8 +48,8 @@ const WAKER: Token = Token(usize::MAX - 1);
 const PRIMARY: Token = Token(usize::MAX - 2);
 /// Number of mails that are read in one turn.
 const MAIL_MAX: usize = 1000;
-/// Size of the output after which a turn reads no more mail. Each message of another store is copied for each
-/// subscriber.
+/// Output size at which a turn stops reading mail. A little mail can cause much output, because a message published on
+/// another store is copied for each subscriber.
 const MAIL_OUTPUT_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Bytes that are read from one connection in one turn, so that it cannot delay the others.
 const READ_BYTES_MAX: usize = 256 * 1024;
@@ -108,7 +108,7 @@ pub(crate) struct StoreContext {
     pub(crate) state: tokio::sync::watch::Sender<CacheState>,
 }
 
-/// Receivers of requests that the store itself cannot handle, because they wait for others.
+/// Channels for requests that would block the store. Other tasks handle them, and wait for the node or for another store.
 pub(crate) struct Requests {
     pub(crate) accounts: tokio::sync::mpsc::UnboundedSender<AccountRequest>,
     pub(crate) migrations: tokio::sync::mpsc::UnboundedSender<MigrationRequest>,
@@ -134,7 +134,7 @@ impl StoreThread {
         Self::start_with(listener, context, requests, previous, Loop::turn)
     }
 
-    /// Starts a store with this function as its turn.
+    /// Like `start`, but calls `turn` for each iteration of the event loop.
     fn start_with(
         listener: CacheListener,
         context: StoreContext,
@@ -181,8 +181,8 @@ struct Loop {
     listener: TcpListener,
     clients: Clients,
     connections: BTreeMap<ClientId, Connection>,
-    /// Connections with data that this turn has not read. No event announces this data again. The value is `reads_all`
-    /// of [`Self::read`].
+    /// Connections that may have unread data. The next turn reads them, because no new event announces this data. The value
+    /// is the `reads_all` argument for [`Self::read`].
     unfinished: BTreeMap<ClientId, bool>,
     buffer: Vec<u8>,
     files: Files,
@@ -337,7 +337,7 @@ impl Loop {
         for (client, reads_all) in std::mem::take(&mut self.unfinished) {
             self.read(client, reads_all);
         }
-        // The client may have closed its side during the pause. No event reports this again.
+        // A resumed client may have closed its side while it was paused. No new event reports that, so read it again next turn.
         for client in sent {
             self.unfinished.entry(client).or_insert(true);
         }
@@ -351,7 +351,7 @@ impl Loop {
             disk.end_turn(&mut self.clients);
             disk.begin_files(&mut self.clients, begin.instant);
         } else {
-            // Only replicas read the log.
+            // Without files, only replicas read the log of changes. The bytes meant for the disk are discarded.
             self.clients.take_log(&mut Vec::new());
         }
         self.transfers.begin(&mut self.clients, &self.waker);
@@ -399,7 +399,7 @@ impl Loop {
         }
     }
 
-    /// Reads a part of the mail. Returns true if the thread must end.
+    /// Handles up to `MAIL_MAX` messages from the mailbox. Returns true if the thread must end.
     fn read_mail(&mut self) -> bool {
         self.has_mail = true;
         for _ in 0..MAIL_MAX {
@@ -421,7 +421,7 @@ impl Loop {
                     self.operator_replies.push((reply, receiver));
                 }
                 Mail::Bus(output) => self.clients.follow_bus(output),
-                // The next `release_replies` checks it.
+                // This mail only wakes the thread. `release_replies` then sends the replies that waited for the nodes file.
                 Mail::BusSaved => {}
                 Mail::Migrated(result) => self.clients.end_migration(result),
                 Mail::ReportToBus => self.clients.report_to_cluster(),
@@ -505,8 +505,8 @@ impl Loop {
         self.connections.insert(client, connection);
     }
 
-    /// Reads a connection once, and runs its commands. `reads_all` is true after the client has closed its side: no
-    /// further event follows, so later turns must read until the end.
+    /// Reads from a connection once, and runs the received commands. `reads_all` is true if the client has closed its side.
+    /// The socket then reports no more events, so later turns keep reading until the end of the stream.
     fn read(&mut self, client: ClientId, reads_all: bool) {
         if self.clients.must_not_receive() {
             self.unfinished.insert(client, reads_all);

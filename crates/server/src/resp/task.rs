@@ -14,7 +14,7 @@ use tokio::{
 };
 use tracing::Instrument;
 
-/// Interval at which a cache that is not running is reported, and a port in use is tried again.
+/// Interval between reports that the cache is not running, and between attempts to open a port that is in use.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Whether this node runs the cache.
@@ -144,7 +144,7 @@ impl CacheTask {
         let cluster = bus.as_ref().map(|bus| bus.member.clone());
         let context =
             StoreContext { rng: self.context.rng.fork(), cluster, ..self.context.clone() };
-        // The thread changes this if it cannot use its files.
+        // The store's thread sets the state to `Closed` if it cannot use its files.
         self.context.state.send_replace(CacheState::Running);
         let thread = StoreThread::start(listener, context, requests, self.closing.take())?;
         let accounts = accounts::accounts(host, clock, self.address, thread.mailbox.clone());

@@ -6,7 +6,7 @@
 use base::{Duration, Instant};
 use rustix::time::{ClockId, clock_gettime};
 
-/// Maximum age of the reading at the beginning of a turn. A result is too high by at most this time.
+/// A turn reuses the last reading of the CPU clock if it is at most this old. So a measured turn can be too long by this much.
 const READING_AGE_MAX: Duration = Duration::from_micros(250);
 
 #[derive(Default)]
@@ -23,7 +23,7 @@ impl TurnMeter {
         }
     }
 
-    /// CPU time of the turn that ends after `elapsed`. `None` if the turn cannot be longer than `longest`.
+    /// CPU time of the turn that just ended. `elapsed` is its wall time. `None` if `elapsed` does not exceed `longest`.
     pub fn end_turn(&self, elapsed: Duration, longest: Duration) -> Option<Duration> {
         (elapsed > longest).then(|| thread_cpu().saturating_sub(self.cpu).min(elapsed))
     }

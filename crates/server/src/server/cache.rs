@@ -32,8 +32,8 @@ pub(super) struct StoreHandle {
 }
 
 impl RunningServer {
-    /// Starts a task for each store, which runs it once the cluster has chosen this node. Returns the sender of later
-    /// settings.
+    /// Starts one task per store. A task runs its store once the cluster has assigned the cache to this node.
+    /// Returns the channel that passes reloaded settings to the stores.
     pub(super) fn start_cache(
         &mut self,
         listeners: Vec<CacheListener>,

@@ -310,7 +310,7 @@ impl RunningServer {
         self.tasks.push(spawn(task));
     }
 
-    /// Starts to accept clients. Returns the sender of the state for new connections.
+    /// Starts to accept clients. Returns the channel that updates the `SharedState` for new connections.
     fn spawn_listeners(
         &mut self,
         listeners: impl Iterator<Item = HttpListener>,

@@ -11,7 +11,7 @@ use host::Host;
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 use tokio::sync::{Notify, watch};
 
-/// Longest time in which the clients are asked to connect again, in batches.
+/// Time over which a reload spreads its requests to reconnect. It takes less if there are few clients.
 const RECONNECT_MAX: Duration = Duration::from_secs(10);
 
 /// Source of the settings, to read them again.
@@ -20,7 +20,7 @@ pub struct SettingsSource {
     pub flags: Flags,
     /// The settings file.
     pub file: Option<PathBuf>,
-    /// Environment variables, for those with Nacos's names.
+    /// Environment variables of the process. Settings that are given under their Nacos names are read from here.
     pub variables: BTreeMap<String, String>,
     /// Changes the level of the log.
     pub set_log_level: Box<dyn Fn(Option<LogLevel>) + Send + Sync>,

@@ -11,7 +11,7 @@ use tracing::Instrument;
 
 /// Number of batches in which clients are asked to leave.
 const DRAIN_BATCHES: u32 = 20;
-/// Time per client that is asked to leave, if the stop timeout allows it.
+/// Time budget per client: the batches are spread over this time multiplied by the number of clients, up to a maximum.
 const DRAIN_INTERVAL: Duration = Duration::from_millis(1);
 
 impl RunningServer {
@@ -25,7 +25,7 @@ impl RunningServer {
     async fn shut_down(mut self) {
         let start = Instant::now();
         tracing::info!(timeout_s = self.stop_timeout.as_secs_f64(), "stopping");
-        // The remaining time is reserved for the disk, even if clients do not leave.
+        // Clients get 80% of the timeout to leave. The rest is reserved for leaving the cluster and for writing to disk.
         let clients_timeout = self.stop_timeout.mul_f32(0.8);
         // Sending fails only if no task is left to notify.
         let _ = self.phase.send(Phase::Draining);
@@ -87,7 +87,7 @@ impl RunningServer {
     }
 }
 
-/// Asks clients to connect again, in batches, because each one then registers all its instances again.
+/// Asks clients to reconnect. Batches spread the load, because every client then registers all its instances again.
 pub(super) async fn drain_in_batches(
     host: &Host,
     clock: Clock,
@@ -101,7 +101,7 @@ pub(super) async fn drain_in_batches(
     let batch_len = connections.len().div_ceil(DRAIN_BATCHES as usize).max(1);
     for batch in connections.chunks(batch_len) {
         host.drain(clock.now(), batch);
-        // The pause varies between half and one and a half of its length.
+        // Each pause lasts a random 50% to 150% of `pause`.
         let jitter = rng.below(1_000) as f32 / 1_000.0;
         tokio::time::sleep(pause.mul_f32(0.5 + jitter)).await;
     }

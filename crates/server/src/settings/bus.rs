@@ -64,7 +64,7 @@ impl BusSettings {
         }
     }
 
-    /// Returns unused settings if the cache is not a member of a cluster.
+    /// Checks the settings of the bus. If the cache is not a member of a Redis Cluster, returns defaults, which are never used.
     ///
     /// # Errors
     /// If a value is malformed, or the port is out of range.

@@ -96,7 +96,7 @@ impl CacheMemory {
 pub struct CacheSettings {
     /// Who owns the hash slots.
     pub cluster: CacheCluster,
-    /// Number of stores, at least 1. Each further store has the next higher ports.
+    /// Number of stores, at least 1. The stores use consecutive port numbers.
     pub stores: u16,
     /// When changes of keys are durable.
     pub persist: CachePersist,
@@ -135,10 +135,10 @@ impl CachePersist {
     }
 }
 
-/// Reads the password for the primary. Without a user, the primary checks the password of the user `default`.
+/// Reads the user and password with which a replica logs in to its primary. The user is `default` unless one is set.
 ///
 /// # Errors
-/// If the file cannot be read or is empty, or if a user has no password.
+/// If the password file cannot be read or is empty, or if a user is set without a password file.
 fn read_primary_login(
     flags: &Flags,
     file: &FileCache,

@@ -1,4 +1,4 @@
-//! Settings for the connection to other nodes: their addresses, the keys to prove, and the advertised address.
+//! Settings for the connection to other nodes: their addresses, the credentials, and the advertised address.
 
 use crate::{PeerCertificates, SettingsError};
 use cluster::{Address, JoinToken, Secret};
@@ -22,7 +22,7 @@ pub struct ClusterSettings {
     pub join: Vec<Address>,
     /// Number of nodes that bootstrap the cluster together.
     pub expect: Option<u32>,
-    /// Secret that the nodes of the cluster prove to each other.
+    /// Shared secret with which the nodes of the cluster authenticate each other.
     pub secret: Option<Secret>,
     /// Join token for an existing cluster.
     pub token: Option<JoinToken>,
@@ -151,8 +151,8 @@ fn check(
     Ok(())
 }
 
-/// Replaces the cluster secret if nodes authenticate by certificates. This value is public: `peer` accepts it only on
-/// connections where TLS has verified the certificates of both sides.
+/// Stands in for the cluster secret if nodes authenticate by certificates. The value is public, so the module `peer` accepts it
+/// only after TLS has verified the certificates of both sides.
 pub(crate) fn placeholder_secret() -> Secret {
     Secret::new(b"certificates of both sides, checked by TLS").expect("long enough")
 }
@@ -204,7 +204,7 @@ fn advertise(text: &str) -> Result<Advertise, SettingsError> {
         );
         return Err(invalid(problem));
     }
-    // The address is sent on every link, so it must be valid for the protocol with any port.
+    // The address is sent to every peer, so it must be a valid `Address`. If the port is not known yet, check the longest one.
     Address::new(&format_address(&host, port.unwrap_or(u16::MAX)))
         .map_err(|error| invalid(format!("`{text}`: {error}")))?;
     Ok(Advertise { host, port })

@@ -192,7 +192,7 @@ fn is_of_nacos(line: &str) -> bool {
     prefixes.iter().any(|prefix| line.trim_start().starts_with(prefix))
 }
 
-/// Reads one of several words. If the value has another type, as in `auth = true`, the error also lists the words.
+/// Deserializes an enum from its name. Other types, as in `auth = true`, are read as text, so the error lists the valid names.
 fn word<'de, D: Deserializer<'de>, T: Deserialize<'de>>(value: D) -> Result<Option<T>, D::Error> {
     let text = match toml::Value::deserialize(value)? {
         toml::Value::String(text) => text,
@@ -206,7 +206,7 @@ fn unknown_key(message: &str) -> Option<&str> {
     message.strip_prefix("unknown field `")?.split('`').next()
 }
 
-/// Advice for a key that is unknown where it stands: the right section, or the most similar key.
+/// Advice for an unknown or misplaced key: names the right section, or the most similar key.
 fn suggest(key: &str) -> Option<String> {
     let keys = KEYS.iter().flat_map(|(section, keys)| keys.iter().map(move |key| (*section, *key)));
     let keys = keys.chain(limit_table::keys().map(|key| ("limits", key)));
@@ -266,7 +266,7 @@ mod tests {
         assert!(error.contains("must end with `.properties`"), "{error}");
     }
 
-    /// A key at the end of the file belongs to the last section.
+    /// In TOML, a key that is appended to the file lands in the last section, so this mistake is easy to make.
     #[test]
     fn key_in_wrong_section_is_reported_with_right_one() {
         let error = file("[tls]\ncert = \"c\"\nauth = \"warn\"\n").expect_err("unknown key");
@@ -275,7 +275,7 @@ mod tests {
         assert!(error.ends_with("move it below `[tls]`"), "{error}");
     }
 
-    /// Each key in `KEYS` is known to the file, so no suggestion leads to another error.
+    /// The parser accepts every key in `KEYS`, so no suggestion leads to another error.
     #[test]
     fn suggested_keys_exist() {
         for (section, keys) in KEYS {

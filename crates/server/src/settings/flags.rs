@@ -43,7 +43,7 @@ pub struct Flags {
     /// Keep nothing on disk
     #[arg(long, env = "TRINE_MEMORY", num_args = 0..=1, default_missing_value = "true", require_equals = true)]
     pub memory: Option<bool>,
-    /// Tell clients and other nodes to connect to this address [default: the listen address for other nodes]
+    /// Tell clients and other nodes to connect to this address [default: the address of --listen-peer]
     #[arg(long, value_name = "HOST[:PORT]", env = "TRINE_ADVERTISE")]
     pub advertise: Option<String>,
     /// Serve HTTP and gRPC clients on this address; "" disables it [default: 0.0.0.0:8848]

@@ -444,11 +444,10 @@ impl Kind {
     }
 }
 
-/// Parses a duration outside of `[limits]`.
+/// Parses a size in bytes, such as `10MiB`.
 ///
 /// # Errors
-/// If the text is not a valid duration.
-/// Parses a size in bytes, such as `10MiB`.
+/// If the text is not a valid size, or the size is outside of `range`.
 pub(crate) fn parse_size(text: &str, range: RangeInclusive<u64>) -> Result<u64, String> {
     let value = Kind::Size.parse(text).ok_or_else(|| Kind::Size.expectation(text))?;
     if range.contains(&value) {
@@ -458,6 +457,10 @@ pub(crate) fn parse_size(text: &str, range: RangeInclusive<u64>) -> Result<u64, 
     Err(format!("`{text}` is out of range: from {min} to {max}"))
 }
 
+/// Parses a duration outside of `[limits]`.
+///
+/// # Errors
+/// If the text is not a valid duration.
 pub(crate) fn parse_time(text: &str) -> Result<Duration, String> {
     let value = Kind::Time.parse(text).ok_or_else(|| Kind::Time.expectation(text))?;
     Ok(Duration::from_millis(value))

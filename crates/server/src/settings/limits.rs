@@ -24,23 +24,23 @@ pub struct Limits {
     pub connections_per_address_max: usize,
     /// Time from the start of a connection to the end of the first request head. Then the connection is closed.
     pub head_timeout: Duration,
-    /// Size of the header lines of a request; above it status 431. Also limits the request line; above it status 414.
+    /// Maximum size of the request line (status 414 if exceeded), and of the header lines (status 431).
     pub header_bytes_max: u32,
-    /// Size of a body that cannot contain a config; above it status 413.
+    /// Maximum size of a request body on routes that accept no configs. A larger body gets status 413.
     pub request_body_bytes_max: usize,
-    /// Size of a body that can contain configs; above it status 413.
+    /// Maximum size of a request body on routes that accept configs. A larger body gets status 413.
     pub config_body_bytes_max: usize,
-    /// Size of a gRPC message; above it `RESOURCE_EXHAUSTED`.
+    /// Maximum size of a gRPC message. A larger message gets `RESOURCE_EXHAUSTED`.
     pub grpc_message_bytes_max: usize,
-    /// Time for a body, which is extended while data arrives at `body_rate_min`. Then status 408 or
-    /// `DEADLINE_EXCEEDED`.
+    /// Time for a client to send a request body. A slower client gets status 408 or `DEADLINE_EXCEEDED`. Received data
+    /// extends the time, see `body_rate_min`.
     pub body_timeout: Duration,
-    /// Bytes per second that extend `body_timeout`.
+    /// Minimum upload rate, in bytes per second. Each time this many bytes arrive, `body_timeout` is extended by one second.
     pub body_rate_min: u32,
-    /// Size of the bodies that one connection sends at the same time, on all its streams; above it status 503 or
+    /// Maximum total size of the bodies that one connection sends at the same time. Further requests get status 503 or
     /// `RESOURCE_EXHAUSTED`. The largest allowed body must fit.
     pub connection_body_bytes_max: usize,
-    /// Size of the bodies that all connections send at the same time; above it status 503 or `RESOURCE_EXHAUSTED`.
+    /// Like the limit per connection, but for the bodies of all connections together.
     pub body_bytes_max: usize,
     /// Time for which the rest of a rejected body is read and discarded, so that the client receives the response.
     pub linger_timeout: Duration,
@@ -52,12 +52,14 @@ pub struct Limits {
     pub close_timeout: Duration,
     /// Concurrent HTTP/2 streams per connection. Further ones are refused with `REFUSED_STREAM`.
     pub streams_max: u32,
-    /// HTTP/2 streams that a client resets before they are processed; above it `GOAWAY` (rapid reset, CVE-2023-44487).
+    /// Maximum number of HTTP/2 streams that a client resets before they are processed. If there are more, the connection is
+    /// closed with `GOAWAY` (rapid reset, CVE-2023-44487).
     pub resets_max: usize,
-    /// HTTP/2 streams that this node resets because of client errors; above it `GOAWAY` (CVE-2025-8671).
+    /// Maximum number of HTTP/2 streams per connection that this node resets because of client errors. If there are more,
+    /// it closes the connection with `GOAWAY` (CVE-2025-8671).
     pub faults_max: usize,
-    /// Requests that a client may abandon. Above it, the connection is closed if the client has abandoned more than one
-    /// in three requests.
+    /// Requests that a client may abandon. The connection is closed when the client has abandoned more than this number, and
+    /// also more than a third of its requests.
     pub abandoned_max: u32,
     /// Unanswered requests per connection. Further ones are rejected as overloaded.
     pub calls_max: usize,
@@ -66,9 +68,9 @@ pub struct Limits {
     /// Size of the unsent pushes, events, downloads and long responses of all clients. Above it, the slowest clients are
     /// disconnected.
     pub all_streams_bytes_max: usize,
-    /// A client above `stream_bytes_max` must read that many bytes within this time, or its connection is closed.
+    /// Time in which a client that exceeds `stream_bytes_max` must read `stream_bytes_max` bytes. Otherwise it is disconnected.
     pub stream_patience: Duration,
-    /// Inputs per lane that wait for the node. Further requests are rejected as overloaded.
+    /// Inputs that wait in one lane, which is the node's queue for one priority. Further requests are rejected as overloaded.
     pub lane_len_max: usize,
     /// Writes without an outcome. Further ones are rejected as overloaded.
     pub writes_pending_max: usize,
@@ -84,17 +86,17 @@ pub struct Limits {
     pub datagrams_max: usize,
     /// Clients that receive pushes by UDP. Further ones have to poll.
     pub udp_subscribers_max: usize,
-    /// Size of a config; above it status 413, or an error response over gRPC.
+    /// Maximum size of a config. A larger config gets status 413, or an error response over gRPC.
     pub config_content_bytes_max: usize,
-    /// Length of the metadata of an instance, in characters; above it status 400.
+    /// Maximum length of the metadata of an instance, in characters. Longer metadata gets status 400.
     pub metadata_chars_max: usize,
-    /// Configs that one connection or one poll listens to; above it status 400.
+    /// Maximum number of configs that one connection or one poll listens to. A request for more gets status 400.
     pub listeners_max: usize,
     /// Maximum duration of a long poll. Then the response is "nothing changed".
     pub long_poll_timeout: Duration,
-    /// Services that one connection subscribes to; above it an error response over gRPC.
+    /// Maximum number of services that one gRPC connection subscribes to. Further subscriptions are refused.
     pub subscriptions_max: usize,
-    /// Instances that one connection registers; above it an error response over gRPC.
+    /// Maximum number of instances that one gRPC connection registers. Further registrations are refused.
     pub instances_max: usize,
     /// Size of the journal. The oldest events are dropped.
     pub journal_bytes_max: usize,
@@ -104,7 +106,7 @@ pub struct Limits {
     pub rendered_bytes_max: usize,
     /// Unauthenticated connections of other nodes. Above it, the oldest one is closed.
     pub peer_handshakes_max: usize,
-    /// Time from the start of a connection between nodes to the end of the introductions. Then it is closed.
+    /// Time for two nodes to complete the handshake on a new connection. Then the connection is closed.
     pub peer_handshake_timeout: Duration,
     /// Maximum time during which another node reads nothing from a link. Then the link is closed.
     pub peer_stall_timeout: Duration,

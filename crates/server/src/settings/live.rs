@@ -18,7 +18,7 @@ pub(crate) enum Effect {
     FirstStart,
 }
 
-/// One or more settings with a common value.
+/// One setting, or several settings that are stored in the same field of `Settings`.
 pub(crate) struct SettingRow {
     /// Keys in the settings file.
     pub(crate) name: &'static str,
@@ -65,12 +65,13 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "log.format" log_format: Restart;
 };
 
-/// Settings with a default or an effect that depends on settings that need a restart. They wait for it, too. Otherwise,
-/// a file without `tls.client_ca` would permit connections in plaintext while the server still requires certificates.
+/// Pairs of a reloadable setting and the settings that it depends on, which need a restart. If those have changed, the
+/// reloadable setting waits for the restart too. Otherwise, removing `tls.client_ca` from the file would allow plaintext
+/// connections while the server still requires certificates.
 const DEPENDENT: &[(&str, &str)] =
     &[("tls.plaintext", "tls.cert, tls.key, tls.client_ca"), ("metrics_token_file", "listen")];
 
-/// Copies the settings that need no restart from `new` to `current`. Returns the changed ones.
+/// Copies the settings that need no restart from `new` to `current`. Returns which changes were applied and which need a restart.
 pub(crate) fn apply(new: &Settings, current: &mut Settings) -> Reloaded {
     let mut reloaded = Reloaded::default();
     let changed: Vec<_> = ROWS.iter().filter(|row| !(row.is_equal)(new, current)).collect();
@@ -162,7 +163,8 @@ mod tests {
         assert_eq!(again.need_restart, reloaded.need_restart);
     }
 
-    /// The default of `tls.plaintext` depends on `tls.client_ca`, and the token protects a port of `listen`.
+    /// `tls.plaintext` must wait for the restart, because its default depends on `tls.client_ca`. The metrics token must wait
+    /// too, because the metrics port stays open until then.
     #[test]
     fn reload_of_empty_file_opens_nothing() {
         let directory = tempfile::tempdir().expect("a directory");

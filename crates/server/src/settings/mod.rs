@@ -1,7 +1,8 @@
 //! Settings of a server. Each one can be given as a flag, an environment variable, or a key of the settings file.
 //!
-//! The flag is the path of the key with `-` instead of dots and underscores. The variable has the prefix `TRINE_` and
-//! uses `_`; only `--token-file` has `TRINE_JOIN_TOKEN_FILE`, because `TRINE_TOKEN_FILE` is the login token of commands.
+//! The names follow one pattern: the key `cache.max_memory` has the flag `--cache-max-memory` and the variable
+//! `TRINE_CACHE_MAX_MEMORY`. The exception is `--token-file`: its variable is `TRINE_JOIN_TOKEN_FILE`, because CLI commands read
+//! their login token from `TRINE_TOKEN_FILE`.
 //! Flags override variables, which override the file, which overrides the defaults. Unknown keys in the file are errors.
 
 pub(crate) mod bus;
@@ -37,7 +38,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Minimum length of a metrics token. Shorter ones could be guessed.
 const METRICS_TOKEN_BYTES_MIN: usize = 16;
-/// Maximum of `min_password_length`, because bcrypt ignores further bytes.
+/// Highest allowed value of `min_password_length`. bcrypt ignores everything after the first 72 bytes of a password.
 const PASSWORD_CHARS_MIN_MAX: usize = 72;
 
 /// Listen addresses of a server. `None` means closed.
@@ -82,7 +83,7 @@ pub struct Settings {
     pub data: Option<PathBuf>,
     /// Listen addresses.
     pub listen: Listen,
-    /// Names under which the name server lists services.
+    /// DNS zone in which the DNS server lists the services.
     pub dns: ::dns::Zone,
     /// Settings of the cache.
     pub cache: CacheSettings,
@@ -129,7 +130,7 @@ pub enum SettingsError {
         /// Suggested correction, or empty.
         suggestion: String,
     },
-    /// The value of a setting with Nacos's name is invalid or refused.
+    /// A Nacos setting (an environment variable or a key of `application.properties`) has an invalid or refused value.
     #[error("{name}: {problem}")]
     Nacos {
         /// Name of the variable or key.
@@ -148,8 +149,8 @@ pub enum SettingsError {
 }
 
 impl Settings {
-    /// Combines flags and file, and checks the result. Flags, which include environment variables, override the file,
-    /// which overrides the defaults.
+    /// Combines the flags and the settings file, and checks the result. Flags and their environment variables override the file.
+    /// The file overrides the defaults.
     ///
     /// # Errors
     /// Returns the first error, with the name of the setting.
@@ -207,11 +208,11 @@ impl Settings {
         })
     }
 
-    /// Like `resolve`, and understands Nacos's names of settings: among the environment variables, and in a file whose
-    /// name ends with `.properties`. Also returns the names that have no effect.
+    /// Like `resolve`, but also reads Nacos settings from `variables`, and from `file` if its name ends with `.properties`.
+    /// Also returns the names of the Nacos settings that have no effect in Trine.
     ///
     /// # Errors
-    /// Like `resolve`, and if a value would be dangerous.
+    /// Like `resolve`, and if the value of a Nacos setting is invalid or unsafe.
     pub fn resolve_with_nacos(
         mut flags: Flags,
         file: Option<&Path>,
@@ -336,8 +337,8 @@ fn read_token(path: &Path) -> Result<String, SettingsError> {
     Ok(token.to_owned())
 }
 
-/// Whether the data directory contains data. A mounted volume exists before the first start, and a new ext4 volume
-/// contains `lost+found`.
+/// Whether the data directory contains data. Its existence proves nothing, because a mounted volume exists before the first
+/// start. `lost+found` is ignored, because a new ext4 volume contains it.
 fn is_used(directory: &Path) -> bool {
     let has_data = |entry: std::io::Result<std::fs::DirEntry>| {
         entry.is_ok_and(|entry| entry.file_name() != "lost+found")
@@ -360,7 +361,7 @@ fn tls_settings(
     let plaintext = either(&flags.tls_plaintext, &file.plaintext);
     match (either(&flags.tls_cert, &file.cert), either(&flags.tls_key, &file.key)) {
         (Some(certificate), Some(key)) => {
-            // A client could avoid the certificate by connecting without TLS.
+            // If client certificates are required, remote clients must use TLS by default. Otherwise they could skip the check.
             let default =
                 if client_authority.is_some() { Plaintext::Local } else { Plaintext::Allow };
             let tls = TlsSettings { certificate, key, client_authority };

@@ -22,12 +22,12 @@ impl StoreNumber {
         (1..=stores).map(Self)
     }
 
-    /// Port of this store, given that of the first one. With 0, each store takes a free port.
+    /// Port of this store, where `first` is the port of the first store. If `first` is 0, each store takes a free port.
     pub(crate) fn port(self, first: u16) -> u16 {
         if first == 0 { 0 } else { first + (self.0 - 1) }
     }
 
-    /// Directory for the keys and the nodes file. That of the first store does not depend on the number of stores.
+    /// Directory for the keys and the nodes file of this store. The first store always uses `cache`, even if there are several.
     pub(crate) fn directory(self, data: &Path) -> PathBuf {
         if self.0 == 1 { data.join("cache") } else { data.join(format!("cache-{self}")) }
     }
@@ -71,7 +71,7 @@ pub(super) fn check(cache: &CacheSettings, data: Option<&Path>) -> Result<(), Se
     Ok(())
 }
 
-/// The last store that has files, although the node does not run it.
+/// Finds the highest-numbered store above `stores` that still has files in the data directory.
 fn last_dropped(stores: u16, data: &Path) -> Option<(StoreNumber, PathBuf)> {
     let dropped = (stores + 1..=STORES_MAX).rev().map(StoreNumber);
     dropped

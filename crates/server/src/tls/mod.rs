@@ -1,4 +1,4 @@
-//! TLS of clients and between nodes: configurations that follow changes of their files.
+//! TLS for clients and between nodes. Configurations are reloaded when their files change.
 
 pub(crate) mod acceptor;
 pub(crate) mod reload;

@@ -13,7 +13,7 @@ use std::{
 };
 use tokio::sync::watch;
 
-/// Interval between two comparisons. A change takes effect at the second one that finds the same files.
+/// Interval between two checks of the files. Changed files are loaded when two consecutive checks find the same contents.
 const INTERVAL: Duration = Duration::from_secs(5);
 
 const DAY_S: u64 = 86_400;
@@ -35,20 +35,20 @@ type LoadFn<T> = dyn Fn() -> Result<(T, Validity), TlsError> + Send + Sync;
 struct State<T> {
     config: T,
     validity: Validity,
-    /// Files of the configuration.
+    /// Digest of the files from which `config` was loaded.
     loaded: FilesDigest,
-    /// Files of the last attempt to load them, successful or not.
+    /// Digest of the files at the last attempt to load them, successful or not.
     tried: FilesDigest,
-    /// Other files that the last comparison found.
+    /// Digest of the files at the last check, if it differed from `tried`. The files are loaded if the next check finds it again.
     changed: Option<FilesDigest>,
-    /// Remaining days in the last log line about the end of the certificate.
+    /// Days until the certificate expires, as reported in the last log line. Prevents more than one such line per day.
     logged_days: Option<u64>,
 }
 
-/// Interface of [`TlsFiles`] without its type.
+/// Interface of [`TlsFiles`] that does not depend on the type parameter `T`.
 pub(crate) trait Reload: Send + Sync {
     fn used_by(&self) -> &'static str;
-    /// Key of the certificate in the settings file.
+    /// Name of the setting that holds the path of the certificate, as written in the settings file.
     fn setting(&self) -> &'static str;
     /// End of the certificate, in time since the Unix epoch.
     fn certificate_end(&self) -> Duration;
@@ -57,7 +57,8 @@ pub(crate) trait Reload: Send + Sync {
     /// # Errors
     /// If the files are invalid. The previous configuration remains.
     fn reload(&self) -> Result<bool, TlsError>;
-    /// Compares the files, and loads them once they stay the same, because they may be replaced one after the other.
+    /// Loads changed files once two consecutive calls find the same contents. The delay is needed because the files may be
+    /// replaced one after the other.
     ///
     /// # Errors
     /// As for `reload`. Further calls return no error until the files change again.
@@ -186,7 +187,7 @@ pub(crate) async fn run(files: Arc<[Arc<dyn Reload>]>, mut phase: watch::Receive
     }
 }
 
-/// Digest of the contents. A file that cannot be read counts as a content, too.
+/// Digest of the contents of the files. An unreadable file is not an error here: it also contributes to the digest.
 fn digest(paths: &[PathBuf]) -> FilesDigest {
     let mut digest = Sha256::new();
     for path in paths {

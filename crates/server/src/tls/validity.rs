@@ -1,7 +1,7 @@
 //! Validity period of a certificate.
 //!
-//! rustls has no accessor for it, but verifies it before anything else, and its errors contain both times: a certificate
-//! is not valid yet at the Unix epoch, and has expired in the year 9999.
+//! rustls has no accessor for the period, but it checks the period first and reports the violated bound in its error.
+//! So verifying a certificate at the Unix epoch reveals its start, and verifying it in the year 9999 reveals its end.
 
 use rustls::{
     CertificateError, Error, RootCertStore,
@@ -12,7 +12,7 @@ use rustls::{
 use std::time::Duration;
 
 const YEAR_9999: Duration = Duration::from_secs(253_402_300_799);
-/// Latest time at which the log warns of the end of a certificate, if its whole validity is long enough.
+/// The log starts to warn this long before a certificate expires. For a short-lived certificate, it starts later.
 const NOTICE: Duration = Duration::from_secs(14 * 86_400);
 
 /// Validity period of a certificate, in time since the Unix epoch.
@@ -49,8 +49,8 @@ impl Validity {
         Ok(Self { start, end })
     }
 
-    /// Whether the certificate ends so soon that it should have been renewed: within two weeks, or within the last
-    /// fifth of a short validity.
+    /// Whether the certificate expires so soon that it should have been renewed. The threshold is two weeks, or a fifth of the
+    /// validity period if that is shorter.
     pub(crate) fn needs_renewal(&self, now: Duration) -> bool {
         let notice = NOTICE.min(self.end.saturating_sub(self.start) / 5);
         now + notice >= self.end

@@ -143,7 +143,7 @@ async fn client_that_reads_no_response_is_disconnected() {
     target.until_connections(1).await;
     target.until_connections(0).await;
     assert!(read_to_end(&mut socket).await.len() < 9 << 20, "it was cut off");
-    // Either limit can close the connection. It counts as idle if the rest of the response fits into socket buffers.
+    // Either timeout can close the connection. The idle timeout applies if the rest of the response fits into socket buffers.
     let unread = target.rejected(base::Limit::AnswerTimeout).await;
     assert!(unread + target.rejected(base::Limit::IdleTimeout).await >= 1);
     target.check_and_stop().await;

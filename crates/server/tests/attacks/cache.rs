@@ -41,7 +41,7 @@ async fn redis_clients_log_in_with_accounts_of_the_cluster() {
     let wrong = "-WRONGPASS invalid username-password pair or user is disabled.";
     assert_eq!(ask(&mut socket, "auth nacos nonsense").await, wrong);
     assert_eq!(ask(&mut socket, "auth nonsense").await, wrong);
-    // The command after the login waits for its result.
+    // `set` is pipelined after `auth`, and must wait for the result of the login.
     let login = format!("auth nacos \"{PASSWORD}\"\r\nset a 1");
     assert_eq!(ask(&mut socket, &login).await, "+OK");
     assert_eq!(ask(&mut socket, "").await, "+OK");
@@ -106,7 +106,7 @@ async fn surplus_redis_clients_get_an_error() {
     let target = Target::with_settings(Settings { limits, ..settings() }).await;
     let address = target.running.redis().expect("open");
     let mut open = Vec::new();
-    // The connection of the setup may end a moment later.
+    // The connection that set up the test may still count toward the limit for a moment, so refused attempts are repeated.
     while open.len() < 4 {
         let mut socket = connect(address).await;
         let mut reply = [0; 7];

@@ -134,7 +134,7 @@ async fn role_of_acl_user_is_neither_adopted_nor_left_behind() {
     target.normal("DELETE", "/nacos/v1/auth/roles?role=cache:app&username=bob", "").await;
     expect(&mut administrator, &[(create, "+OK")]).await;
     grant().await;
-    // The reply to a change brings the store's copy of the users up to date.
+    // This command makes the store see the new role: its copy of the users is updated before the reply is sent.
     expect(&mut administrator, &[(create, "+OK")]).await;
     expect(&mut bob, &[("auth bob password1", "+OK"), ("set a 1", "+OK")]).await;
     expect(&mut administrator, &[("acl deluser app", ":1"), (create, "+OK")]).await;
@@ -146,7 +146,7 @@ async fn role_of_acl_user_is_neither_adopted_nor_left_behind() {
     target.running.stop().await;
 }
 
-/// Each change reads the rules and writes them back, so a change that ignored conflicts would lose another one.
+/// Each `ACL` change reads the user's rules and writes them back. Without conflict detection, concurrent changes would be lost.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_acl_changes_are_all_kept() {
     let (target, mut administrator, _) = start().await;

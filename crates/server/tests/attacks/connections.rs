@@ -8,7 +8,7 @@ use server::Limits;
 use std::time::{Duration, Instant};
 use tokio::{io::AsyncWriteExt, net::TcpStream};
 
-/// Reduces a number of connections to what the limit of open files allows. Each connection needs two.
+/// Caps a number of connections to fit the limit of open files. Each connection needs two file descriptors.
 fn count_within_file_limit(wanted: usize) -> usize {
     let files = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
     files.map_or(wanted, |files| wanted.min((files / 4) as usize))

@@ -157,7 +157,7 @@ impl OpenStream {
         assert_eq!(head.status, 200);
         let mut buffer = BytesMut::new();
         if let Some(status) = head.headers.get("grpc-status") {
-            // "Trailers only": the status is in the head, and is stored as if it came last.
+            // A "trailers-only" response has the status in its head. Store it behind the marker `!`, so that `next` returns it.
             buffer.extend_from_slice(b"!");
             buffer.extend_from_slice(status.as_bytes());
         }

@@ -77,7 +77,7 @@ async fn long_query_has_the_limits_of_a_body() {
     target.check_and_stop().await;
 }
 
-/// The limit of hyper for a request line does not depend on the settings.
+/// hyper has a fixed limit for the request line. Queries below and above this limit must work with any `header_bytes_max`.
 #[tokio::test]
 async fn long_query_is_stored_at_any_header_limit() {
     for header_bytes_max in [8 << 10, 1 << 20] {

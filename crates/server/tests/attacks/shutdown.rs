@@ -73,8 +73,8 @@ async fn operator_moves_clients_to_chosen_server() {
         let text = reset_request(stream).await;
         assert!(text.contains(r#""serverIp":"10.0.0.2","serverPort":"8848""#), "{text}");
     }
-    // The oldest client was not moved yet. Its request names no other server, because the operator gave no address and
-    // there is no other member.
+    // The oldest client has not been moved yet. The reset request that it receives names no target server, because the operator
+    // gives no address and the cluster has no other member.
     let name = shown.split('"').nth(1).expect("a name");
     assert_eq!(ask(&format!("reloadClient?connectionId={name}")).await, "success");
     let text = reset_request(&mut clients[0].1).await;

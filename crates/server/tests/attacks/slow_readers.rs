@@ -155,11 +155,11 @@ async fn client_that_reads_no_pushes_is_disconnected() {
     }
     let reader = Client::connect(target.grpc, &target.token).await;
     let mut stream = reader.set_up().await;
-    // One list is smaller than the limit, so this client is not disconnected itself, even on a slow machine.
+    // This client subscribes to only one list, which is smaller than the limit. So it stays connected even on a slow machine.
     subscribe(&reader, &services[0]).await;
     change(&target, &services[0], 1).await;
     soon("the list", read_until(&mut stream, &services[..1], 1_001)).await;
-    // After some time, the next push disconnects the slow client. Each new subscription causes one.
+    // Once the slow client has been blocked long enough, the next push disconnects it. Each new subscription causes a push.
     for number in 0..100 {
         if slow.connection.is_finished() {
             break;

@@ -6,12 +6,12 @@ use crate::{
 };
 use serde_json::{Value, json};
 
-/// Parameters with which the reads find the data of the test.
+/// Query parameters that make each read route return the data of this test.
 const QUERY: &str = "serviceName=svc&groupName=g&ip=127.0.0.1&port=1&dataId=a&namespaceId=public\
     &customNamespaceId=n1&clientId=127.0.0.1:1%23false&grayName=east&username=a&role=r&resource=*&action=r\
     &pluginType=auth&pluginName=ldap&mcpName=m&skillName=k&name=k";
 
-/// Reads that are about the answering node by their meaning.
+/// Read routes whose responses are meant to differ from node to node.
 const PER_NODE: [&str; 5] = [
     // The node itself.
     "admin/core/cluster/node/self",
@@ -68,7 +68,7 @@ async fn fill(cluster: &Cluster) {
     }
 }
 
-/// Checks that every node shows the only connection, with all that its client does.
+/// Checks that every node lists the test's only gRPC client, with the details of its activity.
 async fn check_client_on_all_nodes(cluster: &Cluster) {
     for node in 0..3 {
         let subscribers = data(cluster, node, "ns/client/service/subscriber/list").await;
@@ -120,7 +120,7 @@ async fn every_node_gives_the_same_admin_responses() {
     ] {
         assert_eq!(client.ask(kind, request).await.json()["resultCode"], 200);
     }
-    // The client uses the third node, and the first one reports it.
+    // The client is connected to node 2, but node 0 must list it too.
     let merged = async {
         while data(&cluster, 0, "ns/service/subscribers").await["totalCount"] != 1
             || data(&cluster, 0, "cs/config/listener").await["listenersStatus"]["127.0.0.1"]

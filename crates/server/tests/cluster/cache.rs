@@ -9,7 +9,7 @@ use tokio::{
     net::TcpStream,
 };
 
-/// Waits until exactly one running node has an open port, and returns its number.
+/// Waits until exactly one running node has opened its cache port, and returns the index of that node.
 async fn owner(cluster: &Cluster) -> usize {
     let decided = async {
         loop {
@@ -31,7 +31,7 @@ async fn ping(address: SocketAddr) -> String {
     reply
 }
 
-/// Short name of the node that each node lists with the cache.
+/// Short name of the member that runs the cache, according to the member list of `node`.
 async fn listed(cluster: &Cluster, node: usize) -> Option<String> {
     let page: Value =
         serde_json::from_str(&cluster.page(node, "/v1/cluster/members").await).ok()?;

@@ -28,7 +28,7 @@ const VARYING: [&str; 13] = [
     "modifyTime",
     "server_port",
     "timestamp",
-    // The list of nodes has free ports.
+    // These fields of the node list contain ports, which are chosen anew in each run.
     "address",
     "extendInfo",
     "abilities",

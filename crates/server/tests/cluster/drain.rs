@@ -1,4 +1,4 @@
-//! Draining an instance: the stream reports each subscriber of each node once it has a list without the instance.
+//! Draining an instance. The event stream reports when a subscriber, on any node, has received a list without the instance.
 
 use crate::{
     grpc_client::{Client, OpenStream, body, kind, message},

@@ -141,8 +141,8 @@ async fn persistent_instance_survives_server_restart() {
     assert!(why.contains("is persistent service, can't register ephemeral instance."), "{why}");
     first.stop().await;
 
-    // The new server has other ports, so the earlier clients cannot connect to it. So it can only know the instance
-    // from its disk.
+    // The new server has different ports, so the earlier clients cannot reconnect. If it lists the instance, it must have
+    // read it from disk.
     let second = running(at).await;
     let consumer = naming(&second).await;
     let mut pushes = subscribe(&consumer, &name).await;

@@ -61,7 +61,7 @@ pub async fn config(running: &RunningServer) -> ConfigService {
     ConfigServiceBuilder::new(props).enable_auth_plugin_http().build().await.expect("connected")
 }
 
-/// Connects with the API port for gRPC as well, because it serves both protocols.
+/// Connects an SDK that sends gRPC to the API port. This port serves both HTTP and gRPC.
 pub async fn naming_on_one_port(running: &RunningServer) -> NamingService {
     let api = running.api.expect("open");
     let props = props(api.to_string()).remote_grpc_port(api.port());

@@ -37,7 +37,7 @@ pub fn find(bytes: &[u8], mut bits: Range<usize>, one: bool) -> Option<usize> {
     let skipped = if one { 0 } else { 0xFF };
     while !bits.is_empty() {
         if bits.start.is_multiple_of(8) {
-            // Skips whole bytes that do not contain the bit.
+            // Skips whole bytes in which no bit has the wanted value.
             let whole = &bytes[bits.start / 8..bits.end / 8];
             let len = whole.iter().position(|byte| *byte != skipped).unwrap_or(whole.len());
             bits.start += len * 8;
@@ -51,7 +51,7 @@ pub fn find(bytes: &[u8], mut bits: Range<usize>, one: bool) -> Option<usize> {
     None
 }
 
-/// The parts of a range of bits: whole bytes, and the bits before and after them.
+/// A bit range split at byte boundaries into leading bits, whole bytes and trailing bits.
 struct Edges {
     first: u8,
     whole: Range<usize>,

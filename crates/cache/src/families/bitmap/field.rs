@@ -31,7 +31,7 @@ impl Type {
         parse().ok_or("ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.".into())
     }
 
-    /// Converts the lowest bits of a number to an integer of this type.
+    /// Interprets the lowest `width` bits as a signed or unsigned integer, according to this type.
     fn interpret(self, bits: u64) -> i64 {
         let unused = 64 - self.width;
         if self.is_signed {
@@ -84,7 +84,7 @@ struct Operation {
 }
 
 impl Operation {
-    /// Changes the field, and returns the result for the client.
+    /// Runs one `GET`, `SET` or `INCRBY`. Returns the number for the reply, or `None` on an overflow with `OVERFLOW FAIL`.
     fn run(self, bytes: &mut [u8], is_changed: &mut bool) -> Option<i64> {
         let old = self.kind.read(bytes, self.offset);
         let (new, result) = match self.action {
@@ -104,7 +104,7 @@ impl Operation {
         Some(result)
     }
 
-    /// Length of the string that the operation needs.
+    /// Minimum string length, in bytes, that this operation needs for its write. 0 for `GET`.
     fn needed_len(&self) -> usize {
         match self.action {
             Action::Get => 0,

@@ -23,7 +23,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("bitfield_ro", field::bitfield_ro),
 ];
 
-/// Reads the position of a bit. A number after `#` is multiplied by `number_bits`.
+/// Reads a bit offset. The form `#N` means the offset `N * number_bits`.
 fn parse_offset(text: &[u8], number_bits: Option<u32>) -> Result<usize, CommandError> {
     let offset = match (text.strip_prefix(b"#"), number_bits) {
         (Some(number), Some(bits)) => {

@@ -11,7 +11,7 @@ enum Operation {
 }
 
 impl Operation {
-    /// Combines a string with the result so far. The shorter one is extended with zeros.
+    /// Combines a string with the result so far. If their lengths differ, the shorter string is padded with zeros.
     fn apply(self, result: &mut Vec<u8>, source: &[u8]) {
         extend(result, source.len());
         let pairs = result.iter_mut().zip(source);

@@ -40,7 +40,7 @@ struct Options {
     is_absolute: bool,
     /// Seconds since the last access.
     idle: Option<u64>,
-    /// Counter of accesses.
+    /// `FREQ`: the access counter for LFU eviction.
     frequency: Option<u8>,
 }
 
@@ -108,8 +108,8 @@ pub fn restore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Reads a value from a payload. The value can be much larger than the payload, so the memory limit is checked after
-/// each part.
+/// Decodes the value in a `DUMP` payload. The value can be much larger than the payload, so it is decoded in parts.
+/// The memory limit is checked after each part.
 fn read(call: &mut Call<'_, '_>, payload: &[u8]) -> Result<Value, CommandError> {
     let Some((reader, input)) = rdb::read_payload(payload) else {
         return Err("ERR DUMP payload version or checksum are wrong".into());
@@ -137,8 +137,8 @@ fn read(call: &mut Call<'_, '_>, payload: &[u8]) -> Result<Value, CommandError> 
     Ok(value)
 }
 
-/// Converts an error to a reply. Clients expect the text of Redis for damaged payloads. For an unsupported type, the
-/// reply also names the type and the key.
+/// Converts a decoding error to a reply. For a damaged payload, clients expect the same error text as from Redis.
+/// For an unsupported type, the reply also names the type and the key.
 fn refuse(call: &Call<'_, '_>, error: Error) -> CommandError {
     let Error::Unsupported(_) = error else { return "ERR Bad data format".into() };
     let key = call.args[1].escape_ascii();

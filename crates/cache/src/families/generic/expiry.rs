@@ -26,7 +26,7 @@ struct Conditions {
     missing: bool,
     /// `XX`: only if the key has an expiry.
     exists: bool,
-    /// `GT`: only if the new expiry is later. A key without expiry counts as one that expires last.
+    /// `GT`: only if the new expiry is later. A key without an expiry never meets this condition.
     later: bool,
     /// `LT`: only if the new expiry is earlier.
     earlier: bool,

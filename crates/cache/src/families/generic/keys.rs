@@ -38,7 +38,8 @@ pub fn type_of(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 pub fn randomkey(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    /// Number of expired keys after which a replica returns one of them, as Redis does.
+    /// Maximum number of attempts to find a random key that has not expired. A replica cannot remove expired keys, so it may
+    /// find only expired ones. After the last attempt, it returns an expired key, as Redis does.
     const TRIES_MAX: usize = 100;
     let (store, mut tries) = (&mut *call.store, 0);
     while let Some((_, segment)) = store.keys.random_segment(&mut store.rng) {
@@ -60,7 +61,7 @@ pub fn dbsize(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `FLUSHALL` and `FLUSHDB`. The memory is always freed later, also with `SYNC`.
+/// `FLUSHALL` and `FLUSHDB`. The keys are removed at once, but their memory is freed later, even with `SYNC`.
 pub fn flush(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let is_valid = match call.args.len() {
         1 => true,

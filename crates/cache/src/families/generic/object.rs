@@ -7,11 +7,11 @@ use crate::{
     value::Value,
 };
 
-/// Maximum length of strings for which Redis uses the encoding `embstr`.
+/// Redis uses the encoding `embstr` for strings of up to this many bytes.
 const EMBEDDED_BYTES_MAX: usize = 44;
-/// Maximum number of fields for which Redis stores a hash as `listpack`.
+/// Redis uses the encoding `listpack` for hashes with up to this many fields.
 const COMPACT_FIELDS_MAX: usize = 512;
-/// Maximum number of members for which Redis stores a sorted set as `listpack`.
+/// Redis uses the encoding `listpack` for sorted sets with up to this many members.
 const COMPACT_MEMBERS_MAX: usize = 128;
 
 /// `OBJECT ENCODING`: the encoding that Redis would probably use. Trine encodes values in its own way.
@@ -60,7 +60,8 @@ pub fn refcount(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Returns the access bits of a key. If the key does not exist, writes the reply and returns `None`.
+/// Returns the bits that record when (LRU) or how often (LFU) a key was used.
+/// If the key does not exist, replies with null and returns `None`.
 fn last_access(call: &mut Call<'_, '_>) -> Option<u16> {
     let key = &call.args[2];
     let at = call.store.locate(key);

@@ -26,7 +26,7 @@ fn rename_if(call: &mut Call<'_, '_>, replaces: bool) -> Result<bool, CommandErr
     let store = &mut *call.store;
     let Some(entry) = store.entry(call.at, from) else { return Err(CommandError::NoSuchKey) };
     let expires_at = entry.expires_at;
-    // Only short strings are copied. A longer string is an object, which is moved.
+    // A short string is copied. A long string has its own allocation, which is moved to the new key.
     let short = match entry.value {
         Stored::Bytes(value) if value.len() <= INLINE_MAX => value.to_vec(),
         _ => Vec::new(),
@@ -100,7 +100,7 @@ fn copy_if(
     Ok(true)
 }
 
-/// `MOVE` and `SWAPDB`, which need a second database.
+/// Refuses `MOVE` and `SWAPDB`, because a store has only one database.
 pub fn other_database(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let name = call.name.to_uppercase();
     Err(CommandError::Other(format!("ERR {name} is not allowed in cluster mode").into()))

@@ -1,4 +1,4 @@
-//! `SORT`: returns the elements of a collection in sorted order, or values that belong to the elements.
+//! `SORT`: sorts the elements of a collection. With `GET`, it returns the values of other keys in this order.
 
 use crate::{
     arguments::Arguments,
@@ -18,9 +18,9 @@ struct Options<'a> {
     /// Whether elements are compared as bytes instead of numbers.
     is_alphabetic: bool,
     limit: Option<(i64, i64)>,
-    /// Pattern of the keys whose values determine the order of the elements.
+    /// `BY`: a pattern that maps each element to a key. The elements are sorted by the values found there.
     by: Option<&'a [u8]>,
-    /// Patterns of the values that are returned instead of the elements.
+    /// `GET`: patterns that map each element to keys. The values found there replace the element in the result.
     get: Vec<&'a [u8]>,
     store: Option<&'a [u8]>,
 }
@@ -49,14 +49,14 @@ impl<'a> Options<'a> {
         Ok(options)
     }
 
-    /// Whether the elements are not sorted, because the argument of `BY` contains no `*`.
+    /// Whether sorting is skipped. A `BY` pattern without `*` turns sorting off.
     fn keeps_order(&self) -> bool {
         self.by.is_some_and(|pattern| !pattern.contains(&b'*'))
     }
 }
 
-/// Position of the argument that names the key of the result. The key specifications of Redis cannot express this
-/// position.
+/// Returns the position of the argument after `STORE`, which is the destination key.
+/// The position depends on the other options, so the key specifications of Redis cannot describe it.
 pub fn target(args: Arguments<'_>) -> Option<usize> {
     let (mut found, mut number) = (None, 2);
     while let Some(word) = args.get(number) {
@@ -95,7 +95,7 @@ pub fn sort(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut list = List::default();
     results.iter().for_each(|result| list.push(Side::Right, result));
     call.store.set_collection(call.store.locate(target), target, list, Class::List, "sortstore");
-    // Replicas receive the result, because they can have the elements of a set in another order.
+    // Replicas receive the result instead of the command, because a replica may iterate over a set in a different order.
     call.store.effects.name([&b"DEL"[..], target]);
     if !results.is_empty() {
         let elements = results.iter().map(Vec::as_slice);
@@ -112,7 +112,7 @@ pub fn sort_ro(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     sort(call)
 }
 
-/// `BY` and `GET` patterns can refer to keys of other stores in a cluster.
+/// Refuses `BY` and `GET` patterns in a cluster, because they can refer to keys of other stores.
 fn check_slots(store: &Store, options: &Options<'_>) -> Result<(), CommandError> {
     if store.is_in_cluster && options.by.is_some() && !options.keeps_order() {
         return Err("ERR BY option of SORT denied in Cluster mode.".into());
@@ -167,7 +167,7 @@ fn sorted(
     Ok(results)
 }
 
-/// Returns the elements of the key, and whether they are unordered.
+/// Returns the elements of the collection to sort. The flag is true for a set, whose elements have no defined order.
 fn elements(call: &mut Call<'_, '_>) -> Result<(Vec<Vec<u8>>, bool), CommandError> {
     let value = match call.store.entry(call.at, &call.args[1]) {
         None => return Ok((Vec::new(), false)),
@@ -218,8 +218,8 @@ fn sort_elements(
     Ok(weighted.into_iter().map(|(_, element)| element).collect())
 }
 
-/// Returns the value that belongs to an element: the element itself for `#`, the string at `a*b`, or the field of a
-/// hash at `a*b->field`. The element replaces the star.
+/// Looks up a `BY` or `GET` pattern for an element. The pattern `#` returns the element itself.
+/// In other patterns, the element replaces the first `*`: `a*b` reads a string key, and `a*b->field` reads a field of a hash.
 fn look_up(store: &mut Store, pattern: &[u8], element: &[u8]) -> Option<Vec<u8>> {
     if pattern == b"#" {
         return Some(element.to_vec());
@@ -227,7 +227,7 @@ fn look_up(store: &mut Store, pattern: &[u8], element: &[u8]) -> Option<Vec<u8>>
     let star = pattern.iter().position(|byte| *byte == b'*')?;
     let (before, after) = (&pattern[..star], &pattern[star + 1..]);
     let arrow = after.windows(2).position(|pair| pair == b"->");
-    // An arrow at the end of the pattern is a part of the key.
+    // If no field name follows `->`, these two characters belong to the key name.
     let (after, field) = match arrow.filter(|arrow| arrow + 2 < after.len()) {
         Some(arrow) => (&after[..arrow], Some(&after[arrow + 2..])),
         None => (after, None),

@@ -60,7 +60,7 @@ pub(super) fn geodist(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Positions of the first `count` members that follow the key among the arguments.
+/// Looks up the coordinates of the first `count` members in the arguments.
 fn find_points(call: &mut Call<'_, '_>, count: usize) -> Result<Vec<Option<Point>>, CommandError> {
     let hasher = call.store.keys.hasher();
     let set = call.store.collection::<SortedSet>(call.at, &call.args[1])?;

@@ -24,7 +24,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("geosearchstore", search::geosearchstore),
 ];
 
-/// Reads an argument as a unit of length. Returns its length in metres.
+/// Parses a distance unit. Returns the metres per unit, such as 1000 for `KM`.
 fn parse_unit(call: &Call<'_, '_>, number: usize) -> Result<f64, CommandError> {
     const UNITS: [(&str, f64); 4] = [("m", 1.0), ("km", 1000.0), ("ft", 0.3048), ("mi", 1609.34)];
     let unit = UNITS.iter().find(|(name, _)| call.is_word(number, name));

@@ -7,24 +7,24 @@ use crate::{
 
 /// Radius of the sphere on which Redis measures distances, in metres.
 pub(super) const EARTH_RADIUS: f64 = 6_372_797.560_856;
-/// Bits of a geohash for each of the two coordinates.
+/// Number of bits per coordinate in a geohash.
 const BITS: u32 = 26;
 const CELLS: f64 = (1_u32 << BITS) as f64;
 
 pub(super) const LONGITUDE: Axis = Axis { limit: 180.0 };
-/// Ends before the poles, like the Web Mercator projection (EPSG:3857).
+/// Range of valid latitudes. Like the Web Mercator projection (EPSG:3857), it excludes the poles.
 pub(super) const LATITUDE: Axis = Axis { limit: 85.051_128_78 };
-/// Latitudes of the standard geohash, which only `GEOHASH` uses.
+/// Latitude range of standard geohashes, which includes the poles. Only the `GEOHASH` command uses it.
 const STANDARD_LATITUDE: Axis = Axis { limit: 90.0 };
 
-/// The degrees from `-limit` to `limit`, divided into cells of equal size.
+/// The longitude or latitude axis. It runs from `-limit` to `limit` degrees, and is divided into cells of equal size.
 #[derive(Clone, Copy)]
 pub(super) struct Axis {
     pub limit: f64,
 }
 
 impl Axis {
-    /// Number of the cell that contains a coordinate. The upper limit has a cell of its own, behind the last one.
+    /// Index of the cell that contains a coordinate. A coordinate equal to `limit` gets the extra index `CELLS`.
     pub fn cell(self, degrees: f64) -> u32 {
         ((self.clamp(degrees) + self.limit) / (2.0 * self.limit) * CELLS) as u32
     }
@@ -58,7 +58,7 @@ impl Point {
         Ok(Self { longitude, latitude })
     }
 
-    /// Centre of the cell whose geohash is this score.
+    /// Decodes a score as a geohash. Returns the centre of the map cell that the geohash identifies.
     pub fn from_score(score: f64) -> Self {
         let hash = score as u64;
         let every_other_bit = |bits: u64| {
@@ -97,7 +97,8 @@ impl Point {
     }
 }
 
-/// Geohash of a cell: the bits of both numbers alternate, and the column has the higher bit of each pair.
+/// Builds the geohash of a cell by interleaving the bits of its column and its row. In each pair, the column's bit is the
+/// higher one.
 pub(super) fn interleave(column: u32, row: u32) -> u64 {
     let spread =
         |cell: u32| (0..32).fold(0, |bits, bit| bits | u64::from((cell >> bit) & 1) << (2 * bit));

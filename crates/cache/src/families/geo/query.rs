@@ -22,7 +22,7 @@ pub(super) enum Order {
 pub(super) struct Query<'a> {
     pub centre: Option<Centre<'a>>,
     pub shape: Option<Shape>,
-    /// Length of the unit of distances, in metres.
+    /// Metres per distance unit of the query, such as 1000 for `KM`.
     pub unit: f64,
     pub order: Option<Order>,
     pub count: Option<usize>,
@@ -31,7 +31,7 @@ pub(super) struct Query<'a> {
     pub with_distance: bool,
     pub with_hash: bool,
     pub with_point: bool,
-    /// Key that receives the members instead of the client.
+    /// If set, the result is stored in this key instead of being sent to the client.
     pub destination: Option<&'a [u8]>,
     /// `STOREDIST`: the scores in the destination are distances instead of geohashes.
     pub stores_distance: bool,
@@ -61,7 +61,7 @@ impl<'a> Query<'a> {
         Ok(())
     }
 
-    /// Reads the arguments from `number` on as options.
+    /// Parses the options, starting at argument position `number`.
     pub fn parse_options(
         &mut self,
         call: &Call<'_, 'a>,
@@ -73,11 +73,11 @@ impl<'a> Query<'a> {
         self.check(call)
     }
 
-    /// Reads one option. Returns the number of its values.
+    /// Parses one option. Returns how many arguments it takes after its name, such as 1 for `COUNT 5`.
     fn parse_option(&mut self, call: &Call<'_, 'a>, number: usize) -> Result<usize, CommandError> {
         let is = |word, values| call.is_word(number, word) && number + values < call.args.len();
         let is_geosearch = call.name.starts_with("geosearch");
-        // Only one destination is accepted, because the check of rights finds only the first one.
+        // A second `STORE` or `STOREDIST` is refused, because the permission check could miss its key.
         let may_store =
             matches!(call.name, "georadius" | "georadiusbymember") && self.destination.is_none();
         match () {
@@ -106,7 +106,7 @@ impl<'a> Query<'a> {
         Ok(0)
     }
 
-    /// Reads an option of `GEOSEARCH` that sets the centre or the shape. Returns the number of its values.
+    /// Parses a `GEOSEARCH` option that sets the centre or the shape. Returns how many arguments it takes after its name.
     fn parse_area_option(
         &mut self,
         call: &Call<'_, 'a>,
@@ -150,7 +150,7 @@ impl<'a> Query<'a> {
         Err(CommandError::Other(format!("ERR {problem}").into()))
     }
 
-    /// Number of values that the reply contains for each member besides its name.
+    /// Number of extra values per member in the reply: one each for `WITHDIST`, `WITHHASH` and `WITHCOORD`.
     pub fn details(&self) -> usize {
         [self.with_distance, self.with_hash, self.with_point].into_iter().map(usize::from).sum()
     }

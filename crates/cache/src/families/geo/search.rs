@@ -11,7 +11,8 @@ use crate::{
     value::SortedSet,
 };
 
-/// Maximum number of members in one `ZADD` of the log. Readers of the log limit the number of arguments.
+/// Maximum number of members in one `ZADD` that is written to the log. A longer command would exceed the argument limit of
+/// replicas.
 const LOGGED_MEMBERS_MAX: usize = 1000;
 
 struct Match<'a> {
@@ -52,7 +53,7 @@ pub(super) fn geosearchstore(call: &mut Call<'_, '_>) -> Result<(), CommandError
     })
 }
 
-/// Searches the key that is the argument at `source`, and replies.
+/// Runs a search command and writes the reply. `source` is the position of the argument that names the sorted set.
 fn run<'a>(
     call: &mut Call<'_, 'a>,
     source: usize,
@@ -70,7 +71,7 @@ fn run<'a>(
         )),
         _ => None,
     };
-    // Redis reports a wrong type and a missing member before the errors of later arguments.
+    // Parse errors are returned only now, because Redis reports a wrong key type or a missing member first.
     parsed?;
     let matches = match (set, centre, query.shape) {
         (Some(set), Some(centre), Some(shape)) => search(set, Area { centre, shape }, &query),
@@ -88,7 +89,7 @@ fn run<'a>(
     Ok(())
 }
 
-/// Returns the wanted members. Without an order in the query, they are ordered by score.
+/// Returns the members that match the query. If the query has neither `ASC` nor `DESC`, they are ordered by score.
 fn search<'a>(set: &'a SortedSet, area: Area, query: &Query<'_>) -> Vec<Match<'a>> {
     let inside = area
         .score_ranges()
@@ -129,8 +130,8 @@ fn reply_matches(reply: &mut Reply<'_>, matches: &[Match<'_>], query: &Query<'_>
     }
 }
 
-/// Replaces the destination. The log receives the result instead of the command, because a replica with another math
-/// library or another search order could find other members.
+/// Stores the result in the destination key. The log gets the result instead of the search command, because rounding or search
+/// order could give a replica a different result.
 fn store(call: &mut Call<'_, '_>, key: &[u8], result: SortedSet) {
     call.store.effects.name([b"DEL", key]);
     for first in (0..result.len()).step_by(LOGGED_MEMBERS_MAX) {

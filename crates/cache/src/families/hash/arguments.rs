@@ -3,7 +3,7 @@
 use crate::{call::Call, error::CommandError};
 use std::ops::Range;
 
-/// Latest expiry of a field: Redis 8 stores it in 46 bits.
+/// Maximum expiry time of a field, as Unix time in milliseconds. Redis 8 stores this time in 46 bits.
 const EXPIRY_MAX: u64 = (1 << 46) - 1;
 
 pub(super) const INVALID_NUMBER: &str = "ERR Number of fields must be a positive integer";
@@ -23,7 +23,7 @@ impl Unit {
     pub const PXAT: Self = Self { milliseconds: 1, is_relative: false };
 }
 
-/// Reads an expiry as Unix time in milliseconds.
+/// Parses an expiry argument that is given in `unit`, and converts it to Unix time in milliseconds.
 pub(super) fn expiry(call: &Call<'_, '_>, number: usize, unit: Unit) -> Result<u64, CommandError> {
     let time = call.integer(number)?;
     let time = u64::try_from(time).map_err(|_| "ERR invalid expire time, must be >= 0")?;

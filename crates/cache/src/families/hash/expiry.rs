@@ -11,8 +11,9 @@ use crate::{
 };
 use std::ops::Range;
 
-/// Replies for a field that does not exist, or that has no expiry.
+/// Reply for a field that does not exist.
 const MISSING: i64 = -2;
+/// Reply for a field that has no expiry.
 const WITHOUT_EXPIRY: i64 = -1;
 const REFUSED: i64 = 0;
 const DONE: i64 = 1;
@@ -34,7 +35,7 @@ pub(super) fn hpexpireat(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     expire(call, Unit::PXAT)
 }
 
-/// Decides, from the old and the new expiry, whether the new one is set.
+/// Check for `NX`, `XX`, `GT` or `LT`. Takes the old and the new expiry, and returns true if the new one may be set.
 type Condition = fn(u64, u64) -> bool;
 
 fn condition(call: &Call<'_, '_>, number: usize) -> Option<Condition> {
@@ -79,8 +80,8 @@ pub(super) fn hpersist(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     })
 }
 
-/// Calls `answer` for each of the named fields, to write the reply for this field. If `answer` returns true, the field
-/// gets the new expiry. A field whose new expiry is in the past is removed.
+/// Calls `answer` for each field in the arguments. `answer` writes the reply for the field, and returns true if the field gets
+/// the new expiry. If that expiry is in the past, the field is removed.
 pub(super) fn change(
     call: &mut Call<'_, '_>,
     names: Range<usize>,
@@ -108,7 +109,7 @@ pub(super) fn change(
     Ok(())
 }
 
-/// Reports that fields have a new expiry, or were removed because it was in the past.
+/// Reports that the expiry of fields has changed. If `expires_at` is in the past, reports their removal instead.
 pub(super) fn report(call: &mut Call<'_, '_>, names: &[&[u8]], expires_at: u64) {
     if names.is_empty() {
         return;

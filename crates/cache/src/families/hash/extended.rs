@@ -43,7 +43,7 @@ struct SetOptions {
     /// `FXX` (true): set the fields only if all of them exist. `FNX` (false): only if none exists.
     must_exist: Option<bool>,
     expiry: Option<NewExpiry>,
-    /// Position of the first field.
+    /// Position of the first field name among the arguments.
     fields: usize,
 }
 
@@ -143,7 +143,7 @@ pub(super) fn hsetex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Names an effect without conditions and with an absolute expiry, so that replicas set the same fields.
+/// Writes `HSETEX` to the log without `FNX` and `FXX`, and with an absolute expiry. Replicas then get the same result.
 fn name_effect(call: &mut Call<'_, '_>, options: SetOptions, expires_at: u64) {
     let time = expires_at.to_string();
     let expiry: &[&[u8]] = match options.expiry {

@@ -55,8 +55,8 @@ impl Store {
         Ok(Fields { hash: self.collection::<Hash>(at, key)?, hasher, now })
     }
 
-    /// Removes the named fields that have expired. Must be called before a command changes fields. The result of the
-    /// command then does not depend on the clock, so it is the same on replicas.
+    /// Removes those of the given fields that have expired. Call it before a command changes fields, so that a replica with a
+    /// different clock gets the same result.
     fn expire_named_fields<'a>(
         &mut self,
         at: KeyLocation,
@@ -82,7 +82,7 @@ impl Store {
         Ok(())
     }
 
-    /// Removes a bounded number of fields that have expired. Returns their number.
+    /// Removes expired fields from a hash, up to a limit per call. Returns how many were removed.
     pub(crate) fn expire_fields(&mut self, at: KeyLocation, key: &[u8]) -> usize {
         let (hasher, now) = (self.keys.hasher(), self.now.unix_ms);
         let swept = self.keys.change(at, key, |value| {

@@ -1,4 +1,4 @@
-//! Commands that calculate with fields.
+//! `HINCRBY` and `HINCRBYFLOAT`.
 
 use crate::{
     call::{Call, parse_integer},

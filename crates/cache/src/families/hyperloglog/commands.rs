@@ -14,7 +14,7 @@ impl From<Corrupt> for CommandError {
     }
 }
 
-/// Returns a stored sketch.
+/// Returns the bytes of the HyperLogLog at `key`. Fails if the key holds another kind of value.
 fn find<'s>(store: &'s mut Store, key: &[u8]) -> Result<Option<&'s [u8]>, CommandError> {
     let value = store.string(store.locate(key), key)?;
     if value.is_some_and(|value| !sketch::is_sketch(value)) {

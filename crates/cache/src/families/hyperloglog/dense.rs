@@ -1,9 +1,9 @@
-//! Registers with six bits each, beginning with the lowest bit.
+//! The dense form of a HyperLogLog: six bits per register, packed from the lowest bit of each byte upwards.
 
 use super::registers::REGISTERS;
 
 const BITS: usize = 6;
-/// Bytes of all registers.
+/// Total size of the packed registers, in bytes.
 pub const BYTES: usize = REGISTERS * BITS / 8;
 
 pub fn get(bytes: &[u8], register: usize) -> u8 {

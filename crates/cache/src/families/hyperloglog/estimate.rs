@@ -3,7 +3,7 @@
 
 use super::registers::REGISTERS;
 
-/// Number of registers with each value.
+/// Counts registers by value: the entry at index `v` is the number of registers that hold `v`.
 pub type Histogram = [u32; 64];
 
 /// Greatest value that a register can have.

@@ -1,4 +1,4 @@
-//! The registers of a sketch, with one byte for each.
+//! The registers of a HyperLogLog, unpacked to one byte per register.
 
 /// Number of registers.
 pub const REGISTERS: usize = 1 << 14;

@@ -14,7 +14,7 @@ const FORM: usize = 4;
 const DENSE: u8 = 0;
 const SPARSE: u8 = 1;
 const ESTIMATE: usize = 8;
-/// Bit in the last byte of the header: the registers have changed since the estimate was stored.
+/// Flag in the last byte of the header. It is set if the stored estimate is outdated.
 const OUTDATED: u8 = 0x80;
 
 /// Creates the bytes of a sketch without elements.
@@ -24,7 +24,7 @@ pub fn empty() -> Vec<u8> {
     bytes
 }
 
-/// Whether a string can be a sketch.
+/// Whether a string has a valid HyperLogLog header. For the dense form, the total length is checked too.
 pub fn is_sketch(bytes: &[u8]) -> bool {
     bytes.len() >= HEAD
         && bytes.starts_with(b"HYLL")
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// Both forms have the same registers after each element, whatever the order of the elements.
+    /// The sparse and the dense form must have equal registers after each added element.
     #[test]
     fn sparse_and_dense_forms_agree() {
         let (mut small, mut large) = (empty(), empty());

@@ -9,17 +9,17 @@ use super::registers::{REGISTERS, Registers};
 const VALUE_MAX: u8 = 32;
 const RUN_MAX: usize = 4;
 const SHORT_ZEROS_MAX: usize = 64;
-/// Maximum length of the runs. A longer sketch becomes dense. This is the default of `hll-sparse-max-bytes` in Redis,
-/// without the header.
+/// Maximum size of all encoded runs, in bytes. A larger sketch is converted to the dense form.
+/// The limit is Redis's default for `hll-sparse-max-bytes`, minus the header.
 const BYTES_MAX: usize = 3000 - super::sketch::HEAD;
-/// Number of runs that are checked for equal neighbours after a change.
+/// After a change, this many neighbouring runs are checked, and merged if their values are equal.
 const MERGED_RUNS: usize = 5;
 
-/// Error: the runs do not cover exactly all registers.
+/// Error: the runs are malformed, or their lengths do not add up to the number of registers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Corrupt;
 
-/// Result of a change.
+/// Result of `raise`: whether the value of the register was increased.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Raised {
     No,
@@ -122,7 +122,7 @@ fn merge(bytes: &mut Vec<u8>, mut at: usize) {
     }
 }
 
-/// Passes the first register, the length and the value of each run to `accept`.
+/// Calls `accept` for each run with three arguments: the index of the run's first register, its length, and its value.
 pub fn for_each_run(
     mut bytes: &[u8],
     mut accept: impl FnMut(usize, usize, u8),

@@ -8,7 +8,7 @@ use crate::{
 };
 use base::Duration;
 
-/// The end of the source that loses an element, and the end of the destination that gets it.
+/// Sides of a move: where the element leaves the source list, and where it enters the destination list.
 #[derive(Clone, Copy)]
 struct Sides {
     from: Side,
@@ -75,7 +75,7 @@ fn transfer(call: &mut Call<'_, '_>, sides: Sides) -> Result<bool, CommandError>
     let Some(list) = call.store.collection::<List>(call.at, source)? else { return Ok(false) };
     let Some(element) = list.end(sides.from).map(<[u8]>::to_vec) else { return Ok(false) };
     if source == destination {
-        // Both steps are one update, because a list that becomes empty is removed and loses its expiry.
+        // Pops and pushes in one update. Otherwise a list with one element would be removed in between, and lose its expiry.
         call.store.update(call.at, source, |list: &mut List| {
             list.pop(sides.from, 1);
             list.push(sides.to, &element);

@@ -8,7 +8,8 @@ use crate::{
     value::{Element, Set},
 };
 
-/// Returns the sets stored at `keys`. Clones share the members. A missing key counts as an empty set.
+/// Returns clones of the sets at `keys`. A clone shares its members with the stored set.
+/// A missing key counts as an empty set.
 fn sets<'a>(
     call: &mut Call<'_, '_>,
     keys: impl Iterator<Item = &'a [u8]>,
@@ -20,7 +21,7 @@ fn sets<'a>(
     .collect()
 }
 
-/// Members that are in all sets. Reads the smallest set, and searches the others.
+/// Members that are in all sets. Iterates over the smallest set, and looks up each member in the other sets.
 fn intersection<'a>(
     sets: &'a mut [Set],
     hasher: &'a KeyHasher,
@@ -32,8 +33,8 @@ fn intersection<'a>(
     members.filter(|member| others.iter().all(|set| set.contains(hasher, member.key)))
 }
 
-/// Members that are in any set. Adds the members of all sets to a clone of the largest one, which copies only changed
-/// parts.
+/// Members that are in any set. Starts with a clone of the largest set, and adds the members of the others.
+/// The clone is cheap, because only the parts that change are copied.
 fn union(mut sets: Vec<Set>, hasher: &KeyHasher) -> Set {
     sets.sort_by_key(Set::len);
     let mut union = sets.pop().unwrap_or_default();
@@ -135,7 +136,7 @@ fn reply(call: &mut Call<'_, '_>, set: &Set) {
     set.iter().for_each(|member| call.reply.bulk(member.key));
 }
 
-/// Stores a result in the first key, and replies with its size.
+/// Stores `set` in the destination key, and replies with the number of its members.
 fn store(call: &mut Call<'_, '_>, set: Set, event: &'static str) -> Result<(), CommandError> {
     call.reply.integer(set.len() as i64);
     call.store.set_collection(call.at, &call.args[1], set, Class::Set, event);

@@ -19,14 +19,14 @@ pub(crate) struct AddOptions {
     pub gt: bool,
     /// `LT`: change a score only to a lesser one.
     pub lt: bool,
-    /// `CH`: reply with the number of changed members.
+    /// `CH`: count updated members in the reply, in addition to new members.
     pub ch: bool,
     /// `INCR`: add the score to the existing one.
     pub incr: bool,
 }
 
 impl AddOptions {
-    /// Reads the options. Returns them with the number of the first score.
+    /// Reads the options. Also returns the position of the first score among the arguments.
     fn parse(call: &Call<'_, '_>) -> Result<(Self, usize), CommandError> {
         let mut options = Self::default();
         let mut number = 2;
@@ -96,7 +96,7 @@ impl AddOptions {
     }
 }
 
-/// Result for one member, with its score.
+/// Result of adding or updating one member. The number is the member's score afterwards.
 #[derive(Clone, Copy, PartialEq)]
 enum Outcome {
     Added(f64),
@@ -115,7 +115,7 @@ pub(super) fn zincrby(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     add(call, AddOptions { incr: true, ..AddOptions::default() }, 2)
 }
 
-/// Adds members. `first` is the number of the first score.
+/// Adds members. `first` is the position of the first score among the arguments.
 fn add(call: &mut Call<'_, '_>, options: AddOptions, first: usize) -> Result<(), CommandError> {
     let scores = call.args.iter_from(first).step_by(2);
     let members = call.args.iter_from(first + 1).step_by(2);
@@ -125,7 +125,7 @@ fn add(call: &mut Call<'_, '_>, options: AddOptions, first: usize) -> Result<(),
     add_members(call, options, members.zip(scores))
 }
 
-/// Adds members with their scores to the first key, and replies like `ZADD`.
+/// Adds members with their scores to the sorted set at the command's first key, and replies like `ZADD`.
 pub(crate) fn add_members<'a>(
     call: &mut Call<'_, 'a>,
     options: AddOptions,

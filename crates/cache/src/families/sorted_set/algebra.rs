@@ -10,7 +10,7 @@ use crate::{
 };
 use std::collections::BTreeMap;
 
-/// A set of either type. Clones share the members.
+/// A plain set or a sorted set. Cloning it does not copy the members.
 enum Members {
     Plain(Set),
     Sorted(SortedSet),
@@ -21,7 +21,7 @@ struct Source {
     weight: f64,
 }
 
-/// Function that combines the scores of the same member.
+/// The `AGGREGATE` option: combines the scores of a member that is in several input sets.
 #[derive(Clone, Copy, Default)]
 enum Aggregate {
     #[default]
@@ -49,7 +49,7 @@ impl Aggregate {
     }
 }
 
-/// Replaces NaN by 0. NaN is the sum of opposite infinities, and the product of 0 and infinity.
+/// Replaces NaN by 0. NaN results from adding opposite infinities, or from multiplying infinity by 0.
 fn zero_if_nan(score: f64) -> f64 {
     if score.is_nan() { 0.0 } else { score }
 }
@@ -73,7 +73,7 @@ impl Source {
         }
     }
 
-    /// Weighted score of a member. It can be NaN, as in Redis: `SUM` then gives 0, and `MIN` and `MAX` ignore it.
+    /// Weighted score of a member. The result can be NaN. As in Redis, `SUM` turns NaN into 0, and `MIN` and `MAX` ignore it.
     fn score(&self, hasher: KeyHasher, member: &[u8]) -> Option<f64> {
         let score = match &self.members {
             Members::Plain(set) => set.contains(&hasher, member).then_some(1.0),
@@ -114,7 +114,7 @@ enum Accepted {
 }
 
 impl Request {
-    /// Parses the arguments, starting with the key count at position `numkeys`.
+    /// Parses the key count, the keys and the options. `numkeys` is the position of the key count among the arguments.
     fn parse(
         call: &mut Call<'_, '_>,
         numkeys: usize,
@@ -141,7 +141,7 @@ impl Request {
         Ok(request)
     }
 
-    /// Reads an option. Returns the number of the next one.
+    /// Reads the option at argument position `number`. Returns the position of the next option.
     fn parse_option(
         &mut self,
         call: &Call<'_, '_>,
@@ -175,7 +175,7 @@ impl Request {
 
     /// Members that are in any source.
     fn union(&mut self, hasher: KeyHasher) -> SortedSet {
-        // The sum of floating point numbers depends on their order. Redis also begins with the smallest source.
+        // Starts with the smallest source, as Redis does, because the order of additions affects the rounding of the sum.
         self.sources.sort_by_key(Source::len);
         let mut scores: BTreeMap<&[u8], f64> = BTreeMap::new();
         for (member, score) in self.sources.iter().flat_map(Source::iter) {
@@ -185,7 +185,7 @@ impl Request {
         collect(hasher, scores)
     }
 
-    /// Members that are in all sources. Reads the smallest source, and searches the others.
+    /// Members that are in all sources. Iterates over the smallest source, and looks up each member in the other sources.
     fn intersection(&mut self, hasher: KeyHasher) -> impl Iterator<Item = (&[u8], f64)> {
         self.sources.sort_by_key(Source::len);
         let aggregate = self.aggregate;
@@ -256,7 +256,7 @@ pub(super) fn zdiffstore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     store(call, set, "zdiffstore")
 }
 
-/// Stores a result in the first key, and replies with its size.
+/// Stores `set` at the destination key (argument 1), and replies with the number of members.
 fn store(call: &mut Call<'_, '_>, set: SortedSet, event: &'static str) -> Result<(), CommandError> {
     call.reply.integer(set.len() as i64);
     call.store.set_collection(call.at, &call.args[1], set, Class::SortedSet, event);

@@ -3,12 +3,12 @@
 use crate::{call::parse_integer, error::CommandError, sequence::resolve_range, value::SortedSet};
 use std::ops::Range;
 
-/// Meaning of the two ends of a range.
+/// Specifies whether the ends of a range are ranks, scores or member names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RangeKind {
     Rank,
     Score,
-    /// Names of members. Such ranges need members with equal scores.
+    /// The ends are member names. This requires that all members have the same score.
     Name,
 }
 
@@ -19,7 +19,7 @@ pub(super) struct Bound<T> {
     is_included: bool,
 }
 
-/// The name of a member, or `-` and `+`, which are before and after all names.
+/// One end of a range by name: a member name, `-` (before all names) or `+` (after all names).
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Name<'a> {
     Least,
@@ -61,8 +61,8 @@ impl<'a> Bound<Name<'a>> {
         Ok(Self { value, is_included })
     }
 
-    /// Number of members whose name is less than this bound, or equal if `with_equal`. As in Redis, this is a binary
-    /// search that ignores the scores, so the result is only correct if all scores are equal.
+    /// Counts the members whose name is less than this bound. With `with_equal`, an equal name counts too. As in Redis, the
+    /// result is correct only if all members have the same score.
     fn count_below(&self, set: &SortedSet, with_equal: bool) -> usize {
         let wanted = match self.value {
             Name::Least => return 0,

@@ -98,7 +98,7 @@ fn pop_or_wait(call: &mut Call<'_, '_>, end: End) -> Result<(), CommandError> {
     take(call, (at, key), end, 1, false)
 }
 
-/// Removes members of the first set that exists. Returns whether one of the sets exists.
+/// Removes members from the first key that exists. Returns false if none of the keys exists.
 fn pop_many(call: &mut Call<'_, '_>, sets: &ManyKeys<End>) -> Result<bool, CommandError> {
     let Some((at, key)) = call.find_elements::<SortedSet>(sets.keys(call))? else {
         return Ok(false);

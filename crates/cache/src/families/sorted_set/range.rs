@@ -7,8 +7,8 @@ use super::{
 use crate::{call::Call, error::CommandError, observers::Class, value::SortedSet};
 use std::ops::Range;
 
-/// Properties of a range command that follow from its name, such as `ZREVRANGEBYSCORE`. `None` if they are options, as
-/// in `ZRANGE`.
+/// Options that follow from the command name. For example, `ZREVRANGEBYSCORE` selects by score, in reverse order. `None` means
+/// that the client sets the option in the arguments, as with `ZRANGE`.
 #[derive(Clone, Copy)]
 struct Form {
     kind: Option<RangeKind>,
@@ -24,7 +24,7 @@ struct Request<'a> {
     is_reversed: bool,
     with_scores: bool,
     offset: i64,
-    /// Maximum number of members. Negative: all.
+    /// Maximum number of members. A negative value means no limit.
     limit: i64,
 }
 
@@ -72,7 +72,7 @@ impl<'a> Request<'a> {
     fn resolve(&self, set: &SortedSet) -> Range<usize> {
         let range = self.bounds.resolve(set);
         if matches!(self.bounds, Bounds::Rank(..)) {
-            // Ranks count from the greatest member if the order is reversed.
+            // In reverse order, the client's rank 0 is the last member. Converts such ranks to ascending ranks.
             let from_end = |rank| set.len() - rank;
             return if self.is_reversed {
                 from_end(range.end)..from_end(range.start)

@@ -38,7 +38,7 @@ fn remove_range(
     })
 }
 
-/// Removes members, and replies with their number.
+/// Runs `change` to remove members, and replies with the number of removed members.
 fn remove(
     call: &mut Call<'_, '_>,
     event: &'static str,

@@ -102,13 +102,14 @@ pub fn lcs(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Consecutive bytes that both strings have.
+/// A run of consecutive bytes that occurs in both strings.
 struct Match {
     first: Range<usize>,
     second: Range<usize>,
 }
 
-/// Lengths of the longest common subsequences, for each pair of prefixes of the two strings.
+/// Dynamic programming table for `LCS`. Cell `(i, j)` compares the first `i` bytes of one string with the first `j` bytes
+/// of the other. It holds the length of their longest common subsequence.
 struct Lengths {
     columns: usize,
     cells: Vec<u32>,
@@ -140,7 +141,7 @@ impl Lengths {
         self.cells[first * self.columns + second]
     }
 
-    /// Returns the subsequence, and its matches from the last to the first.
+    /// Returns the longest common subsequence, and the positions of its parts in both strings. The last part is listed first.
     fn trace_back(&self, first: &[u8], second: &[u8]) -> (Vec<u8>, Vec<Match>) {
         let (mut common, mut matches) = (Vec::new(), Vec::<Match>::new());
         let (mut row, mut column) = (first.len(), second.len());

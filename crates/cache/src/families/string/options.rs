@@ -6,7 +6,7 @@ use crate::{
     error::CommandError,
 };
 
-/// Unit of a time in an argument.
+/// Unit in which a client specifies a duration or a Unix time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TimeUnit {
     Seconds,
@@ -53,7 +53,7 @@ pub enum Expiry<'a> {
 }
 
 impl Expiry<'_> {
-    /// Computes the Unix time in milliseconds, if the client has specified a time.
+    /// Returns the expiry as Unix time in milliseconds, or `None` if the client has specified no time.
     pub fn resolve(self, call: &Call<'_, '_>) -> Result<Option<u64>, CommandError> {
         let (number, unit, base) = match self {
             Self::After(number, unit) => (number, unit, call.store.clock_ms as i64),

@@ -44,8 +44,8 @@ pub fn getset(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     set_with(call, 2, Options { returns_old: true, ..Options::default() }).map(|_| ())
 }
 
-/// Stores the argument with this number, if the condition is met. Replies with the former value, if the client has
-/// requested it.
+/// Runs `SET`. `value` is the position of the new value among the arguments. Returns false if the condition in `options`
+/// prevents the write. With the option `GET`, also replies with the former value.
 fn set_with(
     call: &mut Call<'_, '_>,
     value: usize,

@@ -10,7 +10,7 @@ enum Step {
     Set(Vec<u8>, Vec<u8>, u64),
     Remove(Vec<u8>),
     SetExpiry(Vec<u8>, u64),
-    /// All elements with an earlier expiry.
+    /// Removes all elements that have expired at this time.
     RemoveExpired(u64),
 }
 

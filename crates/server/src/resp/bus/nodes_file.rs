@@ -41,8 +41,9 @@ impl NodesFileOnDisk {
         Ok(Self { path, content })
     }
 
-    /// Replaces the file. With `sync`, returns when the new content is durable, because a store that forgets a vote could
-    /// vote twice. While the disk fails, the store sends nothing to other stores, so that a replica can take over.
+    /// Replaces the file. With `sync`, waits until the new content is durable, because a store that forgets a vote could
+    /// vote twice. A failed write is repeated until it succeeds. Meanwhile the store sends nothing to other stores, so a
+    /// replica can take over.
     pub(super) async fn replace(&mut self, text: String, sync: bool) {
         let text: std::sync::Arc<str> = text.into();
         loop {

@@ -1,4 +1,5 @@
-//! Files of a running store. The worker, a thread, writes the log. Further threads write files with all keys.
+//! Files of a running store. A worker thread writes the log of changes. Other threads write the files with all keys:
+//! dumps and bases. A *base* holds the keys at the start of a log.
 
 mod queue;
 mod worker;
@@ -14,7 +15,7 @@ use std::{sync::Arc, thread::JoinHandle};
 /// Pause between two attempts to write again after an error.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The files of a running store, for its thread.
+/// Handle through which the store's thread uses its files.
 pub(super) struct Disk {
     persist: CachePersist,
     queue: Arc<Queue>,
@@ -26,7 +27,7 @@ pub(super) struct Disk {
     /// Whether changes cannot be written, as of the beginning of this turn. The worker may have failed since then.
     has_failed: bool,
     wants_base: bool,
-    /// Number of changes by commands until the last turn, and whether that turn has added some.
+    /// Number of changes that commands have made, as of the last turn. `has_changed` is true if that turn made any.
     changes: u64,
     has_changed: bool,
     /// Whether the store was a replica after the last turn.
@@ -94,7 +95,7 @@ impl Disk {
         }
         self.end += self.buffer.len() as u64;
         if clients.replaces_files() {
-            // The next files begin with keys that already contain these changes. They are durable when the base is.
+            // The files will be replaced, and the new base will contain these changes. They become durable with that base.
             self.queue.skip_log(self.buffer.len());
         } else {
             self.queue.push_log(&self.buffer);
@@ -142,8 +143,8 @@ impl Disk {
         self.end
     }
 
-    /// Whether replies must wait until the last changes are durable. After an error of the disk, commands cannot change
-    /// keys, except those that ran before this thread knew the error.
+    /// Whether replies must wait until the last changes are durable. After a disk error, writes are refused, so replies
+    /// normally do not wait. The exception is a turn that changed keys before this thread learned of the error.
     pub(super) fn holds_replies(&self) -> bool {
         self.persist == CachePersist::Always
             && self.confirms_changes
@@ -156,8 +157,8 @@ impl Disk {
         self.queue.durable()
     }
 
-    /// Whether the disk has failed. Nobody knows whether a restart will restore the changes that are not durable, so
-    /// their replies must not be sent.
+    /// Whether the disk has failed. Changes that are not yet durable may then be lost in a restart, so their replies
+    /// must not be sent.
     pub(super) fn has_failed(&self) -> bool {
         self.has_failed
     }
@@ -171,7 +172,7 @@ impl Disk {
     pub(super) fn close(&mut self) {
         self.queue.stop();
         if let Some(worker) = self.worker.take() {
-            // A panic there has been logged, and the next start restores what it has written.
+            // A panic of the worker has already been logged. The next start restores the changes that reached the disk.
             let _ = worker.join();
         }
     }

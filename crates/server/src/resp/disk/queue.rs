@@ -13,7 +13,7 @@ use std::{
     },
 };
 
-/// Maximum size of the log that waits for the disk. Beyond it, the store waits, too.
+/// Maximum number of log bytes in the queue. Above this limit, the store's thread waits for the worker.
 const PENDING_BYTES_MAX: usize = 64 << 20;
 /// With [`CachePersist::Everysec`], the store waits for the disk if a change is older than this, and not durable.
 const UNSYNCED_MAX: Duration = Duration::from_secs(1);
@@ -27,7 +27,8 @@ pub(super) enum Job {
     Save(SaveRequest, SnapshotWriter),
     /// Begin a new log with these keys, after an error or a full synchronisation.
     Replace(SnapshotWriter),
-    /// A file with all keys is complete, or has failed. The number is that of the task.
+    /// Writing a file with all keys has finished or failed. For a base, the number identifies the attempt, so that the
+    /// worker can ignore outdated results.
     Saved(SaveRequest, u64, Result<BaseWriter, Error>),
 }
 
@@ -42,7 +43,8 @@ pub(super) struct Queue {
     has_progress: Condvar,
     durable: AtomicU64,
     has_failed: AtomicBool,
-    /// Whether a new log begins. Its changes are durable only after its base is complete, so the store must not wait.
+    /// Whether a `Job::Replace` is in progress. No change becomes durable until the new base is complete, so the store
+    /// does not wait for the sync of `Everysec` meanwhile.
     is_replacing: AtomicBool,
     /// Whether there is a new status or a request for a base.
     has_news: AtomicBool,
@@ -58,7 +60,7 @@ struct State {
     oldest: Option<Instant>,
     /// Whether the worker sleeps until it is notified.
     is_idle: bool,
-    /// Whether the log is dropped, because it cannot be written until a new one begins.
+    /// Whether new parts of the log are discarded. True from a disk error until the next `Job::Replace`.
     drops_log: bool,
     wants_base: bool,
     delays: u64,
@@ -116,7 +118,7 @@ impl Queue {
         }
     }
 
-    /// Counts a part of the log that only the next [`Job::Replace`] makes durable.
+    /// Advances the log position by `length` without queuing any bytes. The next [`Job::Replace`] makes these changes durable.
     pub fn skip_log(&self, length: usize) {
         self.lock().end += length as u64;
     }
@@ -196,7 +198,7 @@ impl Queue {
             (state.pending, state.oldest) = (0, None);
         }
         let ended = |status: &FilesStatus| (status.dump.ended, status.base.ended);
-        // A client may wait for the end of a task.
+        // A client may be waiting for the end of a dump or a base.
         let has_ended = ended(&status) != ended(&state.status);
         status.delays = state.delays;
         state.status = status;

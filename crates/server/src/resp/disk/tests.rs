@@ -49,7 +49,7 @@ impl Store {
     }
 }
 
-/// Replies of a primary to the greeting, and a file with the key `new`.
+/// Data that a primary sends for a full sync: the replies to the replica's handshake, then a file with the key `new`.
 fn sync_of_primary() -> Vec<u8> {
     let mut primary = Clients::new(Now::START, Rng::from_seed([2; 32]), Facts::default());
     let user = primary.connect("10.0.0.9:1", "10.0.0.1:6379");

@@ -38,7 +38,7 @@ struct Worker {
     base_started: Option<Instant>,
     /// Earliest time at which the worker itself requests the next base.
     next_base: Instant,
-    /// Number of the last task that writes a new base. Results of earlier ones belong to a log that has failed.
+    /// Number of the latest attempt to write a base. Results of earlier attempts are ignored, because their log has failed.
     last_base: u64,
 }
 
@@ -92,7 +92,7 @@ impl Worker {
             tracing::error!(%error, "last changes of the cache not written");
         }
         for saver in self.savers {
-            // It has reported its result before it ended.
+            // The thread reports its result through the queue, so the result of `join` is not needed.
             let _ = saver.join();
         }
     }
@@ -182,8 +182,8 @@ impl Worker {
         end_task(&mut self.status.dump, now, self.dump_started, result.is_err());
     }
 
-    /// Handles the result of writing a base. If the base belongs to the log that replaces a failed one, the cache
-    /// accepts changes again.
+    /// Handles the result of writing a base. After a disk error, a complete base for the new log lets the cache accept
+    /// changes again.
     fn replace_base(&mut self, file: Result<BaseWriter, Error>) -> Result<(), Error> {
         let Some(writer) = &mut self.writer else { return Ok(()) };
         let is_replacement = !writer.is_listed();
@@ -230,7 +230,7 @@ impl Worker {
         Ok(())
     }
 
-    /// Stops writing after an error. The end of the log is unknown then, so only a new log can continue.
+    /// Stops writing if `result` is an error. The end of the log file is then unknown, so writing resumes only with a new log.
     fn check(&mut self, result: Result<(), Error>) {
         let Err(error) = result else { return };
         let reason = match &error {
@@ -242,7 +242,7 @@ impl Worker {
         }
         (self.writer, self.written_at) = (None, None);
         self.end_base(true);
-        // The disk may be full. If it fails, the next attempt reports it.
+        // Frees space, because the disk may be full. If the removal fails, the next attempt to write reports the disk error.
         let _ = aof::remove_incomplete_base(&*self.context.directory);
         self.status.error = Some(reason.into());
         self.report();

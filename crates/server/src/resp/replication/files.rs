@@ -37,7 +37,7 @@ impl FileTransfers {
     /// Begins the files that replicas need.
     pub fn begin(&mut self, clients: &mut Clients, waker: &Arc<Waker>) {
         while let Some(FullSync { client, snapshot, mark }) = clients.begin_full_sync() {
-            // Without a thread, the queue has no sender, and the connection is closed.
+            // If the thread cannot start, the transfer gets a queue without a sender. `send` then has the connection closed.
             match write(snapshot, waker.clone()) {
                 Ok(parts) => drop(self.0.insert(client, Transfer { parts, mark, unsent: 0 })),
                 Err(error) => {
@@ -48,7 +48,7 @@ impl FileTransfers {
         }
     }
 
-    /// Sends parts to the replicas that have read the earlier ones. Returns the connections that must be closed.
+    /// Sends further parts to each replica whose socket has accepted the earlier ones. Returns the connections to close.
     pub fn send(
         &mut self,
         clients: &mut Clients,
@@ -87,7 +87,7 @@ impl FileTransfers {
                     return false;
                 }
             }
-            // The next turn continues, so that other clients are served in between.
+            // The transfer continues in the next turn, so that other clients are served in between.
             let _ = waker.wake();
             true
         });

@@ -1,9 +1,9 @@
-//! Replies at the end of a turn.
+//! Sends the replies at the end of a turn.
 //!
-//! With `persist = always`, they wait until all changes before them are durable. This also applies to replies of reading
-//! commands, because they can contain these changes. Meanwhile, the store continues with the commands of other clients,
-//! and one sync serves all that wait. The replies to a client that has sent a `CLUSTER` command also wait for the nodes
-//! file.
+//! With `persist = always`, a reply waits until all earlier changes are durable. Replies to reads wait too, because they can
+//! show those changes. Meanwhile, the store runs the commands of other clients, and one sync releases all waiting replies.
+//! If a client has sent a `CLUSTER` command, its replies also wait until the nodes file is saved. That file holds the store's
+//! view of the Redis Cluster.
 
 use super::Loop;
 use cache::ClientId;
@@ -13,15 +13,15 @@ use std::collections::{BTreeSet, VecDeque};
 /// A reply to an operator, and where to send it.
 pub(super) type OperatorReply = (CacheReply, tokio::sync::oneshot::Sender<CacheReply>);
 
-/// Replies that are not sent yet, in two queues, so that only few clients wait if the nodes file cannot be written.
+/// Replies that are not sent yet. There are two queues, so that a stalled nodes file delays only clients that sent `CLUSTER`.
 #[derive(Default)]
 pub(super) struct HeldReplies {
     /// Replies that wait for the log.
     log: VecDeque<HeldReply>,
     /// Replies that also wait for the nodes file.
     nodes_file: VecDeque<HeldReply>,
-    /// Clients that have sent a `CLUSTER` command. All their replies belong to `nodes_file` until that queue is empty,
-    /// because they must stay in order.
+    /// Clients that have sent a `CLUSTER` command. To keep their replies in order, all of them go into `nodes_file` until that
+    /// queue is empty.
     commanders: BTreeSet<ClientId>,
 }
 
@@ -29,7 +29,7 @@ struct HeldReply {
     receiver: Receiver,
     /// The reply is sent when the log is durable up to this position.
     end: u64,
-    /// The reply is sent when the changes of this `CLUSTER` command are durable. 0 in the queue for the log.
+    /// Sequence number of the `CLUSTER` command whose changes must be durable before the reply is sent. 0 in the `log` queue.
     cluster_command: u64,
     /// Whether the reply may confirm a write, which needs a valid write lease.
     confirms_write: bool,
@@ -83,11 +83,11 @@ impl Loop {
         closed.into_iter().for_each(|client| self.close(client));
     }
 
-    /// Sends the replies whose changes are durable now. If the disk has failed, closes the connections of the others,
-    /// because nobody knows whether their changes will survive a restart.
+    /// Sends the replies whose changes are durable now. If the disk has failed, the other changes may not survive a restart.
+    /// The clients that wait for those changes are disconnected without a reply.
     pub(super) fn release_replies(&mut self) {
         let mut held = std::mem::take(&mut self.held);
-        // A client may have older replies in the queue for the log.
+        // The `log` queue goes first: a client's replies in it are older than its replies in `nodes_file`.
         self.release(&mut held.log);
         self.release(&mut held.nodes_file);
         let (last, saved) = self.clients.cluster_commands();
@@ -130,7 +130,8 @@ impl Loop {
         }
     }
 
-    /// Confirms a write only while the lease is valid. Without a reply, the operator learns that the outcome is unknown.
+    /// Sends a reply to an operator. The confirmation of a write is dropped if the write lease has expired.
+    /// The operator then learns that the outcome is unknown.
     fn send_to_operator(&self, (reply, receiver): OperatorReply) {
         let confirms_write = reply == CacheReply::Set(Ok(()));
         if !confirms_write || self.clients.has_write_lease(self.context.clock.instant()) {

@@ -83,7 +83,7 @@ async fn panic_restarts_only_the_store() {
     server.stop().await;
 }
 
-/// The disk may fail only for the nodes file. Then other clients must still be served.
+/// The nodes file can fail while the rest of the disk works. Clients that sent no `CLUSTER` command must still be served.
 #[tokio::test(flavor = "multi_thread")]
 async fn unsaved_cluster_command_delays_only_its_client() {
     let server = start(Settings::in_memory("a password", Limits::default())).await.expect("ports");

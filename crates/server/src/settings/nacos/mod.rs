@@ -1,7 +1,8 @@
-//! Nacos's own names of settings: the variables of its container image, and the keys of `application.properties`.
+//! Nacos settings: the environment variables of the Nacos container image, and the keys of `application.properties`.
 //!
-//! `names` contains the table of all names. Each value goes through its row into `NacosSettings`, which then fills the
-//! gaps in `Flags`. So Trine's own flags and variables override Nacos's names, and these override the settings file.
+//! The module `names` has a table of all setting names. The matching row parses a value and stores it in `NacosSettings`.
+//! `NacosSettings` then sets the fields of `Flags` that are still unset. So Trine's own flags and variables override
+//! Nacos settings, and Nacos settings override Trine's settings file.
 
 mod names;
 mod properties;
@@ -20,16 +21,16 @@ use std::{
 const PEER_PORT_OFFSET: u16 = 1000;
 const API_PORT: u16 = 8848;
 
-/// Settings by the names of Nacos.
+/// Values that were read from Nacos settings.
 #[derive(Debug, Default)]
 struct NacosSettings {
     is_standalone: bool,
-    /// Nodes of the cluster, with the ports for other nodes.
+    /// Addresses of the cluster's nodes, each with its peer port.
     members: Vec<String>,
     api_port: Option<u16>,
     address: Option<String>,
     auth: Option<Auth>,
-    /// Key that signs tokens. Trine has a key of its own, and uses this one as the cluster secret.
+    /// Key with which Nacos signs tokens. Trine uses it as the cluster secret, and signs its own tokens with a different key.
     token_key: Option<String>,
     dns: NacosDns,
 }
@@ -77,7 +78,7 @@ pub(super) fn fill(
             }
         }
     }
-    // After the file, because they override it. Most variables belong to other programs.
+    // Variables are applied after the file, because they override it. Unknown variables belong to other programs: skip them.
     for (name, value) in variables.iter().filter(|(name, _)| names::find(name).is_some()) {
         if !settings.apply(name, value)? {
             unused.push(name.clone());
@@ -123,7 +124,7 @@ impl NacosSettings {
     }
 }
 
-/// Beginnings of keys that are printed in manuals of Nacos. Whoever knows the key could join the cluster.
+/// Prefixes of the example keys in the Nacos manuals. These keys are refused, because anyone could use them to join the cluster.
 const PUBLIC_KEYS: [&str; 2] = ["SecretKey0123456789", "VGhpc0lzTXlDdXN0b21TZWNyZXRLZXkw"];
 
 fn cluster_secret(key: &str) -> Result<Secret, SettingsError> {

@@ -224,7 +224,7 @@ pub(super) const NAMES: &[Name] = &[
     },
 ];
 
-/// Reads a boolean as Spring does, which reads most settings of Nacos.
+/// Parses a boolean by the rules of Spring, because Nacos reads most of its settings through Spring.
 fn is_true(value: &str) -> Result<bool, String> {
     match value.to_ascii_lowercase().as_str() {
         "true" | "on" | "yes" | "1" => Ok(true),
@@ -238,7 +238,8 @@ fn port(text: &str) -> Result<u16, String> {
     port.ok_or_else(|| format!("`{text}` is not a port over {PEER_PORT_OFFSET}"))
 }
 
-/// Address for other nodes of a member such as `n1:8848` or `n1:8848?raft_port=7848`.
+/// Converts a Nacos member such as `n1:8848` or `n1:8848?raft_port=7848` to its peer address, here `n1:7848`.
+/// The peer port is derived from the API port; `raft_port` is ignored.
 fn peer_address(member: &str) -> Result<String, String> {
     let member = member.split('?').next().unwrap_or_default();
     let (host, api_port) = match member.rsplit_once(':') {

@@ -3,8 +3,8 @@
 use crate::SettingsError;
 use std::{collections::BTreeMap, path::Path};
 
-/// Reads a file and resolves placeholders such as `${NACOS_APPLICATION_PORT:8848}`, which the file of Nacos's container
-/// image consists of.
+/// Reads a file and resolves placeholders such as `${NACOS_APPLICATION_PORT:8848}`. The file in the Nacos container image
+/// uses such placeholders.
 pub(super) fn read(
     path: &Path,
     variables: &BTreeMap<String, String>,

@@ -72,7 +72,7 @@ fn disabled_login_of_nacos_applies_only_to_sdks() {
     assert_eq!(settings.auth, Auth::Warn);
 }
 
-/// Each boolean means the same as in Spring, and no other text opens a server.
+/// Booleans are parsed as in Spring. An unrecognized value never turns authentication off.
 #[test]
 fn booleans_of_nacos_are_read_as_by_spring() {
     let auth = |value| resolve(&[("NACOS_AUTH_ENABLE", value)]).map(|(settings, _)| settings.auth);

@@ -34,7 +34,7 @@ impl Loader {
         if self.reader.is_complete() { &self.pending } else { &[] }
     }
 
-    /// Checks that the file is complete, when no more bytes will arrive.
+    /// Checks that the file is complete. Call it when no more bytes will arrive.
     ///
     /// # Errors
     /// If the file is incomplete.

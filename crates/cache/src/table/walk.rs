@@ -61,7 +61,7 @@ impl<V: Object> Table<V> {
             entries.sort_unstable();
             let mut last = None;
             for (at, number) in entries {
-                // Keys with the same position are passed together, because the next call could not begin between them.
+                // Keys with the same hash position are passed in the same call, because a cursor cannot point between them.
                 if count == 0 && last != Some(at) {
                     return Some(at);
                 }

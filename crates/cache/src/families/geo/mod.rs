@@ -1,6 +1,6 @@
 //! Geospatial indexes: sorted sets whose scores are geohashes of 52 bits.
 //!
-//! Scores, distances and replies are those of Redis 7.0, so both can use the same keys.
+//! Scores, distances and replies are the same as in Redis 7.0, so Trine and Redis can read each other's geospatial indexes.
 
 mod area;
 mod members;

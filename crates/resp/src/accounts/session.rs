@@ -97,7 +97,7 @@ impl AccountSession {
         self.outputs.push_back(match step {
             Step::Send(request) => {
                 self.last_request += 1;
-                AccountOutput::Request { id: RequestId(self.last_request), request: request.into() }
+                AccountOutput::Request { id: RequestId(self.last_request), request }
             }
             Step::Finish(reply) => AccountOutput::Reply(client, reply),
         });
@@ -106,7 +106,7 @@ impl AccountSession {
 
 fn login_step(verdict: PasswordVerdict) -> Step {
     Step::Finish(match verdict {
-        PasswordVerdict::Ask(request) => return Step::Send(request),
+        PasswordVerdict::Ask(request) => return Step::send(request),
         PasswordVerdict::Right(user) => AccountReply::Right(user),
         PasswordVerdict::Wrong => AccountReply::Wrong,
         PasswordVerdict::TooManyFailures { retry_after } => AccountReply::Failed(format!(

@@ -16,8 +16,14 @@ const CONFLICTS_MAX: usize = 16;
 #[derive(Debug)]
 pub(super) enum Step {
     /// Send this request, and continue with its reply.
-    Send(Request),
+    Send(Box<Request>),
     Finish(AccountReply),
+}
+
+impl Step {
+    pub fn send(request: Request) -> Self {
+        Self::Send(Box::new(request))
+    }
 }
 
 /// Arguments of `ACL SETUSER`.
@@ -54,7 +60,7 @@ impl UserChange {
             changed: 0,
             conflicts: 0,
         };
-        (change, Step::Send(Request::Fresh(Consistency::Linearizable)))
+        (change, Step::send(Request::Fresh(Consistency::Linearizable)))
     }
 
     /// Continues with the reply to the last request.
@@ -130,10 +136,10 @@ impl UserChange {
         if let (Some(user), Some(password)) = (&mut after, password)
             && let Some(request) = self.add_password(user, password)
         {
-            return Ok(Step::Send(request.into()));
+            return Ok(Step::send(request.into()));
         }
         let change = Change::ReplaceCacheUser { name, before, after };
-        Ok(Step::Send(Request::Access(access::Request::Change(change))))
+        Ok(Step::send(Request::Access(access::Request::Change(change))))
     }
 
     /// Gives the password to `user`, or returns the request that is needed first. If the user already has a different password,
@@ -174,6 +180,6 @@ impl UserUpdate {
 
 fn read_user(view: &access::View, name: &str) -> Result<Option<CacheUser>, String> {
     view.cache_user(name).map_err(|role| {
-        format!("ACL commands cannot change the user {name}, because they do not manage the role {role}: use `trine user` and `trine role`")
+        format!("ACL commands cannot change the user {name}, because the role {role} has permissions or users that they do not manage: use `trine user` and `trine role`")
     })
 }

@@ -178,6 +178,10 @@ def in_step(primary, replica):
     """Whether a replica has received all that its primary has written."""
     if replica.role() != "slave" or replica.call("ROLE")[3] != b"connected":
         return False
+    # WAIT only shows that the replica is online. In Redis, it ignores the writes of other connections, so the offsets are compared.
+    written = primary.call("ROLE")[1]
+    if replica.call("ROLE")[4] < written:
+        return False
     return primary.client.dbsize() == replica.client.dbsize() and primary.call("WAIT", 1, 100) >= 1
 
 

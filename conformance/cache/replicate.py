@@ -74,6 +74,8 @@ def compare(primary, replica):
     wait_until("expiry", lambda: not list(primary.scan_iter("short*")))
     for key in primary.scan_iter("counter*"):
         primary.persist(key)
+    # In Redis, WAIT covers only the writes of its own connection.
+    primary.incr("comparisons")
     if primary.execute_command("WAIT", 1, PATIENCE * 1000) != 1:
         return 0, ["the replica does not confirm"]
     expected, found = all_content(primary), all_content(replica)

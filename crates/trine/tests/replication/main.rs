@@ -60,12 +60,30 @@ fn wait_until(what: &str, is_done: impl Fn() -> bool) {
 
 /// Sends a command on a new connection, and returns the first line of the reply.
 fn ask(address: SocketAddr, command: &str) -> String {
-    let mut stream = TcpStream::connect(address).expect("it listens");
+    ask_on(&connect(address), command)
+}
+
+fn connect(address: SocketAddr) -> TcpStream {
+    let stream = TcpStream::connect(address).expect("it listens");
     stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
+    stream
+}
+
+/// Sends a command, and returns the first line of the reply. Further lines are discarded.
+fn ask_on(mut stream: &TcpStream, command: &str) -> String {
     write!(stream, "{command}\r\n").expect("it reads");
     let mut line = String::new();
     BufReader::new(stream).read_line(&mut line).expect("it answers");
     line.trim_end().to_owned()
+}
+
+/// Waits until the replica has applied all earlier writes of all clients.
+///
+/// In Redis, `WAIT` covers only the writes of its own connection, and returns at once on a new one. So a write precedes it.
+fn wait_for_replica(primary: SocketAddr) {
+    let stream = connect(primary);
+    assert_eq!(ask_on(&stream, "set key1 1"), "+OK");
+    assert_eq!(ask_on(&stream, &format!("wait 1 {}", PATIENCE.as_millis())), ":1");
 }
 
 /// Lets a server follow another one while clients increment counters, and checks that no increment is lost or doubled.
@@ -92,7 +110,7 @@ fn follow_during_writes(primary: SocketAddr, replica: SocketAddr) {
         stops.store(true, Ordering::Relaxed);
         writers.into_iter().map(|writer| writer.join().expect("no panic")).collect()
     });
-    assert_eq!(ask(primary, &format!("wait 1 {}", PATIENCE.as_millis())), ":1");
+    wait_for_replica(primary);
     assert!(ask(replica, "incr counter0").starts_with("-READONLY"));
     assert_eq!(ask(replica, "replicaof no one"), "+OK");
     assert_eq!(ask(replica, "dbsize"), format!(":{}", KEYS + WRITERS));

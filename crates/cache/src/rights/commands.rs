@@ -27,7 +27,7 @@ impl CommandSet {
             None => command::all().iter().any(|command| command.name == target),
         };
         if !is_known {
-            return Err(RuleError::UnknownCommand);
+            return Err(unknown_target(target));
         }
         for command in command::all().iter().filter(|command| is_target(command, target)) {
             self.members[command.number] = is_allowed;
@@ -57,5 +57,15 @@ fn is_target(command: &Command, target: &str) -> bool {
     match target.strip_prefix('@') {
         Some(category) => category == "all" || command.categories.contains(&category),
         None => command.name == target || command.name.split('|').next() == Some(target),
+    }
+}
+
+/// Returns the error for a target that is neither a category nor a command.
+fn unknown_target(target: &str) -> RuleError {
+    let name = target.split('|').next().unwrap_or(target);
+    // A command with subcommands matches several entries.
+    match command::all().iter().filter(|command| is_target(command, name)).count() {
+        1 if !name.starts_with('@') => RuleError::FirstArgument,
+        _ => RuleError::UnknownCommand,
     }
 }

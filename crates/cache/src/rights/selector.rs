@@ -9,7 +9,7 @@ use std::{fmt, sync::LazyLock};
 const ORDINARY_COMMANDS: &str = "+@all -@admin -@dangerous -randomkey -script|flush -function|flush -function|restore \
                                  +info +role +psync +replconf +sync +sort +sort_ro";
 
-/// Reason why a rule is invalid. The texts are those of Redis.
+/// Reason why a rule is invalid. The texts are those of Redis, if Redis refuses the rule too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RuleError {
     /// The rule has no known form.
@@ -18,6 +18,9 @@ pub enum RuleError {
     /// The rule names a command or a category that does not exist.
     #[error("Unknown command or category name in ACL")]
     UnknownCommand,
+    /// The rule restricts the first argument of a command, as `+select|0` does. Redis 7.0 has deprecated such rules.
+    #[error("Rules for the first argument of a command are not supported: name only the command")]
+    FirstArgument,
 }
 
 /// Glob patterns, each with the access that it allows.

@@ -60,9 +60,10 @@ fn invalid_rule_is_refused() {
     for rule in ["", "get", "%~a", "%X~a", "%R", "~a b", "~a\n", "é"] {
         assert_eq!(Selector::default().apply(rule), Err(RuleError::Syntax), "{rule}");
     }
-    for rule in ["+", "+nonsense", "-@nonsense", "+select|0", "+config|"] {
+    for rule in ["+", "+nonsense", "-@nonsense", "+nonsense|0", "+config|", "+config|0"] {
         assert_eq!(Selector::default().apply(rule), Err(RuleError::UnknownCommand), "{rule}");
     }
+    assert_eq!(Selector::default().apply("+select|0"), Err(RuleError::FirstArgument));
 }
 
 #[test]

@@ -106,6 +106,7 @@ impl Cluster {
         self.answer_transfers();
         self.continue_leaving();
         self.reconcile_members();
+        self.reconcile_cache();
     }
 
     /// Whether this node is joining and has no vote yet.

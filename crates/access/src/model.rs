@@ -125,7 +125,7 @@ pub struct Namespace {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Permission {
     /// `<namespace>:<group>:<config|naming|*>/<name>`, in which `*` matches any text, e.g. `public:*:*`. For locks
-    /// `lock/<key>` or `grpc/lock`.
+    /// `lock/<key>` or `grpc/lock`. For the cache `cache/<key>` or `cache-acl/<rules>`.
     pub resource: Arc<str>,
     /// `r`, `w` or `rw`.
     pub action: Arc<str>,

@@ -227,8 +227,8 @@ impl FileReader {
         }
     }
 
-    /// Whether Redis has appended commands after the invalid block. It removes an incomplete command at the end, and its own
-    /// commands begin with `SELECT`. Skips whole commands.
+    /// Whether Redis has appended commands after the invalid block. Redis cuts off an incomplete command and then
+    /// appends `SELECT`. So this function consumes whole commands until it finds `SELECT`.
     fn is_continued_by_redis(&mut self) -> Result<bool, Error> {
         if let Some(line) = self.line()?.filter(|line| line.starts_with(b"#")) {
             self.consume(line.len());

@@ -154,7 +154,7 @@ impl Recovery {
 /// Refuses files with keys if there is no manifest, for example because it was not copied with them. Otherwise, the new
 /// manifest would cause their removal. An interrupted import leaves a base, which is accepted.
 fn check_unlisted(directory: &dyn Directory, has_import: bool) -> Result<(), Error> {
-    /// A log without commands is shorter.
+    /// A log that contains only its first line is shorter than this.
     const EMPTY_BYTES: u64 = 64;
     for name in directory.names("appendonlydir").map_err(Error::io("appendonlydir"))? {
         let is_copy = has_import && name == Entry::base(1).name;

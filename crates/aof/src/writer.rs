@@ -157,7 +157,8 @@ impl LogWriter {
         self.base_length
     }
 
-    /// Whether a new base should replace the logs, because they are larger than the present base, or too many.
+    /// Whether a new base should replace the logs, because they are too many, or have reached both 64 MiB and the size
+    /// of the present base.
     #[must_use]
     pub fn needs_base(&self) -> bool {
         self.length() >= REWRITE_BYTES_MIN.max(self.base_length)

@@ -70,7 +70,7 @@ limits! {
     UdpSubscribers = "udp_subscribers",
     /// Bytes of one config, or number and size of configs that are published together.
     ConfigContent = "config_content",
-    /// Bytes of all configs, or gray versions of one config.
+    /// Bytes of all configs, gray versions of one config, or running rollouts.
     ConfigQuota = "config_quota",
     /// Characters of a config's description or other attribute.
     ConfigDetails = "config_details",

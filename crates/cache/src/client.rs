@@ -10,7 +10,7 @@ pub struct ClientId(pub u64);
 /// The way a command uses a key: reading, writing, or both.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Use {
-    /// Whether the command returns the key's value, or its reply depends on that value.
+    /// Whether the command returns, copies or compares the key's data (flag `access` in Redis). False for `STRLEN` or `TYPE`.
     pub reads: bool,
     /// Whether the command can change the key or its value.
     pub writes: bool,
@@ -45,7 +45,7 @@ pub struct Caller {
     pub is_script: bool,
     /// Whether the command runs even if the memory is full. True in scripts that must not stop halfway.
     pub ignores_memory_limit: bool,
-    /// Whether `CLIENT NO-TOUCH` is on: commands then do not update the LRU time or LFU counter of a key.
+    /// Whether commands leave the LRU time or LFU counter of a key unchanged. True with `CLIENT NO-TOUCH`, and for a log reader.
     pub keeps_access: bool,
 }
 

@@ -19,7 +19,8 @@ const VICTIMS_MAX: usize = 16 * 1024;
 /// Maximum number of keys that one turn evicts after the memory limit was lowered.
 const VICTIMS_PER_TURN: usize = 128;
 
-/// Eviction examines random segments until it has seen this many keys. It stops earlier after `COMPARED_SEGMENTS` segments.
+/// Eviction examines random segments until it has seen this many keys, or `COMPARED_SEGMENTS` segments.
+/// The random policies examine only one segment.
 const COMPARED_KEYS: usize = 16;
 const COMPARED_SEGMENTS: usize = 16;
 
@@ -193,7 +194,7 @@ impl Store {
         if is_full(self) { Err(CommandError::OutOfMemory) } else { Ok(()) }
     }
 
-    /// Evicts some keys in the background after the limit was lowered, so that write commands have fewer keys to evict.
+    /// Evicts some keys in each turn after the limit was lowered, so that write commands have fewer keys to evict.
     pub(crate) fn shrink(&mut self) {
         for _ in 0..VICTIMS_PER_TURN {
             self.is_shrinking = self.is_shrinking

@@ -131,7 +131,7 @@ impl Keyspace {
     }
 
     /// Stores a value. Returns `None` if the key is new. Otherwise, the inner option contains the former value, unless that
-    /// value was a short string.
+    /// value was stored inline (a short string under a short key).
     pub fn set(
         &mut self,
         at: KeyLocation,
@@ -177,7 +177,7 @@ impl Keyspace {
     }
 
     /// Removes a key. Returns `None` if the key does not exist. Otherwise, the inner option contains the value, unless it was
-    /// a short string.
+    /// stored inline (a short string under a short key).
     pub fn remove(&mut self, at: KeyLocation, key: &[u8]) -> Option<Option<Value>> {
         self.update(at.slot, |table, _| table.remove(at.at, key))
     }

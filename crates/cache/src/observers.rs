@@ -109,7 +109,7 @@ pub(crate) struct Observers {
 }
 
 impl Observers {
-    /// True if no client observes changes. In that case, a write does not need to report its changes.
+    /// Whether `WATCH`, keyspace events and client-side caching are all unused. Checked for every write.
     pub fn is_idle(&self) -> bool {
         self.watched.is_empty() && self.events.classes == 0 && !self.records_changes
     }

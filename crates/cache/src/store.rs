@@ -104,8 +104,8 @@ impl Store {
         if !self.waiting.is_empty() {
             self.waiting.end_overdue(now.instant);
         }
-        // While loading its own files, the store frees all removed values at once. A replica frees them gradually, because a
-        // full synchronisation removes all its old keys.
+        // While loading its own files, the store frees all removed values at once. A replica frees them gradually even while it
+        // loads: a full synchronisation removes all its old keys, and freeing them at once would stall the store.
         let frees_all = self.is_loading && !self.is_replica;
         self.trash.free(if frees_all { usize::MAX } else { FREED_PARTS });
         if !self.is_loading {

@@ -129,7 +129,7 @@ impl Message {
         Ok(Self { generation, address, body: body.decode()?, sent_ms })
     }
 
-    /// Lane for this message. Long gossip messages use the bulk lane.
+    /// Lane for this message. The messages of a gossip exchange may be long, so they use the bulk lane.
     #[must_use]
     pub fn lane(&self) -> Lane {
         match &self.body {

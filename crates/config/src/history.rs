@@ -13,7 +13,7 @@ pub const HISTORY_ROWS_MAX: usize = 100;
 pub const HISTORY_AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Maximum size of all history rows on disk (8 GiB). Above it, the oldest rows are dropped.
 pub const HISTORY_BYTES_MAX: u64 = 8 << 30;
-/// Maximum number of rows that one command drops because of age or total size.
+/// Maximum number of rows that are dropped because of age or total size when one row is added.
 pub const HISTORY_PRUNED_MAX: usize = 64;
 /// Maximum size of a `Reply::History` (64 MiB). A larger reply is shortened, but has at least one row.
 pub const HISTORY_REPLY_BYTES_MAX: u64 = 64 << 20;

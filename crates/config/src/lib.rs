@@ -70,7 +70,7 @@
 //! * `entry.revision ≤` the last applied index, and the revisions of a key increase.
 //! * Per key, `history rows ≤ HISTORY_ROWS_MAX`. Rows are also dropped, oldest first, if they are older than
 //!   `HISTORY_AGE_MAX` or if all rows together exceed `HISTORY_BYTES_MAX`. The age is measured against the time in the
-//!   command. One command drops at most `HISTORY_PRUNED_MAX` rows for age or size. This limits the cost of a command, and
+//!   command. Each new row drops at most `HISTORY_PRUNED_MAX` rows for age or size. This limits the cost of a command, and
 //!   the damage that a node with a wrong clock can do.
 //! * Unless a restore is in progress, `published_grays = grays`, and every listener has been notified of the md5 of the
 //!   version that its client sees.

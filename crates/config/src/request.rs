@@ -213,14 +213,15 @@ pub enum Command {
 pub enum Outcome {
     /// The command succeeded. Contains the revision of the change, which is the log index of the command.
     Published(Revision),
-    /// The config does not exist any more.
+    /// The config, gray version or running rollout does not exist any more. Also the outcome of a rollout command that had
+    /// no effect.
     Removed {
-        /// Whether the config existed before.
+        /// Whether the command removed something.
         existed: bool,
     },
     /// Nothing changed, because the current md5 differs from the required one.
     CasConflict {
-        /// Current md5. Empty if the config does not exist.
+        /// Current md5. Never empty, because the CAS condition is ignored if the config does not exist.
         current_md5: Arc<str>,
     },
     /// Nothing changed, because the CAS conditions of these changes in a `PublishMany` were not met.

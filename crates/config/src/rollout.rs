@@ -18,10 +18,10 @@
 //!
 //! * All state is in the Raft log. A new leader restarts the timer of the current step, so a step may last longer than
 //!   requested, but never shorter.
-//! * Applying a command twice changes nothing, because each command names its target: `Continue` names a step, and
+//! * A repeated command of the leader changes nothing, because it names its target: `Continue` names a step, and
 //!   `Unhealthy` names instances.
 //! * If a command is lost, the leader proposes it again after the next `Observed`.
-//! * Until the leader has received the registry from its peers, it proposes nothing, and the rollout waits.
+//! * A rollout with a guard waits while the leader's registry may lack changes from its peers.
 //!
 //! # Guard
 //!
@@ -206,7 +206,7 @@ pub enum RolloutRefusal {
 /// Instances of a guarded service, as the leader knows them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GuardedInstances {
-    /// The node has not yet received the registry from its peers.
+    /// The registry of this node may lack changes from its peers, for example after a start or a partition.
     Unknown,
     /// The instance list still has the version that was given in `Effect::Observe`, or the rollout has no guard.
     Unchanged,

@@ -1,4 +1,4 @@
-//! Encoding of entries, gray versions and history as rows of the state tables.
+//! Encoding of entries, gray versions, rollouts and history as rows of the state tables.
 
 use crate::{ConfigKey, Entry, Gray, GrayName, HistoryRow, Rollout};
 use base::{Revision, Row, push_part};

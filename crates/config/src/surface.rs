@@ -24,7 +24,8 @@ pub enum Input {
     /// Some rows of the state tables. The rows may arrive in any order. Used when the node starts, and while a snapshot is
     /// installed.
     Restore(Vec<Row>),
-    /// Clear the state. The rows of a snapshot follow as `Restore`. Readers keep the old views until `Restored`.
+    /// Clear the state. The rows of a snapshot follow as `Restore`. Each restored entry is published at once. Readers keep
+    /// all other old views until `Restored`.
     Reset,
     /// The restore is complete. The plane removes the views of old entries that the new state lacks, and notifies their
     /// listeners. The first `apply` after a restore implies this input.

@@ -22,13 +22,12 @@
 //!
 //! The driver starts outputs in order, without waiting for one to finish before it starts the next. All disk work of a
 //! node ([`Output::Persist`], applied rows, [`Output::Checkpoint`], [`Output::Restore`]) goes through *one* queue in
-//! this order.
+//! this order. Only log writes may overtake applied rows.
 //!
 //! * [`Output::Persist`]: execute the whole write in one durable transaction, then step [`Input::Persisted`] with its
 //!   id. Only one write is in progress at a time, and later changes are merged into the next one (group commit). If
 //!   `install` is set, first replace the tables and the log by the staged snapshot. If the disk is full, acknowledge
-//!   nothing, drop this `Consensus`, reopen the disk and call [`Consensus::recover`]. The outcome of unanswered
-//!   proposals is then unknown. If the fsync fails, stop the node.
+//!   nothing, and repeat the write when there is space. If the fsync fails, stop the node.
 //! * [`Output::Send`]: encode the message and pass it to the peer's connection, or drop it. After a broken connection
 //!   or a full queue, step [`Input::Unreachable`].
 //! * [`Output::Apply`]: apply the entry to its plane, and write the changed rows to the tables together with this

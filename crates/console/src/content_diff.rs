@@ -90,8 +90,8 @@ impl Changes {
     }
 }
 
-/// Reads the values of a content by key. Returns `None` if the content type has no keys, or if the content is invalid
-/// or has too many or too deep keys.
+/// Reads the values of a content by key. Returns `None` if the content type has no keys, or if the content is invalid,
+/// is too large, or has too many or too deep keys.
 fn read(content_type: &str, text: &str, budget: &mut Budget) -> Option<Keys> {
     if text.len() > KEYED_BYTES_MAX {
         return None;

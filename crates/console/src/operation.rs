@@ -29,7 +29,7 @@ pub(crate) struct HttpRequest {
     pub(crate) body: Bytes,
     /// Path and query.
     pub(crate) uri: http::Uri,
-    /// Whether the client wants the state of this node only, because it has sent `node=`.
+    /// Whether only this node answers: the client has sent `node=`, or another node has forwarded the read.
     pub(crate) node_only: bool,
 }
 
@@ -68,7 +68,7 @@ impl HttpRequest {
 
 #[derive(Clone, Debug)]
 pub(crate) enum Right {
-    /// Every client has this right, even without a login.
+    /// Needs no permission. The `TokenRule` of the route may still require a login.
     Everyone,
     /// One action on one resource.
     To(Action, Resource),
@@ -80,7 +80,7 @@ pub(crate) enum Right {
 #[derive(Debug)]
 pub(crate) struct Plan {
     pub(crate) right: Right,
-    /// Required consistency of the views, or `None` if the operation reads none.
+    /// Required consistency of the views. With `None`, the operation runs at once, and may read stale views.
     pub(crate) consistency: Option<Consistency>,
     /// Operation to run when the views are fresh enough.
     pub(crate) operation: Box<dyn Operation>,

@@ -117,7 +117,7 @@ impl Params {
         ))
     }
 
-    /// Takes a time in Unix milliseconds, if it was sent.
+    /// Takes an RFC 3339 time, if it was sent. Returns Unix milliseconds.
     pub(crate) fn time(&mut self, name: &'static str) -> Result<Option<u64>, Problem> {
         let Some(text) = self.take(name) else { return Ok(None) };
         parse_rfc3339(&text).map(Some).ok_or_else(|| {

@@ -92,7 +92,7 @@ pub(crate) struct Call {
     pub(crate) principal: Principal,
     pub(crate) right: Right,
     pub(crate) freshness: Option<Freshness>,
-    /// Required consistency of the views, or `None` if the operation reads none.
+    /// Required consistency of the views. With `None`, the operation runs at once, and may read stale views.
     consistency: Option<Consistency>,
     /// Log index that the client has seen so far.
     seen: LogIndex,

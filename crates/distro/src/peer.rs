@@ -46,8 +46,8 @@ pub(crate) struct Peer<K> {
     /// Time at which the peer's digest last matched the local one, including records of this node's
     /// earlier generations.
     pub(crate) agreed_at: Option<Instant>,
-    /// Time of the peer's latest digest, if it matched for all owners except this node; else
-    /// `None`.
+    /// Time of the peer's latest digest, if it matched; else `None`. Only the records of the peer and of unreachable
+    /// owners are compared.
     pub(crate) others_agreed_at: Option<Instant>,
     /// Recovery of this node's earlier generations from the peer.
     pub(crate) recovery: Recovery,
@@ -97,8 +97,8 @@ impl<K: Key> Peer<K> {
 }
 
 impl<K: Key, V: Clone> Distro<K, V> {
-    /// Time at which the digests of this peer and this node last matched. `None` if they never did
-    /// on the current link, or without a link.
+    /// Time at which the digests of this peer and this node last matched. `None` without a link, and until the first
+    /// match on the current link or after a `Repair`.
     #[must_use]
     pub fn agreed_at(&self, peer: NodeId) -> Option<Instant> {
         self.peers.get(&peer)?.agreed_at

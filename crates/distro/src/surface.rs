@@ -63,7 +63,8 @@ pub enum Input<K, V> {
         /// Last activity of the client, as reported by the former owner.
         last_seen: Instant,
     },
-    /// Sends a record to all peers, even if another node owns it. Peers receive it before the effects of later inputs.
+    /// Sends a record to all peers, even if another node owns it. Peers receive it before the effects of later inputs,
+    /// unless `DELTAS_IN_FLIGHT_MAX` deltas are in flight: waiting records are sent in key order.
     Broadcast {
         /// Key of the record.
         key: K,

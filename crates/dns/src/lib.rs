@@ -7,8 +7,8 @@
 //! | `SERVICE.nacos` | a service of the default group |
 //! | `SERVICE.GROUP.nacos` | a service of another group |
 //! | `_nacos-ip-10-0-0-1.nacos` | this address, as the target of an SRV record |
-//!
-//! Further labels in front, such as `_http._tcp`, are ignored. Letter case is ignored unless several services would match.
+//! Further labels in front of `SERVICE.GROUP` are ignored. In front of `SERVICE` alone, they are ignored only if the last
+//! of them starts with `_`, as in `_http._tcp`. Letter case is ignored unless several services would match.
 //! A, AAAA and SRV records list the instances that take traffic, in random order.
 //!
 //! # Differences from Nacos 3.3

@@ -266,7 +266,7 @@ fn contradiction(
 /// Whether `bytes` start with a data descriptor of these values (APPNOTE 4.3.9).
 ///
 /// The signature is optional, and the sizes have 4 or 8 bytes. `rawzip` infers their width from the directory, but
-/// Python writes 8 bytes without a sign there, so both widths are accepted.
+/// Python can write 8 bytes although the directory does not indicate zip64. So both widths are accepted.
 fn starts_with_descriptor(bytes: &[u8], [crc, packed, size]: [u64; 3]) -> bool {
     let matches = |fields: &[u8], width: usize| {
         let number = |range: Range<usize>| {

@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// A request to the stores of this node. All of them receive it, except for `Keys`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheRequest {
-    /// Numbers of the store.
+    /// Statistics of the store.
     Status,
     /// Some keys that match a pattern.
     Keys {
@@ -102,7 +102,7 @@ impl CacheDisk {
     }
 }
 
-/// Numbers of a store. Counters begin with its start.
+/// Statistics of a store. Counters begin at its start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CacheStatus {
     /// Number of keys.
@@ -111,7 +111,7 @@ pub struct CacheStatus {
     pub memory_bytes: u64,
     /// Limit of this memory; 0 means none.
     pub memory_bytes_max: u64,
-    /// Keys that are removed at the limit, as a policy of Redis.
+    /// Eviction policy, by its name in Redis.
     pub eviction: &'static str,
     /// Whether the keys are on disk.
     pub disk: CacheDisk,

@@ -102,7 +102,7 @@ pub enum HostReply {
     NewId(Arc<str>),
     /// Reply to `Clients` and `FindClients`.
     Clients(Vec<ConnectedClient>),
-    /// Reply to `Load`: the minutes with events during the last day, oldest first.
+    /// Reply to `Load`: the load of each minute of the last day in which the node was running, oldest first.
     Load(Vec<LoadMinute>),
     /// Reply to `AnonymousClients`.
     AnonymousClients(Vec<AnonymousClient>),
@@ -110,7 +110,7 @@ pub enum HostReply {
     Reloaded(Result<Reloaded, Arc<str>>),
     /// Reply to `Move`: number of clients that will connect to other nodes.
     Moved(usize),
-    /// Reply to `Cache`: those of the stores that received the request, in order. Empty if the node has no such store.
+    /// Reply to `Cache`: one reply from each store that received the request, in order. Empty if no store received it.
     Cache(Vec<CacheReply>),
 }
 

@@ -136,7 +136,7 @@ pub struct ServerInfo {
 /// An address on which a server listens.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListenAddress {
-    /// Its key in the settings: `api`, `grpc`, `peer` or `metrics`.
+    /// Name of the listener: `api`, `grpc`, `peer`, `metrics`, `console`, `dns` or `redis`.
     pub name: &'static str,
     /// The bound address.
     pub address: SocketAddr,

@@ -54,17 +54,16 @@ pub struct Page<T> {
 
 /// Immutable views that a session reads on its own thread. They include everything that a reply has reported.
 /// Implemented by `host`.
-///
-/// Lists are read in pieces, so that a search never delays writers. The entries of one list can therefore be from
-/// different moments.
+/// `services` and `configs` read their lists in pieces, so that a search delays writers only briefly. The entries of one
+/// list can therefore be from different moments.
 pub trait Views {
     /// Whether the node serves clients.
     fn state(&self) -> NodeState;
     /// Whether the replicated state has been up to date at least once since the start. Until then, a config that is
     /// missing here may exist on other nodes, so a session must not answer that it does not exist.
     fn is_caught_up(&self) -> bool;
-    /// The conditions of readiness, for probes. They include more than [`Self::state`]. Takes no lock, because probes
-    /// matter most when a node is in trouble.
+    /// The conditions of readiness, for probes. They include more than [`Self::state`]. Does not take the node's lock,
+    /// because probes matter most when a node is in trouble.
     fn readiness(&self) -> Vec<ReadinessCheck>;
     /// Facts about the server.
     fn server(&self) -> ServerInfo;

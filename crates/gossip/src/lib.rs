@@ -64,8 +64,8 @@
 //! full list at once. A member that an exchange lists as `Down` is only suspected, because the sender may have been
 //! partitioned. An exchange that found changes is soon followed by another one.
 //!
-//! Messages of an exchange may be long. `Output::Send` marks those worth compressing. The transport
-//! compresses them, between `Message::encode` and encryption, with a flag of its own in the frame.
+//! Messages of an exchange may be long. `Output::Send` marks those worth compressing. The mark is only a hint: the
+//! transport of Trine ignores it and decides by the kind and length of a message.
 //!
 //! # Reconnecting
 //!
@@ -98,8 +98,8 @@
 //! self:       a node does not list itself; Left ⇔ it no longer participates
 //! ```
 //!
-//! [`Gossip::check`] verifies this list. Tests call it after every scenario and after every random
-//! message.
+//! [`Gossip::check`] verifies the parts that a single state shows: suspicions, probe order, queued updates and `self`.
+//! Tests call it after every scenario and after every random message.
 //!
 //! # Limits
 //!
@@ -397,8 +397,7 @@ impl Gossip {
         self.counters
     }
 
-    /// Verifies all invariants, in time proportional to the number of members. For tests and
-    /// simulators.
+    /// Verifies the invariants of the current state. For tests and simulators.
     ///
     /// # Panics
     /// If an invariant is broken.

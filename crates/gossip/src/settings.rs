@@ -28,8 +28,7 @@ pub struct Settings {
     pub node: NodeId,
     /// Generation of this node; greater than all earlier ones.
     pub generation: Generation,
-    /// Number of the cluster, a hash of a shared secret or name. Messages with another number are
-    /// rejected.
+    /// Number of the cluster, the same on all its nodes. Messages with another number are rejected.
     pub cluster: u32,
     /// Interval between two probes: SWIM's protocol period `T'`.
     pub probe_interval: Duration,

@@ -49,7 +49,7 @@ pub enum Output {
         /// Priority of the message.
         lane: Lane,
         /// Whether the message has at least [`crate::Settings::compress_bytes_min`] bytes and is
-        /// worth compressing. The transport compresses after `encode` and before encryption.
+        /// worth compressing. The host may ignore this.
         large: bool,
     },
     /// The membership view changed.

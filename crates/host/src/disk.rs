@@ -1,7 +1,7 @@
 //! Disk access of a node: jobs run in order, and many log writes share one fsync.
 //!
 //! A `DiskWorker` owns the disk. `server` runs it on its own thread, `sim` in virtual time. Jobs run in the order in
-//! which the node issued them, with the exceptions that `DiskJob` lists.
+//! which the node issued them, with the exceptions that `node::DiskJob` lists.
 
 use crate::{BackupJob, OpenedBackup};
 use base::{HybridTime, LogIndex, LogWrite, Row};

@@ -170,28 +170,28 @@ pub enum Kind {
     },
     /// The client with this owner name waits for the lock.
     Queued(Arc<str>),
-    /// This owner no longer waits: its timeout passed, or its connection was closed.
+    /// This owner no longer waits: its timeout passed, it withdrew the request, or its connection was closed.
     WaitEnded(Arc<str>),
     /// The lock was released by its owner or by an authorized user.
     Released {
         /// Fencing token of the lease.
         token: u64,
     },
-    /// The lease ended without a release: it expired, or its client no longer waited when the lock was granted.
+    /// The lease ended without a release: it expired, its connection closed, or its client no longer waited for the grant.
     LeaseEnded {
         /// Fencing token of the lease.
         token: u64,
     },
     /// A gray version of the config was published.
     GrayPublished {
-        /// Name of the gray version: `beta` or `tag_…`.
+        /// Name of the gray version: `beta`, `tag_…` or the name of a label rule.
         version: Arc<str>,
         /// Log index of the change.
         revision: u64,
     },
     /// A gray version of the config was removed.
     GrayRemoved {
-        /// Name of the gray version: `beta` or `tag_…`.
+        /// Name of the gray version: `beta`, `tag_…` or the name of a label rule.
         version: Arc<str>,
         /// Log index of the change.
         revision: u64,

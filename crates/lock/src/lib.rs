@@ -14,7 +14,7 @@
 //! ```text
 //!   edge ── Request ──► step ── Propose{Command} ────────► the Raft log ──► apply ── rows ──► state tables
 //!                        │                                                   │
-//!   leader's timers ─────┴── ProposeInternal{Command::End} ► the Raft log    ├── Publish / Retire: views
+//!   leader's timers ─────┴── ProposeInternal{Command::End} ► the Raft log    ├── Publish: views
 //!                                                                            └── Reply: to queued requests
 //! ```
 //!
@@ -26,8 +26,8 @@
 //! * A new leader, or a single node after a restart, has no timers. It restarts the full ttl of
 //!   every lease. So a lease may last longer than its ttl, but never shorter. The same holds for
 //!   the waiting times of queued requests.
-//! * A lost `End` is proposed again. For a lost `Acquire`, `Renew` or `Release`, the node answers
-//!   "lost" or "outcome unknown". Clients can safely repeat all three. If the current owner
+//! * A lost `End` of a timer is proposed again. For a lost `Acquire`, `Renew` or `Release`, the node answers
+//!   "no leader" or "outcome unknown". Clients can safely repeat all three. If the current owner
 //!   acquires the lock again, this renews its lease and returns the same token.
 //!
 //! # The queue

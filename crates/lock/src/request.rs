@@ -28,8 +28,7 @@ pub enum Request {
     },
     Release {
         key: Arc<str>,
-        /// Fencing token of the lease. `None` releases the current lease, whatever its token is. Operators and clients
-        /// without tokens use this.
+        /// Fencing token of the lease. `None` releases the current lease, whatever its token is. Operators use this.
         token: Option<Token>,
     },
     /// Acquires a lock if it is free, or renews the owner's lease, and adds a hold.
@@ -85,8 +84,8 @@ pub enum Command {
         /// Wall clock of the proposer in milliseconds.
         at_ms: u64,
     },
-    /// Ends expired leases, and removes expired or abandoned waiters. Leases that were renewed in the meantime
-    /// continue.
+    /// Ends leases and removes waiters, because they have expired or their clients are gone. Leases that were renewed in
+    /// the meantime continue.
     End {
         /// Leases to end. The next waiters are granted their locks.
         leases: Vec<LeaseEnd>,

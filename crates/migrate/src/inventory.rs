@@ -110,7 +110,7 @@ pub struct RolePermission {
 pub struct Gap {
     /// The data, for example `users`.
     pub data: String,
-    /// Answer of the source.
+    /// Reason why the data is not copied.
     pub reason: String,
     /// Whether the gap is expected, so that it does not fail the migration. If false, another run or another user may
     /// be able to read the data.
@@ -147,8 +147,8 @@ impl std::fmt::Debug for User {
 }
 
 impl Service {
-    /// Whether an operator has created or edited the service, or it has persistent instances. Everything else comes
-    /// from running applications, which register again at the target.
+    /// Whether the service has a protect threshold, metadata, health checks or persistent instances. Other services are not
+    /// copied, because running applications register them again at the target.
     #[must_use]
     pub fn is_durable(&self) -> bool {
         self.protect_threshold != 0.0

@@ -8,7 +8,8 @@ use edge::NameRule;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Maximum total length of the metadata keys and values of one instance. It cannot be configured.
+/// Upper bound for the total length of the metadata keys and values of one instance. The registry also enforces the configured
+/// limit, which is 1024 by default.
 pub(crate) const METADATA_CHARS_MAX: usize = naming::METADATA_CHARS_MAX;
 
 fn check_param(name: &str, value: &str, rule: &NameRule) -> Result<(), ApiError> {

@@ -161,7 +161,7 @@ impl ApiError {
     }
 
     /// Error for a missing parameter, with the text that Nacos's config center uses over HTTP. The status is 500, as in
-    /// official Nacos 2.5.1, because clients depend on this status.
+    /// official Nacos 2.5.1, because clients depend on this status. In the envelope of v2 and v3, the status is 400.
     pub(crate) fn missing(name: &str) -> Self {
         Self::missing_of(name, "String")
     }

@@ -50,9 +50,10 @@
 //!
 //! * ∀ call: answers(call) ≤ 1; = 1 unless the client dropped the call or the connection closed.
 //! * ∀ subscription: pushes in flight ≤ 1 ∧ views held ≤ 2 (in flight, newest unsent).
-//! * ∀ gRPC answer: success ⇔ resultCode = 200 ⇔ errorCode = 0; no field is null.
+//! * ∀ gRPC answer: success ⇔ resultCode = 200 ⇔ errorCode = 0; no field is null. One exception: a refused lock request has
+//!   resultCode 500 and errorCode 0.
 //! * ∀ fuzzy watch: added = existing − held by the client; removed = held − existing; unconfirmed messages ≤ 20,
-//!   names ≤ 500.
+//!   existing names ≤ 500, plus names that the client already holds.
 //! * ∀ long poll: its listener in the config plane is removed when the call ends, for whatever reason.
 //! * state = Starting ⇒ no answer says "not found".
 //!

@@ -9,7 +9,7 @@ pub const LISTENED_KEYS_MAX: usize = 10_000;
 /// Default limit for the hold time of a long poll.
 pub const POLL_HOLD_MAX: Duration = Duration::from_secs(120);
 
-/// Limits of a session. The defaults are those of Nacos.
+/// Limits of a session. Where Nacos has the same limit, its value is the default.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// Maximum number of unanswered requests. Further requests fail immediately as "overloaded".

@@ -190,8 +190,8 @@ pub(crate) fn add_freshness(response: &mut http::Response<Bytes>, freshness: &Fr
     add_log_index(response, freshness);
 }
 
-/// Adds this node's id and its applied log index to the headers. If a client sends the index with a later read, that read
-/// returns data that is at least as new as the index.
+/// Adds this node's id and its applied log index to the headers. If a client sends the index with a later read at the level
+/// `session`, that read returns data that is at least as new as the index.
 pub(crate) fn add_log_index(response: &mut http::Response<Bytes>, freshness: &Freshness) {
     add_header(response, INDEX_HEADER, &freshness.applied.to_string());
     add_header(response, "x-trine-served-by", &freshness.served_by.to_string());

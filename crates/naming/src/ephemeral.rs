@@ -205,7 +205,7 @@ impl Ephemeral {
         self.watch_beats(context, key);
     }
 
-    /// Removes a registration of a client of this node.
+    /// Deletes a registration, which another node may own, and adds the event `kind` to the journal.
     fn remove(&mut self, context: &mut Context, key: RegistrationKey, kind: Kind) {
         self.closed.forget_ended_at(&key.service, &key.address);
         context.instance_event(kind, &key.service, &key.address);

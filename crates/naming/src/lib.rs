@@ -109,7 +109,8 @@
 //!
 //! * Refused: more than `INSTANCES_PER_CONNECTION_MAX` instances or `SUBSCRIPTIONS_PER_CONNECTION_MAX` subscriptions of
 //!   a connection, and watches over `base::PATTERNS_PER_CONNECTION_MAX` or `base::PATTERNS_MAX`.
-//! * Refused by `apply`: more than `PERSISTENT_INSTANCES_MAX`, `SERVICES_WITH_METADATA_MAX` or `OVERRIDES_MAX`.
+//! * Refused by `apply`: more than `PERSISTENT_INSTANCES_MAX`, `SERVICES_WITH_METADATA_MAX`, `OVERRIDES_MAX` or
+//!   `CLUSTERS_WITH_SETTINGS_MAX`.
 //! * Executed by this node instead of forwarded: requests while `FORWARDS_PENDING_MAX` others wait for a reply.
 //! * Delayed: health checks over `Settings::checks_at_once_max`.
 //! * Truncated: a warm-start snapshot over `WARM_START_BYTES_MAX`.
@@ -120,7 +121,7 @@
 //! # What is left out
 //!
 //! Selectors are stored but select nothing. The number of ephemeral instances and services per node is not limited. The
-//! end of a restore is processed in a single step.
+//! switch to the state of a Raft snapshot (`Input::Restored`) is not split into pieces.
 #![forbid(unsafe_code)]
 
 mod clients;

@@ -10,7 +10,7 @@ pub enum Refusal {
     /// The connection is closed or was never opened. The client must connect again.
     #[error("the connection is closed: connect again")]
     UnknownClient,
-    /// A batch of a gRPC client contained a persistent instance.
+    /// A request that registers ephemeral instances contained a persistent one.
     #[error("the instances of a client must be ephemeral")]
     NotEphemeral,
     /// An ephemeral instance was registered in a service of persistent instances.

@@ -108,9 +108,9 @@ pub struct Counts {
     pub subscriptions: usize,
     /// Clients of all kinds.
     pub clients: usize,
-    /// Connected gRPC clients.
+    /// Open connections of this node, including subscribers by UDP.
     pub connection_clients: usize,
-    /// Clients that use HTTP.
+    /// HTTP clients with registrations, whichever node owns them.
     pub address_clients: usize,
     /// Clients with persistent instances. All nodes own them, as in Nacos.
     pub persistent_clients: usize,

@@ -141,7 +141,7 @@ pub enum Request {
         /// Service of the cluster names.
         service: ServiceKey,
     },
-    /// Returns a page of the clients of this node.
+    /// Returns a page of clients: the connections of this node, all HTTP clients, and the clients of persistent instances.
     Clients {
         /// Last client of the previous page.
         after: Option<ClientName>,

@@ -16,7 +16,8 @@ pub struct Settings {
     pub push_delay: Duration,
     /// Maximum interval between two pushes of a service that changes constantly.
     pub push_window_max: Duration,
-    /// Time after which a service without instances and subscribers is removed from the lists.
+    /// Time after which a service without instances and subscribers is removed from the lists. A service with properties
+    /// set by an operator stays.
     pub empty_service_kept: Duration,
     /// Interval at which changes are written to the warm-start snapshot.
     pub warm_start_interval: Duration,

@@ -14,8 +14,8 @@ pub enum Input {
     Opened(ConnectionId),
     /// A connection closed. Its instances and subscriptions end.
     Closed(ConnectionId),
-    /// The client of this connection was asked to move to another node. Its instances stay listed after the connection
-    /// closes.
+    /// The client of this connection was asked to move to another node. After the connection closes, its instances stay
+    /// listed until the client has registered them there, at most for `ORPHAN_LISTED_TIME`.
     Moving(ConnectionId),
     /// Data arrived on the connection (reported at most once a second).
     Activity(ConnectionId),

@@ -4,8 +4,8 @@ use base::{HybridTime, NodeId, ProposalId};
 use cluster::PROTOCOLS;
 use serde::{Deserialize, Serialize};
 
-/// First byte of the entries that protocol version 1 reads. It increases with the protocol version of the command, so
-/// an older build stops at the entry and names the reason.
+/// First byte of an entry with a command of protocol version 1. Commands of later versions get greater bytes, so an older
+/// build stops at such an entry and names the reason.
 const FIRST_VERSION: u8 = 2;
 
 /// Command for a replicated plane.

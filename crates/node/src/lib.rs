@@ -29,9 +29,9 @@
 //! # Order
 //!
 //! * A view is published before the reply that depends on it, so a client reads its own write.
-//! * The `host` crate executes disk jobs in order. A checkpoint may be ahead of the commit index in the stored hard
-//!   state. This is harmless: an entry is only applied when it is committed and on this disk, so `consensus` raises the
-//!   commit index at the next start.
+//! * The `host` crate executes disk jobs in order, with the exceptions that `DiskJob` lists. A checkpoint may be ahead of
+//!   the commit index in the stored hard state. This is harmless: an entry is only applied when it is committed and on
+//!   this disk, so `consensus` raises the commit index at the next start.
 //!
 //! # Phases
 //!

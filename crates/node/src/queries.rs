@@ -13,8 +13,9 @@ use journal::{Event, Subject};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum number of client requests that wait for other nodes. A sender gets a place only if it has fewer places than
-/// are free, so it can have at most half of them. A sender is a user, or an address without a user.
+/// Maximum number of client requests that wait for other nodes. A request is accepted only if its sender has fewer
+/// waiting requests than there are free slots. So one sender can use at most half of the slots. A sender is a user, or
+/// the address of a client without a user.
 pub const QUERIES_MAX: usize = 128;
 /// Maximum wait for the replies of other nodes.
 pub const REPLY_TIMEOUT: Duration = Duration::from_secs(1);

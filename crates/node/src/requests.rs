@@ -61,8 +61,8 @@ impl Node {
         }
     }
 
-    /// Proposes a command, or replies with the reason why not. Nothing is proposed while the disk is full, because a
-    /// failed append would halt the node. A command that an older member cannot read would halt that member.
+    /// Proposes a command, or replies with the reason why not. Nothing is proposed while the disk is full, because the
+    /// append would wait until there is space. A command that an older member cannot read would halt that member.
     pub(crate) fn propose(&mut self, to: ConnectionId, id: RequestId, command: Command) {
         if self.disk_full {
             return self.reply(to, id, Reply::Unavailable(Unavailable::DiskFull));

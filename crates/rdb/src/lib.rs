@@ -4,8 +4,9 @@
 //! memory. Both can read bytes as they arrive. Lengths in the data are not trusted: memory is only allocated for bytes
 //! that have arrived.
 //!
-//! [`Form`] writes values in their simplest encoding, which every version of Redis and Valkey reads. Only hashes with
-//! expiring fields need a newer version, and Redis and Valkey encode them differently: see [`Dialect`].
+//! [`Form`] writes values in their simplest encoding, as RDB version 10, which Redis 7.0 and newer and Valkey read.
+//! Only hashes with expiring fields need a newer version, and Redis and Valkey encode them differently: see
+//! [`Dialect`].
 //!
 //! Source: `rdb.c` and `rdb.h` of Redis 7.0.15 and Valkey 9.1, and the RDB file format specification of rdb-rs.
 #![forbid(unsafe_code)]

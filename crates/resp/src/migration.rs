@@ -67,7 +67,7 @@ struct Arguments<'a> {
 impl<'a> Arguments<'a> {
     fn parse(context: &Context<'_, 'a>) -> Result<Self, CommandError> {
         let args = context.args;
-        // The check of the user's rights finds the keys with the same function.
+        // The ACL check also uses `migrate_keys`, so it checks exactly the keys that are migrated.
         let keys = command::migrate_keys(args).filter_map(|number| args.get(number)).collect();
         let mut parsed = Self { keys, keeps_keys: false, replaces: false, login: None };
         let mut number = 6;

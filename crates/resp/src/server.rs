@@ -159,8 +159,8 @@ impl Server {
             || self.replication.guards.replicas_min > 0
     }
 
-    /// Checks whether a command can run in the current state of the store. `writes` is true for an `EXEC` whose transaction
-    /// contains a write.
+    /// Checks whether a command can run in the current state of the store. If `writes` is true, the command counts as a write.
+    /// An example is an `EXEC` whose transaction contains a write.
     pub fn check_state(&self, command: &Command, writes: bool) -> Result<(), CommandError> {
         let changes_role = ["replicaof", "slaveof"].contains(&command.name);
         if self.replication.link.is_some() {

@@ -238,7 +238,7 @@ impl Session {
         }
         server.errors.observe(&output[start..]);
         if server.scripts.running.is_none() {
-            // The reply to a request about users is written later, in `end_account_request`.
+            // If the command waits for a login or an `ACL` change, `end_account_request` writes its reply later.
             if !matches!(
                 self.waits,
                 Some(Waits::Auth | Waits::Hello | Waits::SetUser | Waits::RemoveUsers)
@@ -377,8 +377,8 @@ impl Session {
         }
     }
 
-    /// Adds the keys that a command has read to the table of `CLIENT TRACKING`. If a script has read any key, all keys in the
-    /// arguments of its `EVAL` are added.
+    /// Adds the keys that a command has read to the table of `CLIENT TRACKING`. If a script has called a read-only command,
+    /// all keys in the arguments of its `EVAL` are added.
     fn remember_keys(&self, command: &Command, args: Arguments<'_>, server: &mut Server) {
         if !self.tracking.as_ref().is_some_and(|tracking| tracking.remembers_reads())
             || server.scripts.running.is_some()

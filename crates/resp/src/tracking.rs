@@ -42,8 +42,8 @@ pub(crate) struct TrackingOptions {
     /// Whether the client in `redirect` has disconnected.
     pub is_redirect_broken: bool,
     pub prefixes: BTreeSet<Box<[u8]>>,
-    /// Whether the client has sent `CLIENT CACHING` before its next command. This reverses the default for that command: its
-    /// reads are remembered in `OptIn` mode, and ignored in `OptOut` mode.
+    /// Whether the client has just sent `CLIENT CACHING`. This reverses the default for its next command: the reads of that
+    /// command are remembered in `OptIn` mode, and ignored in `OptOut` mode.
     pub has_exception: bool,
 }
 

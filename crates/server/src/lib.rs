@@ -1,6 +1,6 @@
-//! The server around a host: sockets, files, threads, clocks and settings. This is the only async crate.
+//! The server around a host: sockets, files, threads, clocks and settings. The host and the crates below it are not async.
 //!
-//! Each client protocol has a module of its own: `http` serves HTTP/1, HTTP/2 and gRPC, `peer` connects nodes. All work
+//! `http` serves HTTP/1, HTTP/2 and gRPC, `resp` Redis clients, and `name_server` DNS. `peer` connects nodes. All work
 //! of an HTTP connection runs in one task (`http::driver`). Everything that it writes in one poll is sent together
 //! (`http::socket`).
 //!

@@ -7,7 +7,7 @@ use tokio::sync::watch;
 pub(crate) enum Phase {
     /// The server accepts clients.
     Serving,
-    /// The listeners are closed, and clients are asked to leave.
+    /// The HTTP and gRPC listeners are closed, and their clients are asked to leave. DNS, the cache and peer links still work.
     Draining,
     /// All tasks end.
     Stopped,

@@ -55,7 +55,7 @@ impl Client {
         each!(self, client => client.wake(now));
     }
 
-    /// All faults have ended. From now on the client only reads; a lock client acquires its lock once more.
+    /// All faults have ended. From now on the client only reads; a lock client still acquires and releases its lock.
     pub(crate) fn faults_ended(&mut self, now: Instant) {
         each!(self, client => client.faults_ended(now));
     }

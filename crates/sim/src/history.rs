@@ -62,8 +62,8 @@ pub enum Event {
     DiskReplaced {
         machine: usize,
     },
-    /// All configs and service lists that a host serves, read at one moment. A host is scanned when it becomes ready,
-    /// and again at the end of the run.
+    /// The configs and service lists that a host serves. A host is scanned when it becomes ready, and again at the end of the
+    /// run. In a cluster, only the last scan has configs, which are read shortly before the lists.
     Scanned {
         machine: usize,
         /// Content by key, for all keys that could be read; `None` if the config does not exist.

@@ -33,7 +33,7 @@
 //!
 //! # Guarantees
 //!
-//! Each guarantee has one file in `check`, with tests that contain histories the checker must
+//! Each guarantee except `sound` has one file in `check`, with tests that contain histories the checker must
 //! reject:
 //!
 //! ```text
@@ -43,7 +43,7 @@
 //! minority    a node that cannot reach a majority acknowledges no write
 //! stale       a read is marked as stale only when there was a fault
 //! linear      config requests are linearizable per key, across all crashes
-//! durable     acknowledged writes exist after each start, before any client can write
+//! durable     acknowledged writes exist at the end; on a single machine also after each start, before any client can write
 //! listen      a listener never reads older content after newer content; it is notified of each acknowledged change,
 //!             and reads the change after the notification
 //! living      every service list contains all living instances, also the first list after `kill -9`
@@ -55,8 +55,8 @@
 //! sound       no reply contradicts itself
 //! ```
 //!
-//! The host has two more guarantees. It stops by itself only after a failed fsync or on a damaged
-//! disk, and it starts from every disk state that a crash can leave.
+//! The host has two more guarantees. It stops by itself only after a failed fsync, on a damaged disk, or if another node loses
+//! its disk during the bootstrap. It starts from every disk state that a crash can leave.
 //!
 //! # Damage
 //!

@@ -172,7 +172,7 @@ fn run_phases(
 }
 
 impl World {
-    /// Ends all faults. From now on clients only read.
+    /// Ends the faults of network and disks, but not pauses. From now on clients only read, except lock clients.
     pub fn heal(&mut self) {
         self.trace.line(self.now, format_args!("healed"));
         self.reset_network();

@@ -7,7 +7,7 @@ use crc::{CRC_16_XMODEM, Crc, Table};
 /// Number of slots.
 pub const SLOTS: usize = 16384;
 
-/// Takes 16 bytes in one step, because each command of the cache computes a slot.
+/// CRC16 with 16 lookup tables. Speed matters, because a slot is computed for every command with keys.
 static CRC: Crc<u16, Table<16>> = Crc::<u16, Table<16>>::new(&CRC_16_XMODEM);
 
 /// Returns the slot of a key. If the key contains a hash tag, such as `{user7}` in `{user7}:name`, only the tag counts,

@@ -15,7 +15,7 @@ impl NodeFlags {
     pub const PFAIL: Self = Self(4);
     /// `fail`: failed, because a majority of the primaries suspects the store.
     pub const FAIL: Self = Self(8);
-    /// `myself`: the sender of the message.
+    /// `myself`: the store that holds this list of members, or sends this message.
     pub const MYSELF: Self = Self(16);
     /// `handshake`: the id of the store is not known yet.
     pub const HANDSHAKE: Self = Self(32);
@@ -25,7 +25,7 @@ impl NodeFlags {
     pub const MEET: Self = Self(128);
     /// Replicas may migrate to this primary.
     pub const MIGRATE_TO: Self = Self(256);
-    /// `nofailover`: a replica that never replaces its primary.
+    /// `nofailover`: a replica that replaces its primary only after `CLUSTER FAILOVER`.
     pub const NO_FAILOVER: Self = Self(512);
     /// Suspected or failed.
     pub(crate) const FAILING: Self = Self(Self::PFAIL.0 | Self::FAIL.0);

@@ -58,7 +58,8 @@ impl Disk {
     /// Opens or creates the files of a node, verifies all pages and reads the durable state.
     ///
     /// # Errors
-    /// [`Error::InUse`], [`Error::Version`], [`Error::Corrupt`], [`Error::Full`], [`Error::Io`].
+    /// [`Error::InUse`], `Error::Unfinished`, [`Error::Version`], [`Error::Corrupt`], [`Error::Full`],
+    /// `Error::SyncFailed`, [`Error::Io`].
     pub fn open(place: Location) -> Result<(Self, Recovered), Error> {
         let area = Area::open(place)?;
         if area.is_half_restored() {

@@ -30,7 +30,7 @@
 //! * recovered.entries has no gaps and starts at `compacted + 1`.
 //! * after a crash, the rows and `applied` are those of a single checkpoint.
 //! * acknowledged(append) ⇒ recovered(append) or an error, after any single bit flip while the node
-//!   was down.
+//!   was down. The exception is one bit of redb's header after a power failure, see `commit_marks.rs`.
 //! * a value is only returned if the checksum of its key and value is correct.
 //! * after a failed fsync, the databases do not change until the node restarts.
 //! * rows of an incomplete snapshot are never returned.

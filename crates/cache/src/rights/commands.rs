@@ -32,7 +32,7 @@ impl CommandSet {
         for command in command::all().iter().filter(|command| is_target(command, target)) {
             self.members[command.number] = is_allowed;
         }
-        // Drops the rules that the new rule overrides, so that repeated changes do not make the list grow.
+        // Drops an earlier rule for the same target, so that repeated changes do not make the list grow. `@all` drops all rules.
         self.rules.retain(|rule| target != "@all" && rule[1..] != *target);
         self.rules.push(format!("{}{target}", if is_allowed { '+' } else { '-' }));
         Ok(())

@@ -5,7 +5,7 @@ use crate::{arguments::Arguments, client::Use, command::Command, error::CommandE
 use std::{fmt, sync::LazyLock};
 
 /// ACL rules for the commands that a `cache/PATTERN` permission allows. The `-` rules exclude commands that concern all keys
-/// or other clients. The final `+` rules are exceptions: these commands reveal no keys, or do their own key permission checks.
+/// or other clients. The final `+` rules allow some of them again: these reveal no keys, or check key permissions themselves.
 const ORDINARY_COMMANDS: &str = "+@all -@admin -@dangerous -randomkey -script|flush -function|flush -function|restore \
                                  +info +role +psync +replconf +sync +sort +sort_ro";
 

@@ -6,7 +6,8 @@ const BYTES_MAX: usize = 4096;
 /// not copied when its neighbours change.
 const SHARED_MAX: usize = 1024;
 const OFFSET: usize = size_of::<u16>();
-/// Extra bytes per part: its reference count (8), its `Subtree` (24), and allocator overhead for two heap allocations (8 each).
+/// Estimated extra bytes per part: 8 for its reference count, 24 for its entry in the tree, and 8 of allocator overhead
+/// for each of its two allocations.
 const OVERHEAD: usize = 8 + 24 + 2 * 8;
 
 #[derive(Clone, Debug, Default)]

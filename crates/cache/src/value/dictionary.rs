@@ -227,8 +227,8 @@ impl<V: Object> Dictionary<V> {
         rng: &mut Rng,
         is_wanted: impl Fn(&Element<'_>) -> bool,
     ) -> Vec<Element<'_>> {
-        // Draws a small sample one element at a time. A draw can return a duplicate or an unwanted element, so up to `4 *
-        // count` draws are made.
+        // Draws a small sample one element at a time. Makes up to `4 * count` draws, because a draw can return a duplicate or
+        // an unwanted element.
         if count < self.len() / 4 {
             let attempts = (0..count * 4).filter_map(|_| self.pick(rng)).filter(&is_wanted);
             let mut keys = BTreeSet::new();

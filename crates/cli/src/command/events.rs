@@ -1,4 +1,4 @@
-//! Prints events of the journal as a table, for all `history` commands and `explain`.
+//! Prints events of the journal as a table, for `explain` and for the `history` of services, instances and namespaces.
 
 use crate::{
     client::{Call, Client},

@@ -33,7 +33,7 @@ use tokio::{
 const WAIT_MAX: Duration = Duration::from_secs(240);
 /// Delay before the next attempt to reach a server.
 const RETRY: Duration = Duration::from_secs(1);
-/// Time for the command to exit after another holder has got the lock.
+/// Time for the command to exit after the server has reported that the lock is lost.
 const GRACE: Duration = Duration::from_secs(5);
 
 /// Lock that is currently held.

@@ -126,7 +126,7 @@ pub(crate) async fn run(
     let format = global.output;
     let result = match command {
         Command::Lock(verb) => return lock::run(&Client::new(global)?, format, verb).await,
-        // The next commands need no token, so an unreadable `--token-file` must not stop them.
+        // The commands from here to `Login` need no token, so an unreadable `--token-file` must not stop them.
         Command::Completion(args) => completion::run(program(), &args),
         Command::Man(args) => man::run(program(), &args),
         Command::Openapi => {

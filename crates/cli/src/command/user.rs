@@ -1,4 +1,4 @@
-//! `trine user list|put|delete|password`.
+//! `trine user list|anonymous|put|delete|password`. `reset` has its own module.
 
 use super::{password, service, user_reset};
 use crate::{

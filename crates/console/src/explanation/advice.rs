@@ -13,7 +13,7 @@ use std::borrow::Cow;
 pub(crate) struct Arguments {
     /// Name of the service or config.
     name: String,
-    /// Address of an instance, after a space.
+    /// Address of an instance, with a leading space.
     address: Option<String>,
     /// Namespace of the subject.
     namespace: String,

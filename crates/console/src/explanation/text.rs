@@ -1,4 +1,4 @@
-//! English text of causes. Each text continues the sentence that `Explanation::opening` starts.
+//! English text of causes. The text of the first cause continues `Explanation::opening`. Each further text is a sentence.
 
 use crate::{
     api::{

@@ -1,8 +1,9 @@
 //! GET /v1/events: one stream for everything that a client follows. Browsers open few connections to a server, so a
 //! page cannot have a stream for each of its parts.
 //!
-//! The stream is a task. It reads each topic twice per second, and sends what has changed. It reads nothing until the
-//! client has received the events so far. So a slow client misses intermediate states, but never the last one.
+//! The stream is a task. It reads most topics twice per second, `agreement` and `perspectives` every 3 s, and sends what
+//! has changed. It reads nothing until the client has received the events so far. So a slow client misses intermediate
+//! states, but never the last one.
 //!
 //! Contents of configs can be large. So a read of all topics pauses when its events exceed `EVENTS_BYTES_MAX`.
 

@@ -114,7 +114,7 @@ impl Operation for ExplainInstance {
     }
 }
 
-/// Problem of the subscribers that have not confirmed the newest list of their node in time.
+/// Cause that names the subscribers that have not confirmed the newest list of their node in time. `None` if there are none.
 fn stale_subscribers(now_ms: u64, found: &Subscribers) -> Option<CallerCause> {
     let changed_ms = |subscriber: &Subscriber| {
         let list = found.lists.iter().find(|list| list.node == subscriber.node)?;

@@ -1,4 +1,4 @@
-//! GET /livez, GET /readyz: probes for load balancers and orchestrators. They need no login and no lock.
+//! GET /livez, GET /readyz: probes for load balancers and orchestrators. They need no login, and wait for no mutex.
 
 use crate::{
     api::state_name,

@@ -67,7 +67,7 @@ struct DrainInstance {
 
 impl DrainInstance {
     /// # Errors
-    /// If the instance does not exist, or if it is the last one that takes traffic.
+    /// If the instance does not exist, or if it is the last one that takes traffic and `last` is not set.
     fn check(&self, views: &dyn Views) -> Result<(), Problem> {
         let not_found = || self.instance.not_found();
         let view = views.service(&self.instance.service).ok_or_else(not_found)?;

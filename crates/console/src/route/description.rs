@@ -57,7 +57,7 @@ pub(crate) struct Description {
     /// Header that the route reads, and its meaning.
     pub(crate) header: Option<(&'static str, &'static str)>,
     pub(crate) body: Option<Body>,
-    /// Type of the response. `None` if the route only sends events.
+    /// Type of the response. `None` if the route only streams events or a file.
     pub(crate) response: Option<SchemaOf>,
     pub(crate) response_media_type: &'static str,
     /// Type of the data in server-sent events, or of a file.
@@ -80,7 +80,7 @@ pub(crate) struct Body {
 pub(crate) enum TokenRule {
     /// Without a valid token, the request is refused, unless the listener requires no login.
     Required,
-    /// The request may have no token. An invalid token is refused.
+    /// The token may be missing. An invalid token is refused, unless the listener requires no login.
     Optional,
     /// The token is not read.
     Ignored,

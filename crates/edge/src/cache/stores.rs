@@ -7,7 +7,7 @@ use std::sync::Arc;
 /// A store, and the other members of its Redis Cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoreState {
-    /// Numbers of the store.
+    /// Statistics of the store.
     pub status: CacheStatus,
     /// The store itself.
     pub myself: StoreDescription,

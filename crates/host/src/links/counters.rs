@@ -28,9 +28,9 @@ pub struct LinkCounts {
     pub not_accepted: u64,
     /// Snapshots that were queued completely for another node.
     pub snapshots_sent: u64,
-    /// Snapshots for other nodes that failed, because the link was lost or the disk is full.
+    /// Snapshots for other nodes that failed, for example because the link was lost or the disk is full.
     pub snapshots_failed: u64,
-    /// Snapshots from other nodes that were rejected or not completed.
+    /// Snapshots from other nodes that were ignored because another one was in progress, or that could not be staged.
     pub snapshots_refused: u64,
 }
 

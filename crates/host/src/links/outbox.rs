@@ -7,7 +7,7 @@ use std::{collections::VecDeque, sync::Arc};
 /// Maximum size of the frames that wait on the urgent lane. Its messages are short, so a peer that falls this far
 /// behind is considered lost.
 pub const URGENT_BYTES_MAX: usize = 4 << 20;
-/// Base limit for the size of the frames that wait on the bulk lane. The actual limit is this value plus
+/// Default of `Limits::link_bytes_max`. The frames that wait on the bulk lane may take that many bytes plus
 /// `Limits::log_bytes_max`, because a leader can queue its whole log for a follower.
 pub const BULK_BYTES_MAX: usize = 32 << 20;
 

@@ -92,7 +92,7 @@ pub(super) struct ListenersAnswer {
     pub(super) clients: BTreeMap<Arc<str>, IgnoredAny>,
 }
 
-/// Numbers of services and instances in all namespaces.
+/// Number of services in all namespaces.
 #[derive(Debug, Deserialize)]
 pub(super) struct MetricsAnswer {
     #[serde(rename = "serviceCount")]

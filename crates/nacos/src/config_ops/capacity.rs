@@ -1,8 +1,8 @@
 //! Number of configs in a group or namespace, in the format of Nacos's quotas: `GET /v1/cs/capacity`,
 //! `/v3/admin/cs/capacity`.
 //!
-//! The response contains Nacos's default limits. Neither Trine nor Nacos enforces them. Requests to change them are refused,
-//! because the change would have no effect.
+//! The response contains Nacos's default limits. Trine does not enforce them, and by default neither does Nacos. Requests to
+//! change them are refused, because the change would have no effect.
 
 use super::fields::tenant_of_form;
 use crate::{

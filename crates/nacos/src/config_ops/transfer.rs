@@ -1,7 +1,7 @@
 //! Results of imports and clones, in the format of Nacos. `ConfigTransfer` publishes the configs.
 //!
-//! As in Nacos, the response contains the result for each config. Unlike Nacos, Trine never counts a config as published if
-//! it was not written.
+//! As in Nacos, the response counts the published configs, and lists the skipped and failed ones. Unlike Nacos, Trine never
+//! counts a config as published if it was not written.
 
 use crate::{
     api::Api,

@@ -106,7 +106,7 @@ impl CheckSchedule {
         self.running.remove(&id)
     }
 
-    /// Schedules the next check after a result. `took` is the response time, or `None` if the instance did not answer.
+    /// Schedules the next check after a result. `took` is the response time, or `None` if the check failed.
     /// Returns whether the health status changes; `None` if the instance is no longer scheduled.
     pub(super) fn complete(
         &mut self,
@@ -148,7 +148,7 @@ impl CheckSchedule {
 }
 
 /// Interval until the next check: a weighted mean of the previous interval and the response time, within limits. `took`
-/// is `None` if the instance did not answer.
+/// is `None` if the check failed.
 fn next_interval(checker: &Checker, interval: Duration, took: Option<Duration>) -> Duration {
     let (min_ms, factor) = match checker {
         Checker::Http { .. } => (500, 85),

@@ -72,8 +72,8 @@ impl Naming {
         self.peers.catch_up.state
     }
 
-    /// Whether clients can read from the registry, by the rule above. `members` is the number of nodes in the cluster,
-    /// as far as this node knows.
+    /// Whether clients can read from the registry: the node has caught up, is the only member, or has waited for
+    /// `CATCH_UP_TIMEOUT`. `members` is the number of nodes in the cluster, as far as this node knows.
     #[must_use]
     pub fn is_ready(&self, members: usize) -> bool {
         match self.peers.catch_up.state {

@@ -3,7 +3,7 @@
 use cache::{Rights, RuleError, Selector, Use};
 use std::{fmt, sync::Arc};
 
-/// Rules for a user who has no permission for the cache. Client libraries send these commands when they connect.
+/// Rules for a user who has no permission for the cache. They allow the commands that client libraries send when they connect.
 const WITHOUT_PERMISSION: &str = "+@connection -@dangerous +info +acl|whoami";
 
 /// The ACL of one user, without the password. The access plane stores it as text.

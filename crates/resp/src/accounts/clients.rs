@@ -1,4 +1,4 @@
-//! Passes the node's replies and its changes of users to the connections of a store.
+//! Applies account replies and user updates from the node to the connections of a store.
 
 use super::{AccountReply, AccountRequest, DEFAULT_USER, STARTING, is_disabled};
 use crate::{

@@ -63,7 +63,7 @@ pub enum AccountReply {
     Right(Arc<str>),
     /// The user is unknown or the password is wrong.
     Wrong,
-    /// The change of users is committed.
+    /// The `ACL SETUSER` or `ACL DELUSER` has succeeded, and its changes are committed.
     Changed {
         /// Number of users that were changed or removed.
         users: usize,

@@ -49,7 +49,7 @@ pub(super) struct UserChange {
 }
 
 impl UserChange {
-    /// Creates the change and its first request. That request makes the view current, so that no stale view causes a refusal.
+    /// Creates the change and its first request, a linearizable read. Otherwise a stale view could cause a wrong refusal.
     pub fn begin(names: Vec<Arc<str>>, update: Option<UserUpdate>) -> (Self, Step) {
         let names = names.into();
         let change = Self {

@@ -65,8 +65,8 @@ impl ClusterView {
 
 struct State {
     bus: Bus,
-    /// The view that the store currently uses. [`ClusterBus::publish_slot_map`] replaces it after the slot map in `bus` has
-    /// changed.
+    /// The newest published view. The store keeps its own reference, which can be older. The slot map of this view can lag
+    /// behind `bus` until [`ClusterBus::publish_slot_map`] runs.
     view: Arc<ClusterView>,
     /// Number of `CLUSTER` commands that have run on the bus.
     commands: u64,
@@ -147,8 +147,8 @@ impl ClusterBus {
         PendingOutputs { outputs, commands: state.commands }
     }
 
-    /// Records that the first `commands` `CLUSTER` commands are complete. Returns true if more commands are complete than
-    /// before, so that the store can send further replies.
+    /// Records the number of `CLUSTER` commands that are complete. Returns true if this number has grown. The store can then
+    /// send further replies.
     pub fn carried_out(&self, commands: u64) -> bool {
         self.carried_out.swap(commands, Ordering::AcqRel) < commands
     }

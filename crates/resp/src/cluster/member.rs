@@ -214,8 +214,8 @@ impl Clients {
         member.map(|member| std::mem::take(&mut member.commanders)).unwrap_or_default()
     }
 
-    /// Returns the number of `CLUSTER` commands that have changed the cluster, and the number of these changes that are
-    /// durable.
+    /// Returns two counts of `CLUSTER` commands: those that have run on the bus, and those whose changes are durable.
+    /// Commands that were refused by the bus or changed nothing count too.
     #[must_use]
     pub fn cluster_commands(&self) -> (u64, u64) {
         let member = self.server.cluster.as_ref();

@@ -39,8 +39,9 @@ enum Question {
     Ping,
     /// An option of `REPLCONF`. An error reply is ignored, because old servers do not know all options.
     Option,
-    /// `CLUSTER MYID`, which checks that the peer is still the expected primary. A primary that has lost its disk restarts
-    /// empty, at the same address but with a new id. Synchronising with it would delete the last copy of the keys.
+    /// `CLUSTER MYID`, which checks that the peer is still the expected primary. A primary that has lost its disk can restart
+    /// empty, at the same address but with a new id. Synchronising with it would delete this replica's keys, which may be
+    /// the last copy.
     Id(StoreId),
     Sync,
 }

@@ -151,8 +151,8 @@ async fn respond(
     }
 }
 
-/// Maximum body length for this path, and the `Limit` whose rejection counter counts longer bodies. Trine's own API allows the
-/// size of a config plus a margin; the config plane checks the size of the config itself.
+/// Returns the maximum body length for this path, and the `Limit` under which the metrics count a rejection. Trine's own API
+/// allows the size of a config plus a margin. The config plane checks the size of the config itself.
 pub(crate) fn body_limit(limits: &Limits, path: &str) -> (usize, Limit) {
     if !nacos::serves(path) {
         return (limits.config_body_bytes_max + CONFIG_MARGIN_BYTES, Limit::ConfigBody);

@@ -45,7 +45,8 @@ pub(crate) const REJECTION: &str = "a proxy forwarded this request, and `trine d
                                   nothing was done; `trine server --auth off` serves everybody";
 
 impl Proxies {
-    /// Client address of a forwarded request. Returns `None` if the connected machine is the client.
+    /// Client address of a forwarded request. `None` without forwarding headers, or if `remote` is neither trusted nor loopback.
+    /// An untrusted loopback proxy gets its own address, so that its requests do not count as local.
     pub(crate) fn client(&self, remote: IpAddr, headers: &HeaderMap) -> Option<IpAddr> {
         let mut client = remote.to_canonical();
         let may_be_proxy = client.is_loopback() || self.trusts(client);

@@ -1,5 +1,5 @@
 //! Request counters, divided into shards. Each thread uses one shard, so its lock is rarely contended. A request costs one lock,
-//! one search among about a hundred paths, and two clock readings.
+//! one binary search among a few hundred paths, and two clock readings.
 
 use host::HistogramCounts;
 use http::Method;

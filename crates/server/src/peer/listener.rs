@@ -31,7 +31,7 @@ use tracing::Instrument;
 
 type Stream = TlsStream<TcpStream>;
 
-/// Interval at which `Host` is asked again to accept a connection, while the cluster decides about its single-use join token.
+/// Interval between checks whether `Host` accepts a connection whose single-use join token the cluster is still verifying.
 const UNDECIDED_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The listener for other nodes.

@@ -1,6 +1,6 @@
 //! TLS 1.3 between nodes, with temporary keys or with configured certificates.
 //!
-//! Without certificates, both sides send raw public keys (RFC 7250) instead of self-signed certificates. So there are
+//! Without certificates, the acceptor sends a raw public key (RFC 7250) instead of a self-signed certificate. So there are
 //! no names that could be trusted by mistake, and no X.509 to parse. TLS then only protects against eavesdropping. The
 //! proofs, which are bound to the TLS connection, authenticate the nodes.
 

@@ -15,7 +15,7 @@ pub(super) struct Connection {
     pub(super) socket: Socket,
     /// Output that the socket has not accepted yet.
     unsent: Vec<u8>,
-    /// Number of bytes at the start of `unsent` that have been sent in the meantime.
+    /// Number of bytes at the start of `unsent` that have already been sent, but are not removed yet.
     sent: usize,
     /// Number of outputs that wait until the changes before them are durable.
     pub(super) held: usize,

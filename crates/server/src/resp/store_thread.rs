@@ -108,7 +108,8 @@ pub(crate) struct StoreContext {
     pub(crate) state: tokio::sync::watch::Sender<CacheState>,
 }
 
-/// Channels for requests that would block the store. Other tasks handle them, and wait for the node or for another store.
+/// Channels to the tasks that handle requests for the store. These requests wait for the node or for another store, so they
+/// would block the store's thread.
 pub(crate) struct Requests {
     pub(crate) accounts: tokio::sync::mpsc::UnboundedSender<AccountRequest>,
     pub(crate) migrations: tokio::sync::mpsc::UnboundedSender<MigrationRequest>,

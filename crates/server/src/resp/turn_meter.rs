@@ -6,7 +6,8 @@
 use base::{Duration, Instant};
 use rustix::time::{ClockId, clock_gettime};
 
-/// A turn reuses the last reading of the CPU clock if it is at most this old. So a measured turn can be too long by this much.
+/// A turn reuses the last reading of the CPU clock if that reading is at most this old. The measured CPU time of a turn
+/// can therefore be too high by up to this duration.
 const READING_AGE_MAX: Duration = Duration::from_micros(250);
 
 #[derive(Default)]

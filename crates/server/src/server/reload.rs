@@ -11,7 +11,7 @@ use host::Host;
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 use tokio::sync::{Notify, watch};
 
-/// Time over which a reload spreads its requests to reconnect. It takes less if there are few clients.
+/// Maximum time over which a reload spreads its requests that clients reconnect. With few clients, the time is shorter.
 const RECONNECT_MAX: Duration = Duration::from_secs(10);
 
 /// Source of the settings, to read them again.
@@ -41,7 +41,7 @@ pub(super) struct Reloader {
 }
 
 impl Reloader {
-    /// Reloads at each request until the node has stopped.
+    /// Reloads at each request until the node begins to stop.
     pub(super) async fn run(mut self, hangup: Arc<Notify>, mut phase: watch::Receiver<Phase>) {
         let (requested, waker) = waker::notify_one();
         self.host.reloads.signal.listen(waker);

@@ -11,7 +11,8 @@ use tracing::Instrument;
 
 /// Number of batches in which clients are asked to leave.
 const DRAIN_BATCHES: u32 = 20;
-/// Time budget per client: the batches are spread over this time multiplied by the number of clients, up to a maximum.
+/// Time per client when clients are asked to reconnect. All batches together take about this time × the number of clients.
+/// The caller of `drain_in_batches` sets an upper limit.
 const DRAIN_INTERVAL: Duration = Duration::from_millis(1);
 
 impl RunningServer {

@@ -65,7 +65,7 @@ impl ClusterSettings {
     }
 }
 
-/// Checks the given values. `restarted` means that a data directory exists, which may contain the secret.
+/// Checks the given values. `restarted` means that the data directory is not empty, so it may contain the secret.
 pub(crate) fn resolve(
     input: ClusterInput,
     restarted: bool,
@@ -204,7 +204,8 @@ fn advertise(text: &str) -> Result<Advertise, SettingsError> {
         );
         return Err(invalid(problem));
     }
-    // The address is sent to every peer, so it must be a valid `Address`. If the port is not known yet, check the longest one.
+    // The address is sent to every peer, so it must be a valid `Address`. If the port is not known yet, the check uses
+    // 65535, which gives the longest text.
     Address::new(&format_address(&host, port.unwrap_or(u16::MAX)))
         .map_err(|error| invalid(format!("`{text}`: {error}")))?;
     Ok(Advertise { host, port })

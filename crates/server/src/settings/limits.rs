@@ -26,9 +26,10 @@ pub struct Limits {
     pub head_timeout: Duration,
     /// Maximum size of the request line (status 414 if exceeded), and of the header lines (status 431).
     pub header_bytes_max: u32,
-    /// Maximum size of a request body on routes that accept no configs. A larger body gets status 413.
+    /// Maximum size of a request body on Nacos routes that accept no configs. A larger body gets status 413.
     pub request_body_bytes_max: usize,
-    /// Maximum size of a request body on routes that accept configs. A larger body gets status 413.
+    /// Maximum size of a request body on Nacos routes that accept configs. A larger body gets status 413.
+    /// All routes of Trine's own API allow this size plus 1 MiB.
     pub config_body_bytes_max: usize,
     /// Maximum size of a gRPC message. A larger message gets `RESOURCE_EXHAUSTED`.
     pub grpc_message_bytes_max: usize,
@@ -68,7 +69,8 @@ pub struct Limits {
     /// Size of the unsent pushes, events, downloads and long responses of all clients. Above it, the slowest clients are
     /// disconnected.
     pub all_streams_bytes_max: usize,
-    /// Time in which a client that exceeds `stream_bytes_max` must read `stream_bytes_max` bytes. Otherwise it is disconnected.
+    /// If more than `stream_bytes_max` bytes are queued for a client, it must read `stream_bytes_max` bytes within this time.
+    /// Otherwise it is disconnected.
     pub stream_patience: Duration,
     /// Inputs that wait in one lane, which is the node's queue for one priority. Further requests are rejected as overloaded.
     pub lane_len_max: usize,
@@ -106,7 +108,7 @@ pub struct Limits {
     pub rendered_bytes_max: usize,
     /// Unauthenticated connections of other nodes. Above it, the oldest one is closed.
     pub peer_handshakes_max: usize,
-    /// Time for two nodes to complete the handshake on a new connection. Then the connection is closed.
+    /// Time for two nodes to complete the handshake on a new connection. If they take longer, the connection is closed.
     pub peer_handshake_timeout: Duration,
     /// Maximum time during which another node reads nothing from a link. Then the link is closed.
     pub peer_stall_timeout: Duration,

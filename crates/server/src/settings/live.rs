@@ -65,8 +65,8 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "log.format" log_format: Restart;
 };
 
-/// Pairs of a reloadable setting and the settings that it depends on, which need a restart. If those have changed, the
-/// reloadable setting waits for the restart too. Otherwise, removing `tls.client_ca` from the file would allow plaintext
+/// Each pair names a reloadable setting and the settings that it depends on. The latter need a restart. If they have changed,
+/// the reloadable setting waits for the restart too. Otherwise, removing `tls.client_ca` from the file would allow plaintext
 /// connections while the server still requires certificates.
 const DEPENDENT: &[(&str, &str)] =
     &[("tls.plaintext", "tls.cert, tls.key, tls.client_ca"), ("metrics_token_file", "listen")];

@@ -1,4 +1,5 @@
-//! Settings of a server. Each one can be given as a flag, an environment variable, or a key of the settings file.
+//! Settings of a server. Most can be given as a flag, an environment variable, or a key of the settings file.
+//! `bus_port`, `bus_allow`, `endpoint` and the `announce_*` keys of `[cache]` exist only in the file.
 //!
 //! The names follow one pattern: the key `cache.max_memory` has the flag `--cache-max-memory` and the variable
 //! `TRINE_CACHE_MAX_MEMORY`. The exception is `--token-file`: its variable is `TRINE_JOIN_TOKEN_FILE`, because CLI commands read
@@ -48,7 +49,8 @@ pub struct Listen {
     pub api: Option<SocketAddr>,
     /// gRPC for SDKs. `None` if `api` has port 0; then a matching pair of free ports is used.
     pub grpc: Option<SocketAddr>,
-    /// Connections of other nodes. Opened only if this node belongs to a cluster or expects one.
+    /// Connections of other nodes. Without cluster settings or a cluster secret, the port is open only for a while after the
+    /// start, to detect a cluster that expects a member at this address.
     pub peer: Option<SocketAddr>,
     /// Metrics only.
     pub metrics: Option<SocketAddr>,

@@ -11,7 +11,7 @@ const QUERY: &str = "serviceName=svc&groupName=g&ip=127.0.0.1&port=1&dataId=a&na
     &customNamespaceId=n1&clientId=127.0.0.1:1%23false&grayName=east&username=a&role=r&resource=*&action=r\
     &pluginType=auth&pluginName=ldap&mcpName=m&skillName=k&name=k";
 
-/// Read routes whose responses are meant to differ from node to node.
+/// Read routes that are not compared across nodes. Their responses depend on the answering node or on the time of the request.
 const PER_NODE: [&str; 5] = [
     // The node itself.
     "admin/core/cluster/node/self",

@@ -3,8 +3,8 @@
 //! the request of the list to its arrival.
 //!
 //! * A list must contain an instance that was registered before the request, and whose client did not deregister it or
-//!   disconnect until the arrival. After `kill -9` this only applies if the registration was early enough for the
-//!   warm-start snapshot. After a power loss, this applies once the instance is registered again.
+//!   disconnect until the arrival. After `kill -9` of a single machine, this only applies if the registration was early enough
+//!   for the warm-start snapshot. After a power loss, or any crash in a cluster, the instance must first be registered again.
 //! * A list must not contain an instance that was never registered, or that ended too long ago. How long is allowed
 //!   depends on how the instance ended, and on restarts and pauses of the host.
 //! * A restarted machine may list an ended instance again as an orphan, if its warm-start snapshot is older than the

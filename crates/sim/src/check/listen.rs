@@ -1,9 +1,10 @@
 //! Checks the guarantees for a listener of a config key:
 //!
 //! ```text
-//! order   it never reads older content after newer content (older: replaced before the newer read was requested)
+//! order   it never reads older content after newer content (older: acknowledged before the newer write was requested)
 //! notify  it is notified within `NOTIFY_TIME` of a change that was requested after it started to listen and was
-//!         acknowledged, unless its connection or the host ended in between
+//!         acknowledged, unless its connection or the host ended in between. Pauses and recent faults extend this time.
+//!         In a cluster, a listener is not checked if its own machine had a recent fault or network cut
 //! read    after a notification it does not read the content it already had. If the machine marks its reply as stale,
 //!         this is not guaranteed, because the client may have newer content from another machine
 //! ```

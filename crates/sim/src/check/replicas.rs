@@ -1,4 +1,4 @@
-//! Checks that nodes with equal log index have equal state, and that all nodes serve the same at
+//! Checks that nodes with equal log index have equal state, and that all nodes list the same instances at
 //! the end of the run.
 
 use super::{Findings, History, seconds};

@@ -142,7 +142,7 @@ impl LockClient {
             .expect("a write")
     }
 
-    /// Acquires the lock once more, to verify that locks still work.
+    /// Requires at least one more grant, to verify that locks still work. From now on the client releases each grant at once.
     pub(crate) fn faults_ended(&mut self, now: Instant) {
         self.faults_ended = true;
         self.must_acquire = true;

@@ -224,7 +224,7 @@ impl World {
     }
 
     fn handle_halt(&mut self, machine: usize, reason: String) {
-        // The host may stop by itself only after a failed fsync or on a damaged disk.
+        // The host may stop by itself only after a failed fsync, on a damaged disk, or if another founder has lost its disk.
         let failed =
             self.machines[machine].halt_expected && reason.contains("could not be made durable");
         let damage_found =

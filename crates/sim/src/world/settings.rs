@@ -19,7 +19,7 @@ pub struct WorldSettings {
     /// Time from a crash to the next start, minimum and maximum.
     pub restart: (Duration, Duration),
     pub planted: Option<PlantedBug>,
-    /// Whether clients must log in.
+    /// Whether `World::request` and its variants need a login. Simulated clients and the reads of `World::scan` never do.
     pub login: bool,
 }
 

@@ -99,7 +99,7 @@ impl Bus {
         self.introduce(header.sender);
     }
 
-    /// Whether a handshake that began together with the entry of this member is over by now.
+    /// Whether this member was added more than a handshake timeout ago.
     pub(super) fn is_past_handshake_timeout(&self, member: &Member) -> bool {
         self.now.instant.since(member.created) > self.settings.node_timeout.max(TIMEOUT_MIN)
     }

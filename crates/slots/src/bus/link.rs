@@ -1,5 +1,6 @@
 //! Connections to other stores. Each store opens a connection to every other store, so each pair has two. The answer to
-//! a ping uses the connection of the ping. All other messages use the connection that their sender has opened.
+//! a ping uses the connection of the ping. So does the list of members for a new store. All other messages use the
+//! connection that their sender has opened.
 
 use super::member::Member;
 use super::{Bus, LinkId, Output};

@@ -7,7 +7,8 @@ use base::Duration;
 pub struct Settings {
     /// A store that does not answer for this long is suspected.
     pub node_timeout: Duration,
-    /// A replica whose data is older than this many node timeouts never replaces its primary. 0: no limit.
+    /// A replica does not start a failover by itself if its last contact with the primary is older than `factor + 1`
+    /// node timeouts plus 10 s. 0: no limit.
     pub replica_validity_factor: u32,
     /// Replicas that a primary must keep when others migrate to primaries without replicas.
     pub migration_barrier: usize,

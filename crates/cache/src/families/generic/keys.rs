@@ -38,8 +38,8 @@ pub fn type_of(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 pub fn randomkey(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    /// Maximum number of attempts to find a random key that has not expired. A replica cannot remove expired keys, so it may
-    /// find only expired ones. After the last attempt, it returns an expired key, as Redis does.
+    /// A replica returns an expired key after this many attempts, as Redis does. It cannot remove expired keys, so it may find
+    /// no other key. A primary has no such limit, because it removes each expired key that it finds.
     const TRIES_MAX: usize = 100;
     let (store, mut tries) = (&mut *call.store, 0);
     while let Some((_, segment)) = store.keys.random_segment(&mut store.rng) {

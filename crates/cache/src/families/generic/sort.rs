@@ -1,4 +1,4 @@
-//! `SORT`: sorts the elements of a collection. With `GET`, it returns the values of other keys in this order.
+//! `SORT`: sorts the elements of a collection. With `GET`, each element is replaced by values that are read from other keys.
 
 use crate::{
     arguments::Arguments,

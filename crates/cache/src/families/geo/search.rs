@@ -11,8 +11,8 @@ use crate::{
     value::SortedSet,
 };
 
-/// Maximum number of members in one `ZADD` that is written to the log. A longer command would exceed the argument limit of
-/// replicas.
+/// Maximum number of members in one `ZADD` that is written to the log. A larger result is split into several commands,
+/// because readers of the log limit the number of arguments.
 const LOGGED_MEMBERS_MAX: usize = 1000;
 
 struct Match<'a> {
@@ -89,7 +89,8 @@ fn run<'a>(
     Ok(())
 }
 
-/// Returns the members that match the query. If the query has neither `ASC` nor `DESC`, they are ordered by score.
+/// Returns the members that match the query. Without `ASC` or `DESC`, they are ordered by score.
+/// As an exception, `COUNT` without `ANY` puts the nearest member first.
 fn search<'a>(set: &'a SortedSet, area: Area, query: &Query<'_>) -> Vec<Match<'a>> {
     let inside = area
         .score_ranges()

@@ -1,7 +1,8 @@
 //! Tracks the instances that run on the old server, and decides when an instance has ended.
 //!
-//! A server that has just restarted lists nothing, or only a part, until the applications connect again. So a missing
-//! instance counts as ended only after several rounds without a sign of a restart.
+//! A server that has just restarted lists nothing, or only a part, until the applications connect again. So after a
+//! sign of a restart, no missing instance counts as ended for several rounds. The signs are: the server does not answer,
+//! more than half of its instances disappear at once, or a missing instance returns.
 
 use migrate::Service;
 use naming::{Instance, InstanceAddress, ServiceKey};

@@ -1,7 +1,7 @@
 //! `trine migrate SOURCE`: copies the data of a Nacos server, or of a dump of its database, to this cluster.
 //!
-//! The command shows a plan, carries it out after a confirmation, and compares again. It never deletes anything, and a
-//! second run changes nothing.
+//! The command shows a plan, carries it out after a confirmation, and compares again. A second run changes nothing.
+//! The command deletes nothing, except that `--follow` removes its own copies of instances that have ended.
 
 mod copy;
 mod follow;
@@ -95,7 +95,7 @@ async fn copy(global: &GlobalOptions, args: &CopyArgs) -> Result<(), Failure> {
     if !args.follow {
         return result;
     }
-    // Differences are only printed, because they must not prevent the applications from moving.
+    // Differences fail the command only after `follow` has ended, because they must not prevent applications from moving.
     follow::follow(global, &source).await?;
     result
 }
@@ -142,7 +142,7 @@ fn count(inventory: &Inventory) -> [(&'static str, usize); 9] {
     ]
 }
 
-/// Prints a message. Names and texts of the source must not contain commands for the terminal.
+/// Prints a message on one line. Replaces control characters, because names and texts from the source are not trusted.
 fn message(text: &str) {
     output::message(&output::replace_control_characters(text));
 }

@@ -161,7 +161,7 @@ impl Server {
     }
 
     /// Fails if the index and the `remoteServerConfig` of `specification` together are too large. This check ensures that a
-    /// stored server passes the size checks when it is read later.
+    /// stored index stays within `INDEX_BYTES_MAX`, which is checked on every read.
     pub(super) fn check_size(&self, specification: &Specification) -> Result<(), ApiError> {
         let remote = &specification.remote_server_config;
         if store::to_text(&self.index).len() + store::to_text(remote).len() <= INDEX_BYTES_MAX / 2 {

@@ -1,4 +1,4 @@
-//! The subcommands of `ACL` that only read. They show users with permissions for `cache/PATTERN` as ACL rules, too.
+//! The read-only subcommands of `ACL`. Their replies also show a user's `cache/PATTERN` permissions, converted to ACL rules.
 
 use crate::{
     accounts::{self, DEFAULT_USER, UserAcl},
@@ -128,7 +128,7 @@ fn describe(view: &View, name: &str) -> (UserAcl, Vec<Selector>) {
     }
 }
 
-/// Writes three entries of a map.
+/// Writes a selector's rules as the map entries `commands`, `keys` and `channels`. The caller writes the header of the map.
 fn write_rules(selector: &Selector, reply: &mut Reply<'_>) {
     for (field, rules) in ["commands", "keys", "channels"].into_iter().zip(selector.rules()) {
         reply.bulk(field.as_bytes());

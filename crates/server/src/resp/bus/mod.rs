@@ -25,8 +25,8 @@ use tokio::{
     sync::{Notify, watch},
 };
 
-/// Number of times per node timeout that the store is asked to report to the bus that it still works. After half a node
-/// timeout without a report, the bus stops sending, so that a replica can take over.
+/// Number of liveness reports that the bus requests from the store per node timeout. After half a node timeout without
+/// a report, the bus stops sending, so that a replica can take over.
 const REPORTS_PER_TIMEOUT: u32 = 8;
 
 /// Maximum number of connections. Each pair of stores needs two.

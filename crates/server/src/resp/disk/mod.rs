@@ -27,7 +27,7 @@ pub(super) struct Disk {
     /// Whether changes cannot be written, as of the beginning of this turn. The worker may have failed since then.
     has_failed: bool,
     wants_base: bool,
-    /// Number of changes that commands have made, as of the last turn. `has_changed` is true if that turn made any.
+    /// Total number of changes that commands had made at the end of the last turn. `has_changed` is true if that turn made any.
     changes: u64,
     has_changed: bool,
     /// Whether the store was a replica after the last turn.

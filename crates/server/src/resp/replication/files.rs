@@ -37,7 +37,8 @@ impl FileTransfers {
     /// Begins the files that replicas need.
     pub fn begin(&mut self, clients: &mut Clients, waker: &Arc<Waker>) {
         while let Some(FullSync { client, snapshot, mark }) = clients.begin_full_sync() {
-            // If the thread cannot start, the transfer gets a queue without a sender. `send` then has the connection closed.
+            // If the thread cannot start, the transfer gets a queue without a sender. `send` detects this, and returns the
+            // connection as one to close.
             match write(snapshot, waker.clone()) {
                 Ok(parts) => drop(self.0.insert(client, Transfer { parts, mark, unsent: 0 })),
                 Err(error) => {

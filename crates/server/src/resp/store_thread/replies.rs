@@ -29,7 +29,8 @@ struct HeldReply {
     receiver: Receiver,
     /// The reply is sent when the log is durable up to this position.
     end: u64,
-    /// Sequence number of the `CLUSTER` command whose changes must be durable before the reply is sent. 0 in the `log` queue.
+    /// Sequence number of the `CLUSTER` command whose changes must be durable before the reply is sent.
+    /// The value is 0 if the reply waits for no such command. This is the case for all replies in `HeldReplies::log`.
     cluster_command: u64,
     /// Whether the reply may confirm a write, which needs a valid write lease.
     confirms_write: bool,

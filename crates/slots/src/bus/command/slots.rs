@@ -118,7 +118,7 @@ impl Bus {
         self.unclaimed = &self.unclaimed - &slots;
         self.give_slots(&slots, owner, OwnerCause::Migration);
         if is_mine {
-            // Others learn it again from the owner if they forget it.
+            // Only the new owner must persist the change. A store that loses it receives it again from the owner.
             self.changed_durably();
         }
         let lost_all = was_mine && !is_mine && self.members.me().slots.is_empty();

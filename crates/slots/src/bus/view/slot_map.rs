@@ -70,7 +70,8 @@ impl SlotMap {
         self.owners.iter().any(|owner| owner.primary.id == self.me)
     }
 
-    /// Whether this store serves every command for a slot, because it owns the slot, and the slot does not move.
+    /// Whether this store serves every command for a slot: it owns the slot, the slot does not move, and the cluster is
+    /// available.
     #[must_use]
     pub fn serves(&self, slot: u16) -> bool {
         self.served.contains(slot)

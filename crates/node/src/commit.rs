@@ -271,8 +271,7 @@ impl Node {
     /// Resets the planes after a snapshot has replaced the state tables, and requests the rows.
     fn reload(&mut self, index: LogIndex) {
         self.rows.clear();
-        // It is unknown whether the snapshot contains the pending proposals.
-        self.proposals.forget_entries();
+        self.proposals.snapshot_installed();
         self.applied = index;
         self.rows_flushed = index;
         self.reloading = Some(VecDeque::new());

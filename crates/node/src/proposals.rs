@@ -5,6 +5,9 @@
 //! it is sent to the next leader under a new id, so that late messages about the old id have no effect. For this
 //! purpose a copy of the entry is kept, as long as there is room.
 //!
+//! A snapshot hides which entries it contains. So after a snapshot, a later term proves nothing about the proposals that
+//! were sent before it, and their clients get "outcome unknown".
+//!
 //! The leader accepts a forwarded write only for a limited time ([`FORWARD_TIMEOUT`]). The client gets "outcome
 //! unknown" only after that, and the write is not sent again. So an answered write never enters the log later.
 
@@ -62,6 +65,8 @@ pub(crate) struct SentProposal {
 pub(crate) struct Proposals {
     len_max: usize,
     last: ProposalId,
+    /// Newest proposal that had been sent when a snapshot was installed. Sent proposals up to this id may be in that snapshot.
+    last_before_snapshot: ProposalId,
     sent: BTreeMap<ProposalId, SentProposal>,
     /// Sent proposals by the time of their request. A proposal that is sent again has a new id, but keeps this time.
     sent_since: BTreeSet<(Instant, ProposalId)>,
@@ -76,6 +81,7 @@ impl Proposals {
         Self {
             len_max,
             last: ProposalId(0),
+            last_before_snapshot: ProposalId(0),
             sent: BTreeMap::new(),
             sent_since: BTreeSet::new(),
             kept_bytes: 0,
@@ -143,14 +149,16 @@ impl Proposals {
         Some(sent)
     }
 
-    /// Proposals sent to other nodes in terms before this one.
+    /// Proposals sent to other nodes in terms before this one, except those that a snapshot may contain.
     pub(crate) fn sent_before(&self, term: Term) -> Vec<ProposalId> {
-        let before = self.sent.iter().filter(|(_, sent)| sent.remote && sent.term < term);
+        let after_snapshot = self.sent.range(self.last_before_snapshot.next()..);
+        let before = after_snapshot.filter(|(_, sent)| sent.remote && sent.term < term);
         before.map(|(id, _)| *id).collect()
     }
 
-    /// Deletes all copies, because after a snapshot it is unknown which proposals are in the log.
-    pub(crate) fn forget_entries(&mut self) {
+    /// Records that a snapshot may contain any of the sent proposals. Deletes their copies, so that none is sent again.
+    pub(crate) fn snapshot_installed(&mut self) {
+        self.last_before_snapshot = self.sent.last_key_value().map_or(ProposalId(0), |(id, _)| *id);
         self.sent.values_mut().for_each(|sent| sent.entry = None);
         self.kept_bytes = 0;
     }
@@ -251,7 +259,7 @@ mod tests {
         assert!(proposals.sent(ids[0], sent(Instant::START, KEPT_BYTES_MAX)).is_ok());
         assert!(proposals.sent(ids[1], sent(Instant::START, 1)).is_ok());
         assert!(proposals.take_sent(ids[1]).is_some_and(|sent| sent.entry.is_none()));
-        proposals.forget_entries();
+        proposals.snapshot_installed();
         assert!(proposals.take_sent(ids[0]).is_some_and(|sent| sent.entry.is_none()));
         assert!(proposals.sent(ids[2], sent(Instant::START, 1)).is_ok());
         assert!(proposals.take_sent(ids[2]).is_some_and(|sent| sent.entry.is_some()));

@@ -60,6 +60,7 @@ impl Lock {
         match self.leases.get(key) {
             Some(lease) if lease.requester == requester => {
                 let (token, ttl_ms, at_ms) = (lease.token, lease.ttl_ms, lease.renewed_ms);
+                self.connections.add_lease(requester.connection, key);
                 self.reply(key, requester, Outcome::Granted { token, ttl_ms }, at_ms);
             }
             Some(_) | None => {

@@ -21,6 +21,8 @@ pub(super) struct Cluster {
     pub(super) pending: Vec<Pending>,
     /// Whether scripts hold proposals back until `commit`.
     pub(super) holds: bool,
+    /// Node that applies no entries until it receives a snapshot.
+    pub(super) lagging: Option<usize>,
     pub(super) index: u64,
     tables: Tables,
     /// Replies to clients, each as text and as the outcome of its command.
@@ -43,6 +45,7 @@ impl Cluster {
             leader: 0,
             pending: Vec::new(),
             holds: false,
+            lagging: None,
             index: 0,
             tables: Tables::default(),
             replies: Vec::new(),
@@ -78,7 +81,8 @@ impl Cluster {
     pub(super) fn commit(&mut self, at: usize) {
         let Pending { origin, requester, command } = self.pending.remove(at);
         self.index += 1;
-        for node in 0..self.nodes.len() {
+        let lagging = self.lagging;
+        for node in (0..self.nodes.len()).filter(|node| Some(*node) != lagging) {
             let Applied { outcome, rows } = self.nodes[node].apply(LogIndex(self.index), &command);
             if node == 0 {
                 self.tables.write(rows);
@@ -170,6 +174,14 @@ impl Cluster {
                 self.commit_all();
             }
         }
+    }
+
+    /// Replaces the state of the lagging node with the current rows. Its client connections stay open.
+    pub(super) fn install_snapshot(&mut self) {
+        let node = self.lagging.take().expect("`lag` comes first");
+        self.step(node, Input::Reset);
+        self.step(node, Input::Restore(self.tables.rows()));
+        self.step(node, Input::Restored);
     }
 
     /// Restarts a node from its rows. Its client connections are lost.

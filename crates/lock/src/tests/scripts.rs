@@ -6,6 +6,7 @@
 //! * `CLIENT cancel KEY REQUEST`, `CLIENT ends-with-connection yes|no`
 //! * `nodes COUNT`: starts a new cluster
 //! * `leader NODE`, `restart NODE`, `close CLIENT`
+//! * `lag NODE`: a node other than the first applies no further entries, until `snapshot` sends it the current rows
 //! * `hold`: keeps all proposals pending until `commit`
 //! * `commit N`, `lose N`, `give-up N`: acts on one pending proposal, counted from 0
 //! * `events`: prints the journal of the first node
@@ -22,6 +23,8 @@ impl Subject for Cluster {
             ["nodes", count] => *self = Self::new(number(count)),
             ["leader", node] => self.lead(number(node)),
             ["restart", node] => self.restart(number(node)),
+            ["lag", node] => self.lagging = Some(number(node)),
+            ["snapshot"] => self.install_snapshot(),
             ["events"] => self.views.append(&mut self.events),
             ["hold"] => self.holds = true,
             ["commit"] => self.holds = false,
@@ -128,6 +131,7 @@ testkit::scripts! {
         waiters_are_granted_in_order_until_they_time_out
         waiters_of_closed_connection_leave_the_queue
         grant_to_closed_connection_is_released
+        grant_inside_snapshot_ends_with_connection
         owner_can_repeat_request_after_unknown_outcome
         grant_after_unknown_outcome_ends_unless_repeated
         new_leader_restarts_the_ttl_of_every_lease

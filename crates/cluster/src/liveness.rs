@@ -98,7 +98,7 @@ impl Cluster {
     fn pump_gossip(&mut self) {
         while let Some(output) = self.gossip.as_mut().and_then(Gossip::poll) {
             match output {
-                gossip::Output::Send { to, address, message, lane: _, large: _ } => {
+                gossip::Output::Send { to, address, message, lane: _ } => {
                     if let Some(to) = to.or_else(|| self.links.at(&address)) {
                         self.send(to, Body::Gossip(message));
                     }

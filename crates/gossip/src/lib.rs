@@ -64,8 +64,7 @@
 //! full list at once. A member that an exchange lists as `Down` is only suspected, because the sender may have been
 //! partitioned. An exchange that found changes is soon followed by another one.
 //!
-//! Messages of an exchange may be long. `Output::Send` marks those worth compressing. The mark is only a hint: the
-//! transport of Trine ignores it and decides by the kind and length of a message.
+//! Messages of an exchange may be long. Compressing them is the job of the transport.
 //!
 //! # Reconnecting
 //!

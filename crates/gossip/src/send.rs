@@ -146,8 +146,7 @@ impl Gossip {
     }
 
     fn output_send(&mut self, to: Option<NodeId>, address: Address, message: Message, lane: Lane) {
-        let large = lane == Lane::Bulk && message.encoded_len() >= self.settings.compress_bytes_min;
-        self.output(Output::Send { to, address, message, lane, large });
+        self.output(Output::Send { to, address, message, lane });
     }
 
     pub(crate) fn output(&mut self, output: Output) {

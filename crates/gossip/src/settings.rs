@@ -59,8 +59,6 @@ pub struct Settings {
     pub exchange_again: Duration,
     /// Method of the exchange.
     pub exchange: Exchange,
-    /// Minimum length of messages that are marked as worth compressing.
-    pub compress_bytes_min: usize,
     /// Initial backoff of an isolated node between attempts to contact its seeds.
     pub join_backoff_min: Duration,
     /// Maximum backoff. The backoff doubles with each attempt.
@@ -95,7 +93,6 @@ impl Settings {
             exchange_interval: Duration::from_secs(30),
             exchange_again: Duration::from_secs(2),
             exchange: Exchange::Incremental,
-            compress_bytes_min: 1024,
             join_backoff_min: Duration::from_secs(1),
             join_backoff_max: Duration::from_secs(30),
             reconnect_interval: Duration::from_secs(10),

@@ -48,9 +48,6 @@ pub enum Output {
         message: Message,
         /// Priority of the message.
         lane: Lane,
-        /// Whether the message has at least [`crate::Settings::compress_bytes_min`] bytes and is
-        /// worth compressing. The host may ignore this.
-        large: bool,
     },
     /// The membership view changed.
     Changed {

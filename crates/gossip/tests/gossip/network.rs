@@ -320,7 +320,7 @@ impl Network {
     fn settle(&mut self, index: usize) {
         while let Some(output) = self.nodes[index].core.as_mut().and_then(Gossip::poll) {
             match output {
-                Output::Send { to: _, address, message, lane, large: _ } => {
+                Output::Send { to: _, address, message, lane } => {
                     self.send(index, &address, message, lane);
                 }
                 Output::Changed { .. } | Output::Event(_) if self.records => {

@@ -154,15 +154,15 @@ impl Recovery {
 /// Refuses files with keys if there is no manifest, for example because it was not copied with them. Otherwise, the new
 /// manifest would cause their removal. An interrupted import leaves a base, which is accepted.
 fn check_unlisted(directory: &dyn Directory, has_import: bool) -> Result<(), Error> {
-    /// A log that contains only its first line is shorter than this.
-    const EMPTY_BYTES: u64 = 64;
+    // An interrupted first start leaves a log with at most its first line. A log of Redis with one key is longer.
+    let empty_bytes = crate::block::header(0).len() as u64;
     for name in directory.names("appendonlydir").map_err(Error::io("appendonlydir"))? {
         let is_copy = has_import && name == Entry::base(1).name;
         if is_copy || !SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) {
             continue;
         }
         let path = listed(&name);
-        if directory.open(&path).map_err(Error::io(&path))?.1 > EMPTY_BYTES {
+        if directory.open(&path).map_err(Error::io(&path))?.1 > empty_bytes {
             return Err(Error::Unlisted { file: path });
         }
     }

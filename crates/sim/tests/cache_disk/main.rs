@@ -299,6 +299,9 @@ fn files_without_manifest_are_refused() {
     aof::Directory::remove(&machine.directory, manifest).expect("it exists");
     let error = machine.start().expect_err("the manifest is missing").to_string();
     assert!(error.contains(LOG) && error.contains("manifest"), "{error}");
+    let one_key = b"*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n*2\r\n$4\r\nINCR\r\n$1\r\na\r\n";
+    machine.directory.write(LOG, one_key);
+    machine.start().expect_err("the log has a key");
 }
 
 /// A dump of another server becomes the base of the log, and stays where it is.

@@ -1,7 +1,7 @@
 //! Converts the arguments that scripts pass to commands.
 
 use cache::{OwnedArguments, format_general};
-use mlua::{MultiValue, Value};
+use mlua::{Lua, MultiValue, Value};
 
 /// Converts the arguments of `redis.call`. Numbers keep all their significant digits.
 pub(crate) fn command(values: &MultiValue) -> Result<OwnedArguments, &'static str> {
@@ -21,11 +21,11 @@ pub(crate) fn command(values: &MultiValue) -> Result<OwnedArguments, &'static st
 }
 
 /// Converts a value to a number, as Lua does: a string that contains a number is accepted.
-pub(crate) fn number(value: &Value) -> Option<f64> {
+pub(crate) fn number(lua: &Lua, value: &Value) -> Option<f64> {
     match value {
         Value::Integer(number) => Some(*number as f64),
         Value::Number(number) => Some(*number),
-        Value::String(text) => std::str::from_utf8(&text.as_bytes()).ok()?.trim().parse().ok(),
+        Value::String(_) => lua.coerce_number(value.clone()).ok().flatten(),
         _ => None,
     }
 }

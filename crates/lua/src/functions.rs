@@ -75,11 +75,11 @@ impl Host<'_> {
     }
 
     /// `redis.log`
-    fn log(&self, values: &MultiValue) -> mlua::Result<()> {
+    fn log(&self, lua: &Lua, values: &MultiValue) -> mlua::Result<()> {
         let Some(level) = values.front().filter(|_| values.len() > 1) else {
             return Err(reply_error("redis.log() requires two arguments or more."));
         };
-        let level = match arguments::number(level) {
+        let level = match arguments::number(lua, level) {
             Some(0.0) => LogLevel::Debug,
             Some(1.0) => LogLevel::Verbose,
             Some(2.0) => LogLevel::Notice,
@@ -93,11 +93,11 @@ impl Host<'_> {
     }
 
     /// `redis.setresp`
-    fn choose_protocol(&self, values: &MultiValue) -> mlua::Result<()> {
+    fn choose_protocol(&self, lua: &Lua, values: &MultiValue) -> mlua::Result<()> {
         if values.len() != 1 {
             return Err(reply_error("redis.setresp() requires one argument."));
         }
-        self.protocol.set(match values.front().and_then(arguments::number) {
+        self.protocol.set(match values.front().and_then(|value| arguments::number(lua, value)) {
             Some(2.0) => Protocol::V2,
             Some(3.0) => Protocol::V3,
             _ => return Err(reply_error("RESP version must be 2 or 3.")),
@@ -106,11 +106,12 @@ impl Host<'_> {
     }
 
     /// `redis.set_repl`
-    fn choose_replication(&self, values: &MultiValue) -> mlua::Result<()> {
+    fn choose_replication(&self, lua: &Lua, values: &MultiValue) -> mlua::Result<()> {
         if values.len() != 1 {
             return Err(reply_error("redis.set_repl() requires two arguments."));
         }
-        let flags = values.front().and_then(arguments::number).unwrap_or(0.0).trunc();
+        let flags =
+            values.front().and_then(|value| arguments::number(lua, value)).unwrap_or(0.0).trunc();
         if !(0.0..=REPLICATE_ALL).contains(&flags) {
             return Err(reply_error(
                 "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.",
@@ -126,7 +127,7 @@ impl Host<'_> {
         let part = random.next();
         self.random.set(random);
         let bounds: Option<Vec<f64>> =
-            values.iter().map(|value| Some(arguments::number(value)?.trunc())).collect();
+            values.iter().map(|value| Some(arguments::number(lua, value)?.trunc())).collect();
         let (low, high) = match bounds.as_deref() {
             Some([]) => return Ok(part),
             Some([high]) => (1.0, *high),
@@ -143,7 +144,7 @@ impl Host<'_> {
 
     /// `math.randomseed`
     fn seed(&self, lua: &Lua, values: &MultiValue) -> mlua::Result<()> {
-        let Some(seed) = values.front().and_then(arguments::number) else {
+        let Some(seed) = values.front().and_then(|value| arguments::number(lua, value)) else {
             return raise(lua, "bad argument #1 to 'randomseed' (number expected)");
         };
         self.random.set(Random48::new(seed as i64 as u32));
@@ -190,9 +191,15 @@ pub(crate) fn register<'s>(
     add("call", scope.create_function(|lua, args: MultiValue| host.call(lua, &args, true)))?;
     add("pcall", scope.create_function(|lua, args: MultiValue| host.call(lua, &args, false)))?;
     add("acl_check_cmd", scope.create_function(|_, args: MultiValue| host.check_rights(&args)))?;
-    add("log", scope.create_function(|_, args: MultiValue| host.log(&args)))?;
-    add("setresp", scope.create_function(|_, args: MultiValue| host.choose_protocol(&args)))?;
-    add("set_repl", scope.create_function(|_, args: MultiValue| host.choose_replication(&args)))?;
+    add("log", scope.create_function(|lua, args: MultiValue| host.log(lua, &args)))?;
+    add(
+        "setresp",
+        scope.create_function(|lua, args: MultiValue| host.choose_protocol(lua, &args)),
+    )?;
+    add(
+        "set_repl",
+        scope.create_function(|lua, args: MultiValue| host.choose_replication(lua, &args)),
+    )?;
     add("random", scope.create_function(|lua, args: MultiValue| host.random(lua, &args)))?;
     add("randomseed", scope.create_function(|lua, args: MultiValue| host.seed(lua, &args)))?;
     add("pause", scope.create_function(|_, ()| host.pause()))?;

@@ -31,7 +31,7 @@ impl<'l> Parameters<'l> {
     }
 
     pub fn number(&self, number: usize) -> mlua::Result<f64> {
-        match self.get(number).and_then(arguments::number) {
+        match self.get(number).and_then(|value| arguments::number(self.lua, value)) {
             Some(value) => Ok(value),
             None => self.expected(number, "number"),
         }

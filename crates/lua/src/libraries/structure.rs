@@ -187,7 +187,8 @@ fn unpack(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
         at = at.saturating_add(element.padding);
         let mut size = element.size;
         if element.option == b'c' && size == 0 {
-            let Some(count) = results.pop().as_ref().and_then(crate::arguments::number) else {
+            let Some(count) = results.pop().and_then(|size| crate::arguments::number(lua, &size))
+            else {
                 return raise(lua, "format 'c0' needs a previous size");
             };
             size = count as usize;

@@ -82,10 +82,6 @@ pub use route::http_api;
 pub use session::{CALLS_MAX, STREAMS_MAX, Session};
 pub use surface::{Facts, Input, Output};
 
-/// Maximum size of a request body with default settings, in bytes. The server computes the actual limit from its settings.
-/// The limit is above the largest config, so that for a config the reply of the config plane names the exact limit.
-pub const BODY_BYTES_MAX: usize = 11 << 20;
-
 /// Whether a request to this path belongs to this edge.
 #[must_use]
 pub fn serves(path: &str) -> bool {

@@ -22,8 +22,15 @@ pub(crate) struct Params {
 impl Params {
     pub(crate) fn parse(query: &str) -> Result<Self, Problem> {
         let mut given = BTreeMap::new();
-        for (name, value) in form_urlencoded::parse(query.as_bytes()) {
-            if let Some(first) = given.insert(name.to_string(), value.to_string()) {
+        for pair in edge::form_pairs(query.as_bytes()) {
+            let (name, value) = pair.map_err(|edge::NotUtf8| {
+                Problem::invalid(
+                    "a parameter is not UTF-8",
+                    "its percent-encoded bytes are no valid text",
+                    "encode the text as UTF-8",
+                )
+            })?;
+            if let Some(first) = given.insert(name.clone(), value.clone()) {
                 return Err(Problem::invalid(
                     format!("parameter `{name}` is given twice"),
                     format!("its values are `{first}` and `{value}`"),

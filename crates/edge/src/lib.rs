@@ -33,6 +33,7 @@ mod config_archive;
 mod config_transfer;
 mod content_diff;
 mod disagreement;
+mod form;
 mod freshness;
 mod load;
 mod names;
@@ -64,6 +65,7 @@ pub use config_transfer::{
 };
 pub use content_diff::{ComparedBy, ContentChange, ContentDiff, ContentPair};
 pub use disagreement::{DISAGREEMENT_KEPT, Disagreement};
+pub use form::{NotUtf8, form_pairs};
 pub use freshness::{FRESHNESS_HEADERS, INDEX_HEADER, freshness_values};
 pub use load::{Load, LoadMinute};
 pub use names::{NameRule, is_invisible};

@@ -231,13 +231,9 @@ fn not_utf8() -> ApiError {
 
 /// Adds the parameters of a string such as `a=1&b=2`.
 fn read_pairs(parameters: &mut Vec<(String, String)>, bytes: &[u8]) -> Result<(), ApiError> {
-    for (name, value) in form_urlencoded::parse(bytes) {
-        add(parameters, name.into_owned(), value.into_owned())?;
-    }
-    // The decoder replaces invalid UTF-8 with U+FFFD. Such a request is rejected, because content must not change silently.
-    let replaced = parameters.iter().any(|(n, v)| n.contains('\u{fffd}') || v.contains('\u{fffd}'));
-    if replaced && !contains_replacement(bytes) {
-        return Err(not_utf8());
+    for pair in edge::form_pairs(bytes) {
+        let (name, value) = pair.map_err(|edge::NotUtf8| not_utf8())?;
+        add(parameters, name, value)?;
     }
     Ok(())
 }
@@ -256,12 +252,6 @@ fn read_parts(
         }
     }
     Ok(())
-}
-
-/// Whether the raw `bytes` contain U+FFFD, literally or percent-encoded, before they are decoded.
-fn contains_replacement(bytes: &[u8]) -> bool {
-    bytes.windows(3).any(|w| w == "\u{fffd}".as_bytes())
-        || bytes.windows(9).any(|w| w.eq_ignore_ascii_case(b"%ef%bf%bd"))
 }
 
 /// Splits `group@@name`. The group is `None` if there is no `@@`.

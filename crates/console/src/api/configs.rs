@@ -190,7 +190,7 @@ pub enum PastOperation {
 pub struct ConfigHistory {
     /// Changes, newest first.
     pub changes: Vec<ConfigChange>,
-    /// Value of `before` for the next page. Absent if there are no older changes.
+    /// Value of `before` for the next page. Absent if this page is empty, which marks the end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<u64>,
 }

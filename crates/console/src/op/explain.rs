@@ -50,10 +50,10 @@ pub(crate) fn of_lock(request: &mut HttpRequest) -> Result<Plan, Problem> {
 /// Events from the journals of all nodes.
 #[derive(Debug)]
 pub(super) struct Events {
-    events: Vec<Event>,
-    dropped: u64,
+    pub(super) events: Vec<Event>,
+    pub(super) dropped: u64,
     /// Nodes whose events may be missing: they did not answer, or have restarted and lost them.
-    silent: Vec<NodeId>,
+    pub(super) silent: Vec<NodeId>,
 }
 
 impl Events {

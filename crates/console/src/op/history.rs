@@ -81,6 +81,8 @@ impl Operation for History {
         match reply {
             None => Events::request(cx, &self.subject, self.at_ms),
             Some(edge::Reply::Events { events, dropped, silent }) => {
+                let Events { events, dropped, silent } =
+                    Events::new(cx, self.at_ms, (events, dropped, silent));
                 let own: Vec<_> = events.iter().filter(|event| self.is_own(event)).collect();
                 let newest = own.len().saturating_sub(self.limit);
                 let events = event_data::events(&own[newest..]);

@@ -122,8 +122,7 @@ fn read(lines: &str) -> Result<Vec<Item>, ApiError> {
     let mut items = Vec::new();
     for line in lines.split(LINE_SEPARATOR).filter(|line| !line.trim().is_empty()) {
         if items.len() >= LISTENED_KEYS_MAX {
-            let refusal = Refusal::TooManyListeners { limit: LISTENED_KEYS_MAX };
-            return Err(config_error(&refusal).at_limit(Limit::Listeners));
+            return Err(too_many(LISTENED_KEYS_MAX));
         }
         let fields: Vec<&str> = line.split(FIELD_SEPARATOR).collect();
         let (data_id, group, md5, tenant) = match fields[..] {
@@ -144,6 +143,10 @@ fn read(lines: &str) -> Result<Vec<Item>, ApiError> {
     if items.is_empty() { Err(malformed()) } else { Ok(items) }
 }
 
+fn too_many(limit: usize) -> ApiError {
+    config_error(&Refusal::TooManyListeners { limit }).at_limit(Limit::Listeners)
+}
+
 /// Listener number of a long poll, unique within its connection. Number 0 is the gRPC stream (`STREAM_LISTENER`).
 pub(crate) fn listener_of(call: CallId) -> u64 {
     call.0 + 1
@@ -159,6 +162,10 @@ impl Operate for LongPoll {
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
+        let limit = context.facts.limits.listened_keys_max;
+        if self.items.len() > limit {
+            return Step::Fail(too_many(limit));
+        }
         if self.hold.is_none() {
             return Step::Respond(self.response(&self.changed_keys(context)));
         }

@@ -109,8 +109,10 @@ async fn surplus_config_listeners_are_refused() {
     let token = format!("accessToken: {}\r\nLong-Pulling-Timeout: 30000\r\n", target.token);
     let reply = ask_with(target.api, "POST", POLL, &token, &poll(&["a", "b"])).await;
     assert_eq!(reply.status, 200, "{}", reply.text());
-    let reply = ask_with(target.api, "POST", POLL, &token, &poll(&["a", "b", "c"])).await;
-    assert_eq!(reply.status, 400, "{}", reply.text());
+    for headers in [token, format!("accessToken: {}\r\n", target.token)] {
+        let reply = ask_with(target.api, "POST", POLL, &headers, &poll(&["a", "b", "c"])).await;
+        assert_eq!(reply.status, 400, "{}", reply.text());
+    }
     let client = Client::connect(target.grpc, &target.token).await;
     let stream = client.set_up().await;
     let contexts: Vec<_> =
@@ -120,7 +122,7 @@ async fn surplus_config_listeners_are_refused() {
     assert_eq!(answer["errorCode"], 400, "{answer}");
     let answer = client.ask("ConfigBatchListenRequest", listen(2)).await.json();
     assert_eq!(answer["resultCode"], 200, "{answer}");
-    assert_eq!(target.rejected(Limit::Listeners).await, 2);
+    assert_eq!(target.rejected(Limit::Listeners).await, 3);
     drop((stream, client));
     target.check_and_stop().await;
 }

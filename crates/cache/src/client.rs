@@ -44,6 +44,7 @@ pub struct Caller {
     /// Whether a script calls the command.
     pub is_script: bool,
     /// Whether the command runs even if the memory is full. True in scripts that must not stop halfway.
+    /// Commands such as `SETRANGE` and `COPY`, whose result can be much larger than their arguments, still check the limit.
     pub ignores_memory_limit: bool,
     /// Whether commands leave the LRU time or LFU counter of a key unchanged. True with `CLIENT NO-TOUCH`, and for a log reader.
     pub keeps_access: bool,

@@ -189,9 +189,10 @@ pub fn find(name: &[u8]) -> Option<&'static Command> {
             .map(|command| (command.name, command))
             .collect()
     });
-    if let Some(name) = short_name(name) {
-        let found = SHORT.binary_search_by_key(&name, |(name, _)| *name).ok()?;
-        return Some(SHORT[found].1);
+    if let Some(packed) = short_name(name) {
+        let found = SHORT.binary_search_by_key(&packed, |(name, _)| *name).ok()?;
+        // The packed form is padded with zeros, so it cannot tell `set` from `set\0`.
+        return Some(SHORT[found].1).filter(|command| command.name.len() == name.len());
     }
     let name = std::str::from_utf8(name.get(..32.min(name.len()))?).ok()?.to_ascii_lowercase();
     LONG.get(name.as_str()).copied()
@@ -241,6 +242,7 @@ mod tests {
             assert_eq!(found.map(|found| found.number), Some(command.number), "{}", command.name);
         }
         assert!(find(b"nonsense").is_none());
+        assert!(find(b"set\0").is_none());
         assert!(find(&[b'g'; 100]).is_none());
     }
 }

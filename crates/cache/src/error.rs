@@ -21,7 +21,7 @@ pub enum CommandError {
     /// The result does not fit into 64 bits.
     #[error("ERR increment or decrement would overflow")]
     Overflow,
-    /// The value would be longer than `VALUE_BYTES_MAX`.
+    /// A value would be longer than `VALUE_BYTES_MAX`, or a reply longer than `REPEATED_BYTES_MAX`.
     #[error("ERR string exceeds maximum allowed size (proto-max-bulk-len)")]
     TooLong,
     /// The command needs a key that does not exist.

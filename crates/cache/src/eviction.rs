@@ -141,7 +141,7 @@ impl Store {
         self.ensure_memory(0)
     }
 
-    /// Whether [`Self::check_memory`] fails, because the memory is full and the policy can evict no key.
+    /// Whether the memory is full and the policy can evict no key.
     #[must_use]
     pub fn is_out_of_memory(&self) -> bool {
         let evictable = match self.eviction {

@@ -133,7 +133,7 @@ impl Store {
         Some(Cursor::slot_start(slot))
     }
 
-    /// Removes the expired keys of a segment. Returns their number.
+    /// Removes the expired keys of a segment, and a limited number of expired hash fields. Returns the number of removals.
     fn sweep_segment(&mut self, from: Cursor) -> u64 {
         let found = self.keys.segment_from(from);
         let Some((_, segment, next)) = found.filter(|(slot, ..)| usize::from(*slot) == from.slot())

@@ -121,7 +121,7 @@ impl<'a> Reply<'a> {
         }
     }
 
-    /// A text for people. RESP3 clients receive a verbatim string.
+    /// Human-readable text, such as the reply to `INFO`. RESP3 clients receive a verbatim string.
     pub fn verbatim(&mut self, text: &str) {
         match self.protocol {
             Protocol::V2 => self.bulk(text.as_bytes()),

@@ -12,7 +12,7 @@ pub const ARGUMENTS_MAX: usize = 1024 * 1024;
 pub const BULK_BYTES_MAX: usize = 512 * 1024 * 1024;
 /// Maximum size of one request in bytes. Also limits the total size of the commands that a transaction queues.
 pub const REQUEST_BYTES_MAX: usize = 1024 * 1024 * 1024;
-/// Maximum length of a line in bytes. Applies to inline commands and to header lines such as `*3` or `$5`.
+/// Maximum length of an inline command, in bytes.
 pub const LINE_BYTES_MAX: usize = 64 * 1024;
 
 /// A request that violates the protocol. The connection cannot continue, because the start of the next request is
@@ -31,12 +31,6 @@ pub enum ProtocolError {
     /// The total length of all arguments exceeds `REQUEST_BYTES_MAX`.
     #[error("ERR Protocol error: request longer than 1 GiB")]
     Length,
-    /// The line with the number of arguments is longer than `LINE_BYTES_MAX`.
-    #[error("ERR Protocol error: too big mbulk count string")]
-    ArrayLine,
-    /// The line with the length of an argument is longer than `LINE_BYTES_MAX`.
-    #[error("ERR Protocol error: too big bulk count string")]
-    BulkLine,
     /// An inline command is longer than `LINE_BYTES_MAX`.
     #[error("ERR Protocol error: too big inline request")]
     InlineLine,
@@ -109,9 +103,7 @@ pub fn parse(
             if first != b'*' {
                 return parse_inline(input);
             }
-            let Some((count, next)) =
-                number(input, 1, ProtocolError::ArrayLength, ProtocolError::ArrayLine)?
-            else {
+            let Some((count, next)) = number(input, 1, ProtocolError::ArrayLength)? else {
                 return Ok(Parsed::Incomplete);
             };
             if count > limits.arguments.max(ARGUMENTS_MAX) as i64 {
@@ -170,9 +162,7 @@ fn bulk_length(
         Some(b'$') => {}
         Some(other) => return Err(ProtocolError::NoBulk(*other)),
     }
-    let Some((length, start)) =
-        number(input, at + 1, ProtocolError::BulkLength, ProtocolError::BulkLine)?
-    else {
+    let Some((length, start)) = number(input, at + 1, ProtocolError::BulkLength)? else {
         return Ok(None);
     };
     let length = usize::try_from(length).map_err(|_| ProtocolError::BulkLength)?;
@@ -190,7 +180,6 @@ fn number(
     input: &[u8],
     start: usize,
     malformed: ProtocolError,
-    endless: ProtocolError,
 ) -> Result<Option<(i64, usize)>, ProtocolError> {
     let mut at = start;
     let mut value: i64 = 0;
@@ -205,7 +194,6 @@ fn number(
                 let value = if negative { -value } else { value };
                 return Ok((input.len() > at + 1).then_some((value, at + 2)));
             }
-            Some(_) if at - start > LINE_BYTES_MAX => return Err(endless),
             Some(_) => return Err(malformed),
             None => return Ok(None),
         }

@@ -369,7 +369,7 @@ impl Store {
         }
     }
 
-    /// Removes all keys. This is not recorded in the log.
+    /// Removes all keys. The log gets an effect only if a command calls this, such as `FLUSHALL`.
     pub fn clear(&mut self) {
         let watched: Vec<Box<[u8]>> = self.observers.watched_keys().map(Box::from).collect();
         for key in watched {
@@ -501,13 +501,13 @@ impl Store {
         self.keys.slot_keys(slot, self.now.unix_ms)
     }
 
-    /// Counts of key lookups by commands: hits and misses.
+    /// Counts of key lookups: hits and misses. Lookups by write commands are not counted.
     #[must_use]
     pub fn lookups(&self) -> Lookups {
         self.usage.lookups
     }
 
-    /// Sets all statistics to zero.
+    /// Resets the counts of hits, misses, expired keys and evicted keys.
     pub fn reset_statistics(&mut self) {
         self.usage.lookups = Lookups::default();
         (self.expired_keys, self.evicted_keys) = (0, 0);

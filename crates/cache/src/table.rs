@@ -1,6 +1,6 @@
 //! A hash table that is split into segments of limited size. The segments form a tree, ordered by the hash of the keys.
 //!
-//! Each operation visits only one path of the tree, so it does not take longer in a large table. Snapshots share the
+//! Each operation visits only one path of the tree, so its cost grows only logarithmically. Snapshots share the
 //! parts of the table. The first change of a shared part copies it.
 
 mod entries;

@@ -20,7 +20,7 @@ pub(crate) struct Usage {
     samples: VecDeque<Box<[u8]>>,
 }
 
-/// Counts of key lookups by commands: hits and misses.
+/// Counts of key lookups: hits and misses. Lookups by write commands are not counted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Lookups {
     /// Keys that existed.

@@ -1,7 +1,7 @@
 //! Password check, shared by all client protocols.
 
 use crate::{HostReply, HostRequest, Password, Reply, Request, Views};
-use access::{LoginAttempt, PASSWORD_BYTES_MAX};
+use access::{LoginAttempt, PASSWORD_BYTES_MAX, PasswordDigest};
 use base::Duration;
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ const USER_BYTES_MAX: usize = 64;
 ///
 /// A password that was verified before is accepted immediately. Any other password needs up to three requests: for
 /// permission to try it, for the comparison with the hash, and to report the result, because failures are counted. An
-/// unknown user takes the same steps and the same time.
+/// unknown user takes the same steps and the same time. If the user's hash changes in between, the check begins again.
 #[derive(Debug)]
 pub struct PasswordCheck {
     attempt: LoginAttempt,
@@ -64,6 +64,12 @@ impl PasswordCheck {
     /// Continues with the reply to the last request.
     pub fn resume(&mut self, views: &dyn Views, reply: Reply) -> PasswordVerdict {
         match (self.matches, reply) {
+            // The user was removed or got a new password during the check, so the result is about a former hash.
+            (Some(_), _) if self.is_outdated(views) => {
+                self.attempt.password = self.digest(views);
+                self.matches = None;
+                self.begin(views)
+            }
             // The result is valid even if it could not be recorded.
             (Some(matches), _) => self.verdict(matches),
             (None, Reply::Access(access::Reply::Proceed)) => {
@@ -83,6 +89,15 @@ impl PasswordCheck {
             }
             (None, reply) => PasswordVerdict::Failed(reply),
         }
+    }
+
+    /// Digest of the password together with the user's current hash.
+    fn digest(&self, views: &dyn Views) -> PasswordDigest {
+        views.password_digest(&self.attempt.user, &self.password.0)
+    }
+
+    fn is_outdated(&self, views: &dyn Views) -> bool {
+        self.digest(views) != self.attempt.password
     }
 
     fn verdict(&self, matches: bool) -> PasswordVerdict {

@@ -7,7 +7,7 @@
 use crate::{
     input::Scratch,
     server::{Facts, LOGIN_TIMEOUT, ResourceUsage, Server},
-    session::{Replies, Session, Waits},
+    session::{Session, Waits},
     tracking::{ForgottenKeys, Invalidation},
 };
 use base::{Duration, Instant, Now, Rng};
@@ -76,8 +76,7 @@ impl Clients {
     pub fn connect(&mut self, remote: &str, local: &str) -> ClientId {
         self.last_client += 1;
         let client = ClientId(self.last_client);
-        let mut session =
-            Session::new(client, remote, local, &self.server.facts, self.server.store.now());
+        let mut session = Session::new(client, remote, local, &self.server.facts, self.server.now);
         if session.user.is_none() {
             session.login_due = self.server.expect_login(client);
         }
@@ -135,11 +134,13 @@ impl Clients {
         self.output.clear();
         self.output.shrink_to(OUTPUT_KEPT_BYTES);
         self.replies.clear();
+        self.server.now = now;
         if self.server.scripts.running.is_some() {
             self.continue_script(now);
         } else {
             self.begin_store_turn(now);
         }
+        self.server.end_overdue_pauses(now.instant);
         self.end_anonymous(now.instant);
         self.begin_replication_turn(now.instant);
         self.deliver();
@@ -171,7 +172,7 @@ impl Clients {
             self.server.cluster.as_ref().is_some_and(|member| !member.lost_slots.is_empty());
         let is_behind = self.is_running_script() || self.server.tracking.is_full() || loses_keys;
         if is_behind {
-            return Some(self.server.store.now().instant);
+            return Some(self.server.now.instant);
         }
         let pause = self.server.pauses.values().map(|pause| pause.until).min();
         let login = self.server.logins_due.front().map(|(due, _)| *due);
@@ -197,7 +198,6 @@ impl Clients {
             self.server.timing.add_event("expire-cycle", duration, now);
         }
         self.server.report_changes(ClientId::default());
-        self.server.end_overdue_pauses(now.instant);
     }
 
     /// Sets the clock that measures the duration of commands. Without a clock, all durations are zero.
@@ -231,7 +231,8 @@ impl Clients {
         self.server.log.pop_front()
     }
 
-    /// Whether the thread should stop reading from client sockets, because the running script must end first.
+    /// Whether the thread should stop reading from client sockets. True while a script runs, until it reaches
+    /// `busy-reply-threshold`.
     #[must_use]
     pub fn must_not_receive(&self) -> bool {
         self.server.scripts.blocks_silently()
@@ -255,10 +256,11 @@ impl Clients {
             self.server.is_busy = false;
             self.server.store.serve_waiting();
             self.take_next_role();
+            // The store's clock must advance first, because the end of a migration releases waiting commands.
+            self.begin_store_turn(now);
             if let Some(result) = self.server.migration_result.take() {
                 self.end_migration(result);
             }
-            self.begin_store_turn(now);
             let session = self.server.sessions.get(&client).and_then(Option::as_ref);
             if session.is_some_and(|session| session.is_disconnected) {
                 self.disconnect(client);
@@ -289,7 +291,7 @@ impl Clients {
     pub fn receive(&mut self, client: ClientId, input: &[u8]) {
         self.server.traffic.input_bytes += input.len() as u64;
         self.step(client, |session, server, scratch, output| {
-            session.last_active = server.store.now();
+            session.last_active = server.now;
             session.receive(input, server, scratch, output);
         });
         self.deliver();
@@ -298,7 +300,7 @@ impl Clients {
     /// Delays the next commands of a connection until [`Self::resume`], because the client has not received earlier
     /// replies.
     pub fn pause(&mut self, client: ClientId) {
-        // A replica is never paused, because its offset reports must be handled even while it has unsent output.
+        // Ignores replicas, because their offset reports must be handled even while they have unsent output.
         if self.is_replica(client) {
             return;
         }
@@ -340,15 +342,15 @@ impl Clients {
     /// Answers a client that has sent `SAVE`.
     pub(crate) fn end_save(&mut self, client: ClientId, has_failed: bool) {
         self.step(client, |session, server, scratch, output| {
-            let mut reply = Reply::new(output, session.protocol());
-            if session.replies == Replies::Off {
-                // The client wants no replies.
-            } else if has_failed {
-                reply.error(&"ERR the file could not be written: see the log of Trine");
-            } else {
-                reply.ok();
-            }
-            session.waits = None;
+            let protocol = session.protocol();
+            session.end_wait(output, |output| {
+                let mut reply = Reply::new(output, protocol);
+                if has_failed {
+                    reply.error(&"ERR the file could not be written: see the log of Trine");
+                } else {
+                    reply.ok();
+                }
+            });
             session.receive(&[], server, scratch, output);
         });
         self.deliver();
@@ -417,8 +419,7 @@ impl Clients {
                     member.add_writer(client);
                 }
                 server.errors.observe(&reply);
-                output.extend_from_slice(&reply);
-                session.waits = None;
+                session.end_wait(output, |output| output.extend_from_slice(&reply));
                 session.receive(&[], server, scratch, output);
             });
         }
@@ -542,6 +543,10 @@ mod tests {
     use super::*;
     use crate::AccountReply;
 
+    fn right_password() -> AccountReply {
+        AccountReply::Right { user: "a".into(), revision: base::Revision(1) }
+    }
+
     fn clients(login: bool) -> Clients {
         let facts = Facts { login, ..Facts::default() };
         Clients::new(Now::START, Rng::from_seed([1; 32]), facts)
@@ -553,7 +558,7 @@ mod tests {
         let silent = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
         let user = clients.connect("10.0.0.9:2", "10.0.0.1:6379");
         clients.receive(user, b"auth a b\r\n");
-        clients.end_account_request(user, AccountReply::Right("a".into()));
+        clients.end_account_request(user, right_password());
         let at = |ms| Now::START.after(Duration::from_millis(ms));
         clients.begin_turn(at(4_999));
         assert_eq!(clients.take_output(), None);
@@ -563,6 +568,18 @@ mod tests {
         assert_eq!(clients.take_output(), Some((silent, error)));
         assert_eq!(clients.take_output(), Some((silent, &[][..])), "it is closed");
         assert_eq!(clients.take_output(), None);
+    }
+
+    /// In Redis 7.0, this pause never ends, so that only a restart stops the script.
+    #[test]
+    fn pause_ends_during_script() {
+        let mut clients = clients(false);
+        let [user, operator] = [1, 2].map(|_| clients.connect("10.0.0.9:1", "10.0.0.1:6379"));
+        let script = b"multi\r\nclient pause 100\r\neval \"while true do end\" 0\r\nexec\r\n";
+        clients.receive(user, script);
+        clients.begin_turn(Now::START.after(Duration::from_secs(6)));
+        clients.receive(operator, b"script kill\r\n");
+        assert_eq!(clients.take_output(), Some((operator, &b"+OK\r\n"[..])));
     }
 
     #[test]
@@ -586,7 +603,7 @@ mod tests {
         let facts = clients.server.facts.clone();
         let mut next = clients.successor(Now::START, Rng::from_seed([2; 32]), facts);
         let after = next.connect("10.0.0.9:2", "10.0.0.1:6379");
-        next.end_account_request(before, AccountReply::Right("a".into()));
+        next.end_account_request(before, right_password());
         next.receive(after, b"get k\r\n");
         let denied: &[u8] = b"-NOAUTH Authentication required.\r\n";
         assert_eq!(next.take_output(), Some((after, denied)));
@@ -613,7 +630,7 @@ mod tests {
         let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
         clients.receive(client, b"set a 1\r\nclient no-touch on\r\n");
         let mut idle_after = |commands: &str| {
-            let now = clients.server.store.now().after(Duration::from_secs(10));
+            let now = clients.server.now.after(Duration::from_secs(10));
             clients.begin_turn(now);
             clients.receive(client, format!("{commands}\r\nobject idletime a\r\n").as_bytes());
             let output = clients.take_output().expect("replies").1.to_vec();

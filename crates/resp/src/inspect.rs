@@ -83,7 +83,7 @@ impl Clients {
         if self.server.pause.is_some() {
             return Err("writes are paused by `CLIENT PAUSE`, `MIGRATE` or a failover".to_owned());
         }
-        if !self.has_write_lease(self.server.store.now().instant) {
+        if !self.has_write_lease(self.server.now.instant) {
             return Err(
                 "the store has no write lease: most primaries have not answered it".to_owned()
             );

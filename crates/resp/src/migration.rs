@@ -9,7 +9,7 @@ use crate::{
     commands::Context,
     pause::{Pause, PauseSource},
     server::Server,
-    session::{Replies, Waits},
+    session::Waits,
 };
 use base::{Duration, Instant};
 use cache::{Caller, ClientId, CommandError, OwnedArguments, Reply, Rights, command};
@@ -228,13 +228,11 @@ impl Clients {
         let error = refused.or_else(|| failed.map(|reason| format!("IOERR {reason}")));
         let error = error.or_else(|| (is_replica && !keeps_keys).then(|| NOT_DELETED.to_owned()));
         self.step(client, |session, server, scratch, output| {
-            let mut reply = Reply::new(output, session.protocol());
-            match error {
-                _ if session.replies == Replies::Off => {}
-                Some(error) => reply.error(&error),
-                None => reply.ok(),
-            }
-            session.waits = None;
+            let protocol = session.protocol();
+            session.end_wait(output, |output| match error {
+                Some(error) => Reply::new(output, protocol).error(&error),
+                None => Reply::new(output, protocol).ok(),
+            });
             session.receive(&[], server, scratch, output);
         });
         self.deliver();

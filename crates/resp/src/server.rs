@@ -96,6 +96,9 @@ pub(crate) struct Server {
     pub persistence: Persistence,
     pub replication: Replication,
     pub scripts: Scripts,
+    /// Start of the current turn. It advances while a script runs, so timeouts use it. `store.now()` stands still during a
+    /// script, so that no key expires and no write is refused in the middle of it.
+    pub now: Now,
     /// Whether a script has been running for so long that other clients receive errors.
     pub is_busy: bool,
     /// The pause in effect: all entries of `pauses`, merged into one.
@@ -134,6 +137,7 @@ impl Server {
             persistence: Persistence::default(),
             replication: Replication::new(seed),
             scripts: Scripts::new(seed),
+            now,
             is_busy: false,
             pause: None,
             pauses: BTreeMap::new(),
@@ -182,7 +186,7 @@ impl Server {
         if self.replication.link.is_some() {
             return Err(READ_ONLY.into());
         }
-        self.replication.check_replicas_min(self.store.now().instant)
+        self.replication.check_replicas_min(self.now.instant)
     }
 
     /// Takes a snapshot of all keys, to be written as an RDB file. `about` contains additional auxiliary fields for the file.
@@ -212,7 +216,7 @@ impl Server {
 
     /// Starts the login timeout of a client. Returns the deadline.
     pub fn expect_login(&mut self, client: ClientId) -> Instant {
-        let due = self.store.now().instant.after(LOGIN_TIMEOUT);
+        let due = self.now.instant.after(LOGIN_TIMEOUT);
         self.logins_due.push_back((due, client));
         due
     }

@@ -238,11 +238,8 @@ impl Session {
         }
         server.errors.observe(&output[start..]);
         if server.scripts.running.is_none() {
-            // If the command waits for a login or an `ACL` change, `end_account_request` writes its reply later.
-            if !matches!(
-                self.waits,
-                Some(Waits::Auth | Waits::Hello | Waits::SetUser | Waits::RemoveUsers)
-            ) {
+            // If the command waits, `CLIENT REPLY` applies to the reply that is written later.
+            if !self.is_waiting() {
                 self.suppress(start, output);
             }
             server.store.serve_waiting();
@@ -370,7 +367,7 @@ impl Session {
         started: Instant,
         server: &mut Server,
     ) {
-        let now = server.store.now();
+        let now = server.now;
         if let Some(duration) = server.timing.end(command, started, now) {
             let client = (self.address.clone(), self.name.clone());
             server.timing.log_slow(args, duration, now, client);
@@ -480,6 +477,14 @@ impl Session {
         if !self.last_command.ends_with("subscribe") {
             output.truncate(start);
         }
+    }
+
+    /// Unblocks the connection. `write` appends the reply to the command that has waited, which `CLIENT REPLY` may suppress.
+    pub fn end_wait(&mut self, output: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
+        let start = output.len();
+        write(output);
+        self.suppress(start, output);
+        self.waits = None;
     }
 
     /// Whether the connection is no longer blocked and still has buffered requests to run.

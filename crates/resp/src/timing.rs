@@ -279,7 +279,7 @@ fn count_public_arguments(args: Arguments<'_>) -> usize {
     let markers: &[&str] = match args[0].to_ascii_lowercase().as_slice() {
         b"auth" | b"hello" | b"migrate" => &["auth", "auth2"],
         b"acl" => &["setuser"],
-        b"config" => &["masterauth", "requirepass"],
+        b"config" => &["masterauth", "primaryauth", "requirepass"],
         _ => return args.len(),
     };
     let is_marker = |arg: &[u8]| markers.iter().any(|it| arg.eq_ignore_ascii_case(it.as_bytes()));

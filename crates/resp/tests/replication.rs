@@ -355,8 +355,13 @@ fn keys_of_refused_file_are_never_served() {
 #[test]
 fn masterauth_names_the_settings_of_trine() {
     for name in ["masterauth", "masteruser", "primaryauth", "primaryuser"] {
-        let reply = Store::new(1).ask(&format!("config set {name} secret"));
+        let mut store = Store::new(1);
+        store.clients.measure_time(|| Now::START.instant);
+        store.ask("config set slowlog-log-slower-than 0");
+        let reply = store.ask(&format!("config set {name} secret"));
         assert!(reply.starts_with("-ERR ") && reply.contains("primary_password_file"), "{reply}");
+        let log = store.ask("slowlog get");
+        assert_eq!(log.contains("secret"), name.ends_with("user"), "{log}");
     }
 }
 
@@ -424,6 +429,23 @@ fn primary_refuses_writes_without_enough_replicas() {
     pair.primary.clients.begin_turn(pair.now.after(Duration::from_secs(11)));
     while pair.primary.clients.take_output().is_some() {}
     assert!(pair.primary.ask("set a 2").starts_with("-NOREPLICAS"), "the replica lags");
+}
+
+/// The clock of the keys stands still during a script. An offset report must not get that time, or the replica seems to lag.
+#[test]
+fn offset_report_during_script_keeps_writes_allowed() {
+    let mut pair = Pair::new(1);
+    pair.primary.ask("config set min-replicas-to-write 1");
+    pair.replica.ask("replicaof 10.0.0.1 6379");
+    (0..100).for_each(|_| pair.turn(&[]));
+    let script = "local t = redis.call('time')[1] while redis.call('time')[1] - t < 20 do end";
+    pair.primary.ask(&format!("eval \"{script}\" 0"));
+    let primary = &mut pair.primary.clients;
+    primary.begin_turn(pair.now.after(Duration::from_secs(15)));
+    primary.receive(pair.link.expect("connected"), b"replconf ack 0\r\n");
+    primary.begin_turn(pair.now.after(Duration::from_secs(21)));
+    while primary.take_output().is_some() {}
+    assert_eq!(pair.primary.ask("set a 1"), "+OK\r\n");
 }
 
 #[test]

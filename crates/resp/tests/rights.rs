@@ -2,7 +2,7 @@
 #![allow(missing_docs)]
 
 use access::{Permission, User, View};
-use base::{Now, Revision, Rng};
+use base::{Duration, Now, Revision, Rng};
 use cache::ClientId;
 use resp::{AccountReply, Clients, Facts};
 use std::collections::BTreeMap;
@@ -43,11 +43,17 @@ impl Store {
 
     fn log_in(&mut self, user: &str) -> ClientId {
         let client = self.clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
+        assert!(self.authenticate(client, user).contains("proto"));
+        client
+    }
+
+    /// Sends a correct password, and returns the reply.
+    fn authenticate(&mut self, client: ClientId, user: &str) -> String {
         self.ask(client, &format!("HELLO 3 AUTH {user} secret"));
         self.clients.take_account_request().expect("a password to check");
-        self.clients.end_account_request(client, AccountReply::Right(user.into()));
-        assert!(self.take(client).contains("proto"));
-        client
+        let right = AccountReply::Right { user: user.into(), revision: Revision(0) };
+        self.clients.end_account_request(client, right);
+        self.take(client)
     }
 
     fn ask(&mut self, client: ClientId, line: &str) -> String {
@@ -104,4 +110,44 @@ fn user_may_sort_own_keys_but_not_flush_scripts() {
         let reply = store.ask(ann, line);
         assert!(reply.starts_with("-NOPERM") || reply.contains("denied"), "{line}: {reply}");
     }
+}
+
+/// Otherwise the connection would keep receiving data with the rights of a user who may later be removed.
+#[test]
+fn login_with_fewer_rights_closes_receiving_connection() {
+    for command in ["subscribe secret", "psync ? -1"] {
+        for (user, is_closed) in [("ann", true), ("bob", false)] {
+            let mut store = Store::new();
+            let client = store.log_in("bob");
+            store.ask(client, command);
+            let reply = store.authenticate(client, user);
+            assert_eq!(reply.contains("-NOPERM"), is_closed, "{command}, {user}: {reply}");
+            assert_eq!(store.ask(client, "ping").is_empty(), is_closed, "{command}, {user}");
+        }
+    }
+}
+
+/// The removal of a user can reach the store before the result of a password check that ended just before it.
+#[test]
+fn login_of_removed_user_is_refused() {
+    let mut store = Store::new();
+    let client = store.clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
+    assert!(store.authenticate(client, "removed").starts_with("-WRONGPASS"));
+}
+
+/// The clock of the keys stands still during a script, but the login timeout and `TIME` must not use that clock.
+#[test]
+fn new_connection_can_log_in_during_long_script() {
+    let mut store = Store::new();
+    let bob = store.log_in("bob");
+    let script =
+        "local t = redis.call('time')[1] while redis.call('time')[1] - t < 60 do end return 1";
+    store.ask(bob, &format!("eval \"{script}\" 0"));
+    let at = |seconds| Now::START.after(Duration::from_secs(seconds));
+    store.clients.begin_turn(at(10));
+    let late = store.clients.connect("127.0.0.1:50001", "127.0.0.1:7010");
+    store.clients.begin_turn(at(11));
+    assert!(store.authenticate(late, "bob").contains("proto"));
+    store.clients.begin_turn(at(60));
+    assert_eq!(store.take(bob), ":1 ");
 }

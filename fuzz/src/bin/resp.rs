@@ -81,7 +81,7 @@ impl Connection {
         while let Some(request) = self.clients.take_account_request() {
             let reply = match request.operation {
                 AccountOperation::Login { user, password } if password.0 == "right" => {
-                    AccountReply::Right(user.into())
+                    AccountReply::Right { user: user.into(), revision: base::Revision(0) }
                 }
                 AccountOperation::Login { .. } => AccountReply::Wrong,
                 _ => AccountReply::Failed("this target has no node".to_owned()),

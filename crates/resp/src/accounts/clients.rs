@@ -6,10 +6,12 @@ use crate::{
     server::Server,
     session::{Session, Waits},
 };
+use base::Revision;
 use cache::{ClientId, Reply, Rights};
 use std::{collections::BTreeMap, mem, sync::Arc};
 
 const WRONG_PASSWORD: &str = "WRONGPASS invalid username-password pair or user is disabled.";
+const FEWER_RIGHTS: &str = "NOPERM a subscriber or replica cannot change to a user with fewer permissions: open a new connection";
 
 impl Clients {
     /// Takes the next request that the caller must send to the node.
@@ -34,7 +36,6 @@ impl Clients {
     /// Applies new users and permissions. Closes all connections of users who were removed or disabled.
     ///
     /// If a user loses a permission, also closes that user's replica connections, subscribers and clients blocked on a key.
-    /// They receive data without sending commands, and rights are checked only when a command runs.
     pub fn set_access(&mut self, view: Arc<access::View>) {
         // Views arrive from two sessions on the node, so an older view can arrive after a newer one.
         if self.server.access.as_ref().is_some_and(|known| known.revision > view.revision) {
@@ -50,11 +51,7 @@ impl Clients {
                 continue;
             }
             let rights = known.entry(user.clone()).or_insert_with(|| self.server.rights(user));
-            let receives_data = session.is_replica
-                || session.waits == Some(Waits::Key)
-                || !session.subscriptions.is_empty();
-            match rights.as_ref().filter(|it| !receives_data || it.include(&session.caller.rights))
-            {
+            match rights.as_ref().filter(|rights| session.may_continue_with(rights)) {
                 Some(rights) => session.caller.rights = rights.clone(),
                 None => {
                     session.close();
@@ -68,16 +65,27 @@ impl Clients {
 }
 
 impl Session {
+    /// Whether the connection may stay open when its rights are replaced. A replica, a subscriber or a client that is blocked
+    /// on a key must not lose any right. They receive data without sending commands, and only commands are checked.
+    fn may_continue_with(&self, rights: &Rights) -> bool {
+        let receives_data =
+            self.is_replica || self.waits == Some(Waits::Key) || !self.subscriptions.is_empty();
+        !receives_data || rights.include(&self.caller.rights)
+    }
+
     /// Writes the reply to the command that has waited for the node.
     fn end_account_request(&mut self, answer: AccountReply, server: &Server, output: &mut Vec<u8>) {
         let waits = self.waits.take();
         let mut reply = Reply::new(output, self.protocol());
         match (answer, waits) {
-            (AccountReply::Right(user), waits) => {
-                if server.access.as_ref().is_some_and(|view| is_disabled(view, &user)) {
+            (AccountReply::Right { user, revision }, waits) => {
+                let Some(rights) = rights_at_login(server, &user, revision) else {
                     return reply.error(&WRONG_PASSWORD);
+                };
+                if !self.may_continue_with(&rights) {
+                    return self.fail(&FEWER_RIGHTS, output);
                 }
-                self.caller.rights = server.rights(&user).unwrap_or_default();
+                self.caller.rights = rights;
                 self.user = Some(user);
                 if waits == Some(Waits::Hello) {
                     commands::hello::show_server(self.caller.client, server, &mut reply);
@@ -96,5 +104,14 @@ impl Session {
             }
             (AccountReply::Failed(reason), _) => reply.error(&format_args!("ERR {reason}")),
         }
+    }
+}
+
+/// Rights of a user whose password was correct at `revision`. `None` if the user is disabled, or was removed since then.
+fn rights_at_login(server: &Server, user: &str, revision: Revision) -> Option<Arc<Rights>> {
+    match &server.access {
+        Some(view) if view.revision >= revision || is_disabled(view, user) => server.rights(user),
+        // The store's view is older and may lack the user. `Clients::set_access` then adds the rights.
+        Some(_) | None => Some(server.rights(user).unwrap_or_default()),
     }
 }

@@ -60,7 +60,12 @@ pub enum AccountOperation {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AccountReply {
     /// The password is correct. Contains the name of the user.
-    Right(Arc<str>),
+    Right {
+        /// Name of the user.
+        user: Arc<str>,
+        /// Revision of the users at the end of the check.
+        revision: base::Revision,
+    },
     /// The user is unknown or the password is wrong.
     Wrong,
     /// The `ACL SETUSER` or `ACL DELUSER` has succeeded, and its changes are committed.

@@ -78,7 +78,7 @@ impl AccountSession {
                 let host = request.address.rsplit_once(':').map_or(&*request.address, |it| it.0);
                 let check = PasswordCheck::new(views, host.into(), &user, &password.0);
                 let check = check.ok_or(AccountReply::Wrong)?;
-                let step = login_step(check.begin(views));
+                let step = login_step(views, check.begin(views));
                 return Ok((Operation::Login(check), step));
             }
             AccountOperation::SetUser { name, rules, password } => {
@@ -104,10 +104,12 @@ impl AccountSession {
     }
 }
 
-fn login_step(verdict: PasswordVerdict) -> Step {
+fn login_step(views: &impl Views, verdict: PasswordVerdict) -> Step {
     Step::Finish(match verdict {
         PasswordVerdict::Ask(request) => return Step::send(request),
-        PasswordVerdict::Right(user) => AccountReply::Right(user),
+        PasswordVerdict::Right(user) => {
+            AccountReply::Right { user, revision: views.access().revision }
+        }
         PasswordVerdict::Wrong => AccountReply::Wrong,
         PasswordVerdict::TooManyFailures { retry_after } => AccountReply::Failed(format!(
             "too many failed logins, try again in {} s",
@@ -145,7 +147,9 @@ impl edge::Session for AccountSession {
             AccountInput::Event(SessionEvent::Reply { reply, .. }) => {
                 let Some((client, operation)) = &mut self.running else { return };
                 let (client, step) = match operation {
-                    Operation::Login(check) => (*client, login_step(check.resume(views, reply))),
+                    Operation::Login(check) => {
+                        (*client, login_step(views, check.resume(views, reply)))
+                    }
                     Operation::Change(change) => (*client, change.resume(&views.access(), reply)),
                 };
                 self.carry_out(client, step);

@@ -161,7 +161,7 @@ impl Server {
     pub fn adopt_slots(&self) {
         let Some(member) = &self.cluster else { return };
         let slots = (0..SLOTS as u16).filter(|slot| self.store.slot_len(*slot) > 0).collect();
-        let now = self.store.now();
+        let now = self.now;
         member.bus.change(|bus| bus.adopt_keys(now, &slots));
     }
 }

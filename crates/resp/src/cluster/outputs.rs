@@ -87,7 +87,7 @@ impl Clients {
         // Moves the changes of earlier commands to the replication stream first, so that the reported offset includes them.
         self.server.flush_log();
         let status = self.replication();
-        let now = self.server.store.now().instant;
+        let now = self.server.now.instant;
         let pause = self.server.pauses.get(&PauseSource::Failover);
         // While a script or `MIGRATE` is running, the offset is not final, because both can still add changes to the stream.
         let is_final = !self.is_running_script() && self.server.migration.is_none();

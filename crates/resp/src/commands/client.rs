@@ -139,7 +139,7 @@ fn type_of(session: &Session) -> &'static str {
 
 /// Formats the line of `CLIENT LIST` for a connection. Redis fields that have no meaning in Trine are left out.
 fn describe(session: &Session, context: &Context<'_, '_>) -> String {
-    let now = context.server.store.now();
+    let now = context.server.now;
     let seconds = |since: base::Now| now.instant.since(since.instant).as_secs();
     let count = |of| session.subscriptions.iter().filter(|(kind, _)| *kind == of).count();
     let queued =
@@ -275,7 +275,7 @@ fn pause(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     };
     let millis = context.integer(2).map_err(|_| "ERR timeout is not an integer or out of range")?;
     let millis = u64::try_from(millis).map_err(|_| "ERR timeout is negative")?;
-    let until = context.server.store.now().instant.after(Duration::from_millis(millis));
+    let until = context.server.now.instant.after(Duration::from_millis(millis));
     let pause = Pause { until, only_writes };
     let before = context.server.pauses.get(&PauseSource::Client);
     let pause = before.map_or(pause, |before| before.merge(pause));

@@ -230,7 +230,7 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     context.server.overrides = overrides;
     context.server.replication.guards.serves_stale = serves_stale;
     if let (Some(settings), Some(member)) = (cluster, &context.server.cluster) {
-        member.configure(context.server.store.now(), settings);
+        member.configure(context.server.now, settings);
     }
     for (number, value) in numbers {
         (number.set)(context.server, value);

@@ -61,7 +61,7 @@ fn lines(fields: impl IntoIterator<Item = (impl Display, String)>) -> String {
 }
 
 fn server(context: &Context<'_, '_>) -> Fields {
-    let (server, now) = (&context.server, context.server.store.now());
+    let (server, now) = (&context.server, context.server.now);
     let uptime = now.instant.since(server.started.instant).as_secs();
     vec![
         ("redis_version", server.facts.redis_version.to_owned()),
@@ -103,7 +103,7 @@ fn memory(context: &Context<'_, '_>) -> Fields {
 }
 
 fn persistence(context: &Context<'_, '_>) -> Fields {
-    let (server, now) = (&context.server, context.server.store.now().instant);
+    let (server, now) = (&context.server, context.server.now.instant);
     let Persistence { sync, status, loading, changes_saved, .. } = &server.persistence;
     let flag = |is_set: bool| u8::from(is_set).to_string();
     let outcome = |has_failed| if has_failed { "err" } else { "ok" }.to_owned();

@@ -94,7 +94,7 @@ fn publish(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), Comm
     let receivers = context.server.store.pubsub.publish(kind, channel, message);
     if let Some(member) = &context.server.cluster {
         let publication = Publication { channel: channel.into(), message: message.into() };
-        let now = context.server.store.now();
+        let now = context.server.now;
         member.bus.publish(now, publication, kind == Subscription::Shard);
     } else {
         context.server.replicate_message(context.args);

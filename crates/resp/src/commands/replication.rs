@@ -29,7 +29,7 @@ fn check_rights(context: &Context<'_, '_>) -> Result<(), CommandError> {
 
 /// The state of the replica at the other end of this connection.
 fn replica<'c>(context: &'c mut Context<'_, '_>) -> &'c mut Replica {
-    let (session, now) = (&context.session, context.server.store.now().instant);
+    let (session, now) = (&context.session, context.server.now.instant);
     let replicas = &mut context.server.replication.replicas;
     replicas.entry(session.caller.client).or_insert_with(|| Replica::new(&session.address, now))
 }
@@ -72,7 +72,7 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// `REPLCONF ACK OFFSET` has no reply.
 fn accept_offset(context: &mut Context<'_, '_>, number: usize) -> Result<(), CommandError> {
     let offset = u64::try_from(context.integer(number)?).unwrap_or(0);
-    let now = context.server.store.now().instant;
+    let now = context.server.now.instant;
     let replication = &mut context.server.replication;
     if let Some(replica) = replication.replicas.get_mut(&context.session.caller.client) {
         (replica.offset, replica.last_message) = (offset, now);
@@ -189,7 +189,7 @@ fn wait(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         context.reply.integer(count as i64);
         return Ok(());
     }
-    let now = context.server.store.now().instant;
+    let now = context.server.now.instant;
     let until = (timeout > 0).then(|| now.after(Duration::from_millis(timeout)));
     let client = context.session.caller.client;
     context.server.wait_for_replicas(ReplicaWait { client, replicas, offset, until });
@@ -199,7 +199,7 @@ fn wait(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// The section `Replication` of `INFO`.
 pub(super) fn info(context: &Context<'_, '_>) -> Vec<(&'static str, String)> {
-    let (replication, now) = (&context.server.replication, context.server.store.now().instant);
+    let (replication, now) = (&context.server.replication, context.server.now.instant);
     let flag = |is_set: bool| u8::from(is_set).to_string();
     let offset = replication.backlog.end.to_string();
     let mut fields = Vec::new();

@@ -94,7 +94,7 @@ fn run(
         arguments: args.iter_from(3 + keys).collect(),
         protocol: reply.protocol(),
     };
-    server.scripts.begin(session.caller.client, server.store.now().instant, flags);
+    server.scripts.begin(session.caller.client, server.now.instant, flags);
     continue_script(session, server, Input::Run(invocation), reply.output());
     Ok(())
 }

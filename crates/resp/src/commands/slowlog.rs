@@ -107,7 +107,7 @@ fn graph(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let (high, low) = (millis().max().unwrap_or(0), millis().min().unwrap_or(0));
     let longest = event.longest;
     let mut text = format!("{name} - high {high} ms, low {low} ms (all time high {longest} ms)\n");
-    let now = context.server.store.now().unix_ms / 1000;
+    let now = context.server.now.unix_ms / 1000;
     for (second, millis) in &event.samples {
         let bar = "#".repeat((millis * 60 / high.max(1)) as usize);
         text += &format!("{:>7} s ago {millis:>7} ms {bar}\n", now.saturating_sub(*second));

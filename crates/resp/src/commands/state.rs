@@ -101,7 +101,7 @@ fn asking(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `TIME`: Unix time in seconds and microseconds.
 fn time(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let ms = context.server.store.now().unix_ms;
+    let ms = context.server.now.unix_ms;
     context.reply.array(2);
     context.reply.bulk((ms / 1000).to_string().as_bytes());
     context.reply.bulk((ms % 1000 * 1000).to_string().as_bytes());

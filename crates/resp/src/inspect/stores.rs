@@ -49,7 +49,7 @@ impl Clients {
         let (server, status) = (&self.server, self.status());
         let link = server.replication.link.as_ref();
         let obstacles = [
-            (!status.has_lease(server.store.now().instant)).then_some(WriteObstacle::NoLease),
+            (!status.has_lease(server.now.instant)).then_some(WriteObstacle::NoLease),
             server.store.is_loading.then_some(WriteObstacle::Loading),
             link.map(|link| WriteObstacle::Replica(format!("{}:{}", link.host, link.port))),
             server.persistence.status.error.as_ref().map(|it| WriteObstacle::Disk(it.to_string())),

@@ -215,7 +215,7 @@ impl Clients {
 
     /// Starts the replication handshake. Called after the connection to the primary was opened.
     pub fn open_link(&mut self) {
-        let Server { replication, facts, store, cluster, .. } = &mut self.server;
+        let Server { replication, facts, now, cluster, .. } = &mut self.server;
         let Some(link) = &mut replication.link else { return };
         link.input.clear();
         let mut questions =
@@ -234,7 +234,7 @@ impl Clients {
         }
         questions.reverse();
         link.state = State::Greeting(questions);
-        link.active_at = store.now().instant;
+        link.active_at = now.instant;
     }
 
     /// Handles the end of the connection, or of an attempt to connect.
@@ -250,7 +250,7 @@ impl Clients {
 
     /// Handles bytes from the primary.
     pub fn receive_from_primary(&mut self, bytes: &[u8]) {
-        let now = self.server.store.now().instant;
+        let now = self.server.now.instant;
         let Some(link) = &mut self.server.replication.link else { return };
         link.input.extend_from_slice(bytes);
         link.active_at = now;
@@ -267,7 +267,7 @@ impl Clients {
     }
 
     fn fail_link(&mut self, failure: Failure) {
-        let now = self.server.store.now().instant;
+        let now = self.server.now.instant;
         let replication = &mut self.server.replication;
         let Some(link) = &mut replication.link else { return };
         let pause = if failure.is_unsupported { RETRY_UNSUPPORTED } else { RETRY_INTERVAL };
@@ -429,7 +429,7 @@ impl Server {
     }
 
     fn end_transfer(&mut self, id: String, offset: u64) {
-        let now = self.store.now().instant;
+        let now = self.now.instant;
         self.store.is_loading = false;
         self.persistence.loading = None;
         let replication = &mut self.replication;

@@ -252,7 +252,7 @@ impl Server {
         // `next_ping` stays unchanged during a manual failover. An earlier `PING` would raise the offset while the replica
         // tries to reach it.
         if !self.pauses.contains_key(&PauseSource::Failover) {
-            self.replication.next_ping = self.store.now().instant.after(interval);
+            self.replication.next_ping = self.now.instant.after(interval);
         }
     }
 
@@ -282,10 +282,10 @@ impl Server {
         self.replication.link_requests.push_back(LinkRequest::Close);
         // Disconnects this store's replicas, so that they reconnect and learn the new id of the stream.
         self.killed.extend(self.replication.replicas.keys());
-        let now = self.store.now().instant;
+        let now = self.now.instant;
         let has_partial_keys = self.replication.replaces_files && self.store.is_loading;
         // Whether the store's keys match a known offset of the stream, as a partial synchronisation requires.
-        // False if the store has applied only a part of a transaction or of an RDB file.
+        // False before a first synchronisation, after a part of an RDB file, and after damaged or unsupported data.
         let fits_stream = !has_partial_keys
             && self.replication.link.as_ref().is_none_or(|link| link.can_continue);
         match primary {
@@ -407,7 +407,7 @@ impl Clients {
         let ping = has_listeners.then_some(replication.next_ping);
         let wait = replication.waits.iter().filter_map(|wait| wait.until).min();
         let link = replication.link.as_ref().and_then(Link::deadline);
-        let offsets = replication.has_offsets.then_some(self.server.store.now().instant);
+        let offsets = replication.has_offsets.then_some(self.server.now.instant);
         [ping, wait, link, offsets].into_iter().flatten().min()
     }
 }

@@ -1,7 +1,7 @@
 //! The replicas of this store. Here, "the file" is the RDB file with all keys that a replica receives in a full synchronisation.
 
 use super::{ReplicationEvent, new_id, write_command};
-use crate::{Clients, pause::PauseSource, server::Server, session::Replies};
+use crate::{Clients, pause::PauseSource, server::Server};
 use base::{Duration, Instant};
 use cache::{ClientId, Dialect, Reply, SnapshotWriter};
 use std::mem;
@@ -120,7 +120,7 @@ impl Server {
             // In a cluster, the first offset is derived from the clock, so offsets keep growing across restarts. A failover
             // promotes the replica with the highest offset, and this must be the replica with the newest data.
             let is_member = self.cluster.is_some();
-            let start = if is_member { self.store.now().unix_ms * STREAM_BYTES_PER_MS } else { 0 };
+            let start = if is_member { self.now.unix_ms * STREAM_BYTES_PER_MS } else { 0 };
             self.replication.backlog.restart(start);
             self.update_recording();
         }
@@ -141,6 +141,7 @@ impl Clients {
         let replication = &mut server.replication;
         if replication.writes_stream() {
             replication.feed_log(&log[start..]);
+            // As in Redis, no `PING` becomes due during a script.
             let now = server.store.now().instant;
             if !replication.replicas.is_empty() && now >= replication.next_ping {
                 replication.next_ping = now.after(replication.ping_interval);
@@ -193,7 +194,7 @@ impl Clients {
         let Replica { is_tool, accepts_mark, dialect, .. } = *replica;
         let client = *client;
         replica.state = ReplicaState::Receiving;
-        replica.last_message = server.store.now().instant;
+        replica.last_message = server.now.instant;
         let mut snapshot = server.snapshot(dialect, &[]);
         server.replication.needs_select = true;
         server.replication.counts.full += 1;
@@ -214,7 +215,7 @@ impl Clients {
     /// Records that a replica has read a part of its file, which restarts the replica's timeout.
     pub fn continue_full_sync(&mut self, client: ClientId) {
         if let Some(replica) = self.server.replication.replicas.get_mut(&client) {
-            replica.last_message = self.server.store.now().instant;
+            replica.last_message = self.server.now.instant;
         }
     }
 
@@ -226,7 +227,7 @@ impl Clients {
             replica.state =
                 if replica.accepts_mark { ReplicaState::Loading } else { ReplicaState::Loaded };
             self.server.replication.has_offsets |= !replica.accepts_mark;
-            replica.last_message = self.server.store.now().instant;
+            replica.last_message = self.server.now.instant;
         }
     }
 
@@ -278,10 +279,9 @@ impl Clients {
                 continue;
             }
             self.step(wait.client, |session, server, scratch, output| {
-                if session.replies != Replies::Off {
-                    Reply::new(output, session.protocol()).integer(count as i64);
-                }
-                session.waits = None;
+                let protocol = session.protocol();
+                session
+                    .end_wait(output, |output| Reply::new(output, protocol).integer(count as i64));
                 session.receive(&[], server, scratch, output);
             });
         }
@@ -293,7 +293,7 @@ impl Clients {
         if !mem::take(&mut self.server.replication.has_offsets) {
             return;
         }
-        let now = self.server.store.now().instant;
+        let now = self.server.now.instant;
         let mut streams = Vec::new();
         for (client, replica) in &mut self.server.replication.replicas {
             if replica.state == ReplicaState::Loaded {

@@ -5,7 +5,10 @@ use crate::{
     raw_client::{connect, read_to_end},
     setup::Target,
 };
-use tokio::net::TcpStream;
+use tokio::{
+    io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
+    net::TcpStream,
+};
 
 /// Sends each command, and checks the beginning of its reply. For a bulk string, checks its content.
 async fn expect(socket: &mut TcpStream, steps: &[(&str, &str)]) {
@@ -162,6 +165,21 @@ async fn concurrent_acl_changes_are_all_kept() {
     changes.join_all().await;
     for number in 0..8 {
         expect(&mut administrator, &[(&format!("acl dryrun bob get key{number}"), "+OK")]).await;
+    }
+    target.running.stop().await;
+}
+
+/// A password check takes long enough for `ACL DELUSER` to overtake it. In either order, the client must not stay logged in.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn login_does_not_outlive_concurrent_removal() {
+    let (target, mut administrator, mut bob) = start().await;
+    expect(&mut administrator, &[("acl setuser bob on >password1 +ping", "+OK")]).await;
+    bob.write_all(b"auth bob password1\r\n").await.expect("it reads");
+    expect(&mut administrator, &[("acl deluser bob", ":1")]).await;
+    let mut reply = String::new();
+    BufReader::new(&mut bob).read_line(&mut reply).await.expect("a reply or the end");
+    if !reply.starts_with("-WRONGPASS") {
+        assert_eq!(read_to_end(&mut bob).await, b"", "{reply}");
     }
     target.running.stop().await;
 }

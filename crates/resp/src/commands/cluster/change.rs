@@ -14,7 +14,7 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
     let store = &context.server.store;
     let in_slot = if let Command::SetSlot(slot, _) = command { store.slot_len(slot) } else { 0 };
     let keys = Keys { total: store.len() as u64, in_slot: in_slot as u64 };
-    let (now, client) = (store.now(), context.session.caller.client);
+    let (now, client) = (context.server.now, context.session.caller.client);
     let is_reset = matches!(command, Command::Reset { .. });
     let changed = member(context)?.run(client, now, command, keys).map_err(refuse)?;
     if is_reset {

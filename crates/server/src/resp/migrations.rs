@@ -3,12 +3,15 @@
 use super::{Mail, Mailbox};
 use crate::phase::Phase;
 use resp::{MigrationRequest, MigrationResult};
-use std::{io, time::Duration};
+use std::io;
 use tokio::{
-    io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
+    io::{
+        AsyncBufRead, AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt,
+        BufReader,
+    },
     net::TcpStream,
     sync::{mpsc::UnboundedReceiver, watch},
-    time::timeout,
+    time::{sleep, timeout},
 };
 
 /// Maximum size of one reply. All expected replies are short lines.
@@ -42,34 +45,85 @@ async fn send(
     request: &MigrationRequest,
     replies: &mut Vec<Result<String, String>>,
 ) -> io::Result<()> {
-    let limit: Duration = request.timeout;
     let address = (request.host.as_str(), request.port);
-    let mut socket = timeout(limit, TcpStream::connect(address)).await??;
+    let socket = timeout(request.timeout, TcpStream::connect(address)).await??;
     socket.set_nodelay(true)?;
-    let (read, mut write) = socket.split();
+    exchange(socket, request, replies).await
+}
+
+/// Sends the commands and reads their replies. Fails if there is no progress for `request.timeout`.
+async fn exchange(
+    socket: impl AsyncRead + AsyncWrite,
+    request: &MigrationRequest,
+    replies: &mut Vec<Result<String, String>>,
+) -> io::Result<()> {
+    let (read, mut write) = tokio::io::split(socket);
     let mut read = BufReader::new(read);
+    let (sent, mut is_sent) = watch::channel(false);
     let send = async {
-        // `limit` applies to each part, so a slow transfer does not time out while it makes progress.
         for part in request.commands.chunks(REPLY_BYTES_MAX as usize) {
-            timeout(limit, write.write_all(part)).await??;
+            timeout(request.timeout, write.write_all(part)).await??;
         }
+        sent.send_replace(true);
         Ok(())
     };
     let receive = async {
         while replies.len() < request.commands_len {
-            let mut line = String::new();
-            let length =
-                timeout(limit, (&mut read).take(REPLY_BYTES_MAX).read_line(&mut line)).await??;
-            if length == 0 {
-                return Err(io::ErrorKind::UnexpectedEof.into());
-            }
-            let line = line.trim_end();
-            replies.push(match line.strip_prefix('-') {
-                Some(error) => Err(error.to_owned()),
-                None => Ok(line.to_owned()),
+            // The target cannot reply to a command before it has received all of it.
+            let overdue = async {
+                drop(is_sent.wait_for(|is_sent| *is_sent).await);
+                sleep(request.timeout).await;
+            };
+            replies.push(tokio::select! {
+                biased;
+                reply = read_reply(&mut read) => reply?,
+                () = overdue => return Err(io::ErrorKind::TimedOut.into()),
             });
         }
         Ok(())
     };
     tokio::try_join!(send, receive).map(|_: ((), ())| ())
+}
+
+/// Reads a reply of one line. The inner error is an error reply of the target.
+async fn read_reply(read: impl AsyncBufRead + Unpin) -> io::Result<Result<String, String>> {
+    let mut line = String::new();
+    if read.take(REPLY_BYTES_MAX).read_line(&mut line).await? == 0 {
+        return Err(io::ErrorKind::UnexpectedEof.into());
+    }
+    let line = line.trim_end();
+    Ok(line.strip_prefix('-').map_or_else(|| Ok(line.to_owned()), |error| Err(error.to_owned())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    const PART_BYTES: usize = REPLY_BYTES_MAX as usize;
+
+    /// The transfer takes four times the timeout.
+    #[tokio::test(start_paused = true)]
+    async fn slow_transfer_times_out_only_without_progress() {
+        let request = MigrationRequest {
+            host: String::new(),
+            port: 0,
+            timeout: Duration::from_secs(1),
+            commands: vec![b'x'; 10 * PART_BYTES],
+            commands_len: 1,
+        };
+        for (reply, expected) in [("+OK\r\n", Ok(())), ("", Err(io::ErrorKind::TimedOut))] {
+            let (ours, mut theirs) = tokio::io::duplex(PART_BYTES);
+            let target = async {
+                for _ in 0..10 {
+                    tokio::time::advance(Duration::from_millis(400)).await;
+                    theirs.read_exact(&mut vec![0; PART_BYTES]).await.expect("a part");
+                }
+                theirs.write_all(reply.as_bytes()).await.expect("it is open");
+            };
+            let mut replies = Vec::new();
+            let (result, ()) = tokio::join!(exchange(ours, &request, &mut replies), target);
+            assert_eq!(result.map_err(|error| error.kind()), expected);
+        }
+    }
 }

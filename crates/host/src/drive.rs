@@ -164,7 +164,9 @@ impl Host {
     fn drive(&self, now: Now, cell: &mut NodeCell, ready: &mut Ready) {
         let now = later(now, cell.latest);
         cell.latest = now;
-        for input in lock(&self.lanes).batch() {
+        // In the head of the loop, the lock of the lanes would stay held, and other threads could not queue inputs.
+        let batch = lock(&self.lanes).batch();
+        for input in batch {
             cell.offered |= crate::links::offers_snapshot(&input);
             cell.interceptor.step(&mut cell.node, now, input);
         }

@@ -259,7 +259,8 @@ impl ViewStore {
                 counts.unhealthy += view.instances.len() - healthy;
             }
         }
-        let mut others = NamespaceCounts::default();
+        // A namespace can be named `other`, too.
+        let mut others = all.remove("other").unwrap_or_default();
         while all.len() > len_max {
             let (_, counts) = all.pop_last().expect("longer than a limit");
             others.services += counts.services;

@@ -167,6 +167,7 @@ impl<S: HostedSession> AnySlot for Slot<S> {
         let mut state = self.state();
         state.closed = true;
         host.set_session_deadline(self.id, &mut state.deadline, None);
+        lock(&host.access_watchers).remove(&self.id);
         S::update_metrics(host, &mut state);
     }
 }

@@ -75,7 +75,10 @@ fn edges_on_one_connection_have_separate_sessions() {
     let (watched, polled) = scene.received();
     assert_eq!(watched.matches("event: config").count(), 1, "{watched}");
     assert_eq!(polled.as_deref(), Some("a%02g%01\n"));
+    scene.request(CallId(3), "GET", "/v1/namespaces?watch=true", "");
+    assert_eq!(lock(&scene.host.access_watchers).len(), 1);
     scene.host.close(scene.net.now, scene.transport, "done");
+    assert!(lock(&scene.host.access_watchers).is_empty());
     assert!(lock(&scene.host.slots).is_empty());
 }
 

@@ -6,6 +6,7 @@ const PORT: u16 = 8848;
 const CONTEXT: &str = "/nacos";
 
 /// Address of a Nacos server: `nacos://USER@HOST:PORT/CONTEXT`. Only the host is required.
+/// `nacos://HOST//` addresses a server without a context path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Address {
     /// User to log in with.
@@ -42,6 +43,7 @@ impl FromStr for Address {
         let rest = text.strip_prefix("nacos://").ok_or_else(wrong)?;
         let (authority, context) = match rest.split_once('/') {
             None | Some((_, "")) => (rest.trim_end_matches('/'), CONTEXT.to_owned()),
+            Some((authority, "/")) => (authority, String::new()),
             Some((authority, path)) => (authority, format!("/{}", path.trim_end_matches('/'))),
         };
         let (user, location) = match authority.rsplit_once('@') {
@@ -78,6 +80,7 @@ mod tests {
         assert_eq!((address.port, &*address.context, &*address.host), (80, "/cfg", "::1"));
         assert_eq!(address.user.as_deref(), Some("dev"));
         assert_eq!(address.to_string(), "nacos://[::1]:80");
+        assert_eq!("nacos://h//".parse::<Address>().expect("valid").context, "");
     }
 
     #[test]

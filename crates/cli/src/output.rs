@@ -1,5 +1,6 @@
 //! Output as tables or JSON.
 
+use crate::problem::{Exit, Failure};
 use clap::ValueEnum;
 use comfy_table::{Table, presets::UTF8_FULL_CONDENSED};
 use serde::Serialize;
@@ -74,12 +75,17 @@ pub(crate) fn line(line: &str) {
     text(&format!("{line}\n"));
 }
 
-/// Prints text unchanged. Exits without an error if the reader has closed the pipe (`| head`).
+/// Prints text unchanged. Exits the process if that fails: without an error if the reader has closed the pipe (`| head`).
 pub(crate) fn text(text: &str) {
     let mut out = io::stdout().lock();
-    if out.write_all(text.as_bytes()).and_then(|()| out.flush()).is_err() {
-        std::process::exit(0);
+    let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) else { return };
+    if error.kind() == io::ErrorKind::BrokenPipe {
+        std::process::exit(Exit::Done.code().into());
     }
+    let next = "check the target of the output, for example its free space";
+    let what = "the output is incomplete";
+    Failure::new(Exit::Failed, "output", what, error.to_string(), next).print(Format::Table);
+    std::process::exit(Exit::Failed.code().into());
 }
 
 /// Prints a message. Replaces all control characters except line breaks.

@@ -250,8 +250,9 @@ async fn open_http_listeners(
     settings: &Settings,
 ) -> Result<(Option<HttpListener>, Option<HttpListener>), StartError> {
     let listen = &settings.listen;
-    if let (Some(api), None) = (listen.api, listen.grpc)
+    if let Some(api) = listen.api
         && api.port() == 0
+        && listen.grpc == listen.api
     {
         let (api, grpc) = bind_port_pair(api).await?;
         return Ok((Some(api), Some(grpc)));

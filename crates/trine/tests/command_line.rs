@@ -31,6 +31,7 @@ impl Server {
         let mut lines = BufReader::new(process.stdout.take().expect("piped")).lines();
         let mut find = |start: &str| loop {
             let line = lines.next().expect("the banner says it").expect("text");
+            assert!(!line.starts_with("  grpc "), "the gRPC port is disabled: {line}");
             if let Some((_, rest)) = line.split_once(start) {
                 break rest.split_whitespace().next().expect("a word").to_owned();
             }
@@ -273,6 +274,17 @@ fn config_commands_publish_compare_and_remove() {
     server.fails(3, "config get app");
     server.fails(3, "config delete app");
     server.fails(2, "config get app --consistency never");
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn output_to_full_disk_fails_the_command() {
+    let server = Server::start("full");
+    server.log_in();
+    let full = fs::File::create("/dev/full").expect("Linux has it");
+    let output = server.command("status").stdout(full).output().expect("it ends");
+    assert_eq!(output.status.code(), Some(1));
+    assert!(output.stderr.starts_with(b"error[output]: "), "{output:?}");
 }
 
 #[test]

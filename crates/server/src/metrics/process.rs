@@ -8,8 +8,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-/// Page size and length of a clock tick. `/proc` uses these units on all supported 64-bit Linux systems.
-const PAGE_BYTES: u64 = 4_096;
+/// Length of a clock tick in `/proc` on all supported Linux systems.
 const TICK_MS: u64 = 10;
 
 /// Start of the process, as Unix time in seconds. The first access sets it.
@@ -67,8 +66,11 @@ pub(crate) fn resident_bytes() -> Option<u64> {
 
 /// Sizes of the address space and of the resident memory, in bytes.
 fn memory() -> Option<(u64, u64)> {
-    let text = fs::read_to_string(Path::new("/proc/self/statm")).ok()?;
-    let mut pages = text.split_whitespace().map(|pages| pages.parse::<u64>().ok());
-    let (size, resident) = (pages.next()??, pages.next()??);
-    Some((size * PAGE_BYTES, resident * PAGE_BYTES))
+    // `statm` counts pages, whose size differs between kernels for ARM. `status` has the sizes in KiB.
+    let text = fs::read_to_string(Path::new("/proc/self/status")).ok()?;
+    let bytes = |field: &str| {
+        let line = text.lines().find_map(|line| line.strip_prefix(field))?;
+        Some(line.split_whitespace().next()?.parse::<u64>().ok()? * 1024)
+    };
+    Some((bytes("VmSize:")?, bytes("VmRSS:")?))
 }

@@ -47,7 +47,7 @@ const PASSWORD_CHARS_MIN_MAX: usize = 72;
 pub struct Listen {
     /// HTTP, and gRPC on the same port.
     pub api: Option<SocketAddr>,
-    /// gRPC for SDKs. `None` if `api` has port 0; then a matching pair of free ports is used.
+    /// gRPC for SDKs. If it equals `api` and has port 0, the server chooses two free ports at the distance that SDKs expect.
     pub grpc: Option<SocketAddr>,
     /// Connections of other nodes. Without cluster settings or a cluster secret, the port is open only for a while after the
     /// start, to detect a cluster that expects a member at this address.
@@ -235,7 +235,7 @@ impl Settings {
             data: None,
             listen: Listen {
                 api: Some(loopback),
-                grpc: None,
+                grpc: Some(loopback),
                 peer: None,
                 metrics: None,
                 console: None,
@@ -263,7 +263,7 @@ impl Settings {
 
 /// Default address for gRPC, derived from the API address.
 fn default_grpc_address(api: Option<SocketAddr>) -> Result<Option<SocketAddr>, SettingsError> {
-    let Some(api) = api.filter(|api| api.port() != 0) else { return Ok(None) };
+    let Some(api) = api.filter(|api| api.port() != 0) else { return Ok(api) };
     match api.port().checked_add(GRPC_PORT_OFFSET) {
         Some(port) => Ok(Some(SocketAddr::new(api.ip(), port))),
         None => Err(SettingsError::Value {

@@ -24,7 +24,7 @@ pub(crate) enum Command {
 pub(crate) struct Origin {
     /// Node that received the request.
     pub(crate) node: NodeId,
-    /// Generation of that node. Proposal ids start again in each generation.
+    /// Generation of that node. It distinguishes the entries of its runs.
     pub(crate) generation: HybridTime,
     /// The node's id for the proposal.
     pub(crate) proposal: ProposalId,

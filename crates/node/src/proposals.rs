@@ -12,7 +12,7 @@
 //! unknown" only after that, and the write is not sent again. So an answered write never enters the log later.
 
 use crate::forward_age::FORWARD_TIMEOUT;
-use base::{ConnectionId, Duration, Instant, ProposalId, RequestId, Term};
+use base::{ConnectionId, Duration, HybridTime, Instant, ProposalId, RequestId, Term};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum wait for the outcome of a write while there is a leader. After that, the reply is "outcome unknown". The
@@ -77,10 +77,12 @@ pub(crate) struct Proposals {
 }
 
 impl Proposals {
-    pub(crate) fn new(len_max: usize) -> Self {
+    /// The ids continue from `generation`, which grows by 65 536 per millisecond. So they differ from the ids of earlier runs,
+    /// for which a former leader can still send refusals.
+    pub(crate) fn new(len_max: usize, generation: HybridTime) -> Self {
         Self {
             len_max,
-            last: ProposalId(0),
+            last: ProposalId(generation.0),
             last_before_snapshot: ProposalId(0),
             sent: BTreeMap::new(),
             sent_since: BTreeSet::new(),
@@ -219,7 +221,7 @@ mod tests {
 
     #[test]
     fn sent_proposals_are_limited() {
-        let mut proposals = Proposals::new(1);
+        let mut proposals = Proposals::new(1, HybridTime(0));
         let ids = [proposals.next_id(), proposals.next_id(), proposals.next_id()];
         assert!(proposals.sent(ids[0], sent(Instant::START, 1)).is_ok());
         assert!(proposals.sent(ids[1], sent(Instant::START, 1)).is_err());
@@ -229,7 +231,7 @@ mod tests {
 
     #[test]
     fn repeated_proposal_keeps_its_age() {
-        let mut proposals = Proposals::new(9);
+        let mut proposals = Proposals::new(9, HybridTime(0));
         let (old, young) = (Instant::START, Instant::START.after(Duration::from_secs(1)));
         let (first, again) = (proposals.next_id(), proposals.next_id());
         assert!(proposals.sent(first, sent(young, 1)).is_ok());
@@ -241,7 +243,7 @@ mod tests {
 
     #[test]
     fn sent_proposal_expires_after_the_forward_timeout() {
-        let mut proposals = Proposals::new(9);
+        let mut proposals = Proposals::new(9, HybridTime(0));
         let sent_at = Instant::START.after(Duration::from_millis(1_900));
         let id = proposals.next_id();
         let late = SentProposal { sent_at, ..sent(Instant::START, 1) };
@@ -254,7 +256,7 @@ mod tests {
 
     #[test]
     fn proposal_over_copy_limit_is_sent_without_copy() {
-        let mut proposals = Proposals::new(9);
+        let mut proposals = Proposals::new(9, HybridTime(0));
         let ids = [proposals.next_id(), proposals.next_id(), proposals.next_id()];
         assert!(proposals.sent(ids[0], sent(Instant::START, KEPT_BYTES_MAX)).is_ok());
         assert!(proposals.sent(ids[1], sent(Instant::START, 1)).is_ok());

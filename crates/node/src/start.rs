@@ -119,7 +119,7 @@ impl Node {
             clocks: crate::clock_watch::ClockWatch::default(),
             received_times: BTreeMap::new(),
             sent_times: crate::forward_age::SentTimes::default(),
-            proposals: Proposals::new(settings.proposals_max),
+            proposals: Proposals::new(settings.proposals_max, generation),
             forwarded: BTreeMap::new(),
             reloading: None,
             reads: Reads::default(),

@@ -77,8 +77,8 @@ pub(crate) struct Proposals {
 }
 
 impl Proposals {
-    /// The ids continue from `generation`, which grows by 65 536 per millisecond. So they differ from the ids of earlier runs,
-    /// for which a former leader can still send refusals.
+    /// Proposal ids must differ from those of earlier runs, because a former leader can still refuse an old proposal.
+    /// So the ids start at `generation`. That time grows by 65 536 per millisecond, much faster than a node uses ids.
     pub(crate) fn new(len_max: usize, generation: HybridTime) -> Self {
         Self {
             len_max,

@@ -68,7 +68,7 @@ impl BatchListen {
     }
 }
 
-fn too_many(limit: usize) -> ApiError {
+pub(super) fn too_many(limit: usize) -> ApiError {
     config_error(&Refusal::TooManyListeners { limit }).at_limit(Limit::Listeners)
 }
 

@@ -3,10 +3,7 @@
 //! The client sends config keys, each with the md5 of its copy. The server delays the response until the current md5 of a key
 //! differs from the client's md5, or until the hold time (the maximum delay) expires.
 
-use super::{
-    fields::{config_error, resource},
-    version::Version,
-};
+use super::{fields::resource, listen::too_many, version::Version};
 use crate::{
     LISTENED_KEYS_MAX, check,
     error::{ApiError, ErrorFormat},
@@ -15,8 +12,8 @@ use crate::{
     response::{self, Response},
 };
 use access::Action;
-use base::{Consistency, Duration, Limit};
-use config::{Audience, ConfigKey, Refusal, Reply, Request};
+use base::{Consistency, Duration};
+use config::{Audience, ConfigKey, Reply, Request};
 use edge::CallId;
 use form_urlencoded::byte_serialize;
 use http::StatusCode;
@@ -141,10 +138,6 @@ fn read(lines: &str) -> Result<Vec<Item>, ApiError> {
         items.push(Item { key, tenant: tenant.into(), md5: md5.into() });
     }
     if items.is_empty() { Err(malformed()) } else { Ok(items) }
-}
-
-fn too_many(limit: usize) -> ApiError {
-    config_error(&Refusal::TooManyListeners { limit }).at_limit(Limit::Listeners)
 }
 
 /// Listener number of a long poll, unique within its connection. Number 0 is the gRPC stream (`STREAM_LISTENER`).

@@ -17,8 +17,7 @@ use access::{DeniedRequest, Principal};
 use base::{Consistency, Freshness, Instant, Limit, LogIndex, Now, RequestId};
 use bytes::Bytes;
 use edge::{
-    CallId, FRESHNESS_HEADERS, NodeRead, NodeState, Notification, SessionEvent, Unavailable, Views,
-    freshness_values,
+    CallId, INDEX_HEADER, NodeRead, NodeState, Notification, SessionEvent, Unavailable, Views,
 };
 use http::{HeaderMap, Request, Response, header};
 use naming::ServiceKey;
@@ -444,9 +443,7 @@ impl Session {
             .status(status)
             .header(header::CONTENT_TYPE, content_type)
             .header(header::CACHE_CONTROL, "no-store");
-        for (name, value) in FRESHNESS_HEADERS.into_iter().zip(freshness_values(&freshness)) {
-            head = head.header(name, value);
-        }
+        edge::add_freshness(head.headers_mut().expect("the head is valid"), &freshness);
         head
     }
 }
@@ -457,12 +454,11 @@ fn is_registry_right(right: &Right) -> bool {
 
 /// Log index that the client has seen on any node, from the request header. 0 if the header is missing.
 fn seen(headers: &HeaderMap) -> Result<LogIndex, Problem> {
-    let name = FRESHNESS_HEADERS[2];
-    let Some(value) = headers.get(name) else { return Ok(LogIndex(0)) };
+    let Some(value) = headers.get(INDEX_HEADER) else { return Ok(LogIndex(0)) };
     let index = value.to_str().ok().and_then(|text| text.parse().ok()).map(LogIndex);
     index.ok_or_else(|| {
         Problem::invalid(
-            format!("the header {name} is invalid"),
+            format!("the header {INDEX_HEADER} is invalid"),
             "it must be the number from an earlier response",
             "send it unchanged, or leave it out",
         )

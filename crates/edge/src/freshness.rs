@@ -1,22 +1,39 @@
 //! Response headers that report the freshness of a response.
 
 use base::Freshness;
+use http::{HeaderMap, HeaderName, HeaderValue};
 
-/// Header with the log index that the data of a response includes.
+/// Header with the consistency level that a read achieved.
+pub const CONSISTENCY_HEADER: &str = "x-trine-consistency";
+/// Header with a log index. In a response, the data includes this index. In a request, it is the last index that the
+/// client has seen: with `consistency=session`, no node answers with older data.
 pub const INDEX_HEADER: &str = "x-trine-index";
 /// The four headers of every HTTP response except those of gRPC, in this order: achieved consistency, staleness in
-/// milliseconds or `unknown`, log index, node. If a client sends the index back with `consistency=session`, no node
-/// answers with older data.
+/// milliseconds or `unknown`, log index, node.
 pub const FRESHNESS_HEADERS: [&str; 4] =
-    ["x-trine-consistency", "x-trine-staleness-ms", INDEX_HEADER, "x-trine-served-by"];
+    [CONSISTENCY_HEADER, "x-trine-staleness-ms", INDEX_HEADER, "x-trine-served-by"];
 
-/// Values of [`FRESHNESS_HEADERS`].
-#[must_use]
-pub fn freshness_values(freshness: &Freshness) -> [String; 4] {
-    [
-        freshness.level.to_string(),
-        freshness.staleness.map_or("unknown".to_owned(), |lag| lag.as_millis().to_string()),
-        freshness.applied.to_string(),
-        freshness.served_by.to_string(),
-    ]
+const CONSISTENCY: HeaderName = HeaderName::from_static(FRESHNESS_HEADERS[0]);
+const STALENESS: HeaderName = HeaderName::from_static(FRESHNESS_HEADERS[1]);
+const INDEX: HeaderName = HeaderName::from_static(FRESHNESS_HEADERS[2]);
+const SERVED_BY: HeaderName = HeaderName::from_static(FRESHNESS_HEADERS[3]);
+
+/// Adds those of the [`FRESHNESS_HEADERS`] that are missing.
+pub fn add_freshness(headers: &mut HeaderMap, freshness: &Freshness) {
+    headers.entry(CONSISTENCY).or_insert_with(|| text(&freshness.level));
+    headers.entry(STALENESS).or_insert_with(|| match freshness.staleness {
+        Some(lag) => u64::try_from(lag.as_millis()).unwrap_or(u64::MAX).into(),
+        None => HeaderValue::from_static("unknown"),
+    });
+    add_log_index(headers, freshness);
+}
+
+/// Adds the headers with the log index and the node, if they are missing.
+pub fn add_log_index(headers: &mut HeaderMap, freshness: &Freshness) {
+    headers.entry(INDEX).or_insert_with(|| freshness.applied.0.into());
+    headers.entry(SERVED_BY).or_insert_with(|| text(&freshness.served_by));
+}
+
+fn text(value: &impl ToString) -> HeaderValue {
+    HeaderValue::try_from(value.to_string()).expect("levels and node ids are ASCII")
 }

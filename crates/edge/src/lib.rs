@@ -66,7 +66,9 @@ pub use config_transfer::{
 pub use content_diff::{ComparedBy, ContentChange, ContentDiff, ContentPair};
 pub use disagreement::{DISAGREEMENT_KEPT, Disagreement};
 pub use form::{NotUtf8, form_pairs};
-pub use freshness::{FRESHNESS_HEADERS, INDEX_HEADER, freshness_values};
+pub use freshness::{
+    CONSISTENCY_HEADER, FRESHNESS_HEADERS, INDEX_HEADER, add_freshness, add_log_index,
+};
 pub use load::{Load, LoadMinute};
 pub use names::{NameRule, is_invisible};
 pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse};

@@ -13,9 +13,8 @@ use serde::Serialize;
 
 pub(crate) const TEXT: &str = "text/plain;charset=UTF-8";
 pub(crate) const JSON: &str = "application/json";
-/// Header with a log index. In a response, it is the last index that the node has applied. In a request, it is the last index
-/// that the client has seen.
-pub(crate) const INDEX_HEADER: &str = "x-trine-index";
+/// Usual size of the fields around the instance list in a gRPC response, with a request id of a few digits.
+const SERVICE_INFO_FRAME_BYTES: usize = 112;
 pub(crate) const JSON_UTF8: &str = "application/json;charset=UTF-8";
 
 /// Protocol of a request, with the properties that its response depends on.
@@ -179,28 +178,10 @@ pub(crate) fn add_header(response: &mut http::Response<Bytes>, name: &'static st
     }
 }
 
-/// Header with the consistency level of a response.
-const CONSISTENCY: &str = "x-trine-consistency";
-
-/// Adds the freshness of a read to the headers.
-pub(crate) fn add_freshness(response: &mut http::Response<Bytes>, freshness: &Freshness) {
-    let lag = freshness.staleness.map(|lag| lag.as_millis().to_string());
-    add_header(response, CONSISTENCY, &freshness.level.to_string());
-    add_header(response, "x-trine-staleness-ms", lag.as_deref().unwrap_or("unknown"));
-    add_log_index(response, freshness);
-}
-
-/// Adds this node's id and its applied log index to the headers. If a client sends the index with a later read at the level
-/// `session`, that read returns data that is at least as new as the index.
-pub(crate) fn add_log_index(response: &mut http::Response<Bytes>, freshness: &Freshness) {
-    add_header(response, INDEX_HEADER, &freshness.applied.to_string());
-    add_header(response, "x-trine-served-by", &freshness.served_by.to_string());
-}
-
 /// Adds the consistency level to the headers of a gRPC response. SDKs ignore these headers.
 pub(crate) fn add_payload_freshness(payload: &mut Payload, freshness: &Freshness) {
     let metadata = payload.metadata.get_or_insert_default();
-    metadata.headers.insert(CONSISTENCY.to_owned(), freshness.level.to_string());
+    metadata.headers.insert(edge::CONSISTENCY_HEADER.to_owned(), freshness.level.to_string());
 }
 
 impl Response {
@@ -294,14 +275,20 @@ impl Transport {
         let Self::Grpc { request_id, response } = self else {
             unreachable!("the routing table gives operations of gRPC no HTTP form")
         };
-        let mut head = String::from("{\"resultCode\":200,\"errorCode\":0,");
-        for (name, value) in [("message", message), ("requestId", request_id.as_deref())] {
+        let mut json = Vec::with_capacity(info.len() + SERVICE_INFO_FRAME_BYTES);
+        json.extend_from_slice(br#"{"resultCode":200,"errorCode":0,"#);
+        for (key, value) in [(r#""message":"#, message), (r#""requestId":"#, request_id.as_deref())]
+        {
             if let Some(value) = value {
-                head.push_str(&format!("\"{name}\":{},", serde_json::Value::from(value)));
+                json.extend_from_slice(key.as_bytes());
+                serde_json::to_writer(&mut json, value).expect("writing to memory cannot fail");
+                json.push(b',');
             }
         }
-        head.push_str("\"serviceInfo\":");
-        Response::Grpc(payload(response, splice(&head, info, ",\"success\":true}")))
+        json.extend_from_slice(br#""serviceInfo":"#);
+        json.extend_from_slice(info);
+        json.extend_from_slice(br#","success":true}"#);
+        Response::Grpc(payload(response, json.into()))
     }
 
     /// Converts an error to a response in the format of this protocol.

@@ -16,11 +16,11 @@ use crate::{
     form::Form,
     naming_ops::status_text,
     operation::Operation,
-    response::INDEX_HEADER,
     restricted::Restricted,
 };
 use base::{Limit, LogIndex};
 use bytes::Bytes;
+use edge::INDEX_HEADER;
 use http::{Method, StatusCode};
 use naming::ServerStatus;
 

@@ -489,12 +489,12 @@ impl Session {
         response: &mut http::Response<Bytes>,
     ) {
         if let Some(fresh) = &call.freshness {
-            response::add_freshness(response, fresh);
+            edge::add_freshness(response.headers_mut(), fresh);
             self.seen = self.seen.max(fresh.applied);
         } else if call.may_have_written()
             && let Some(here) = views.freshness(now, Consistency::Stale, LogIndex(0))
         {
-            response::add_log_index(response, &here);
+            edge::add_log_index(response.headers_mut(), &here);
             self.seen = self.seen.max(here.applied);
         }
     }

@@ -2,8 +2,8 @@
 
 use crate::Host;
 use base::{Consistency, LogIndex, Now};
-use edge::{FRESHNESS_HEADERS, Views, freshness_values};
-use http::{HeaderMap, HeaderName, HeaderValue};
+use edge::{FRESHNESS_HEADERS, Views};
+use http::HeaderMap;
 
 impl Host {
     /// Adds the freshness headers to a response that lacks them. Examples are errors, responses to writes, and pages that
@@ -13,10 +13,6 @@ impl Host {
             return;
         }
         let freshness = self.views.freshness(now, Consistency::Stale, LogIndex(0));
-        let freshness = freshness.expect("stale reads never wait");
-        for (name, value) in FRESHNESS_HEADERS.into_iter().zip(freshness_values(&freshness)) {
-            let value = HeaderValue::try_from(value).expect("words and numbers");
-            headers.entry(HeaderName::from_static(name)).or_insert(value);
-        }
+        edge::add_freshness(headers, &freshness.expect("stale reads never wait"));
     }
 }

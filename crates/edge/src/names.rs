@@ -33,7 +33,7 @@ impl NameRule {
     /// Whether the name is longer than permitted.
     #[must_use]
     pub fn is_too_long(&self, name: &str) -> bool {
-        name.chars().count() > self.chars_max
+        name.len() > self.chars_max && name.chars().count() > self.chars_max
     }
 
     /// Whether the name has only permitted characters. Returns `true` for an empty name.
@@ -45,7 +45,7 @@ impl NameRule {
 
 /// Whether the text has only ASCII letters, digits and the `extra` characters.
 fn has_only(text: &str, extra: &str) -> bool {
-    text.chars().all(|c| c.is_ascii_alphanumeric() || extra.contains(c))
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || extra.as_bytes().contains(&byte))
 }
 
 /// Whether the text has no whitespace, control characters or Chinese characters.

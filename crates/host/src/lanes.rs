@@ -87,7 +87,9 @@ impl Lanes {
 
     /// Takes the next batch, most urgent inputs first.
     pub(crate) fn batch(&mut self) -> Vec<Input> {
-        let mut batch = Vec::new();
+        // Most batches have one input. A growing `Vec` starts with room for four, which is a slow size for the allocator.
+        let queued: usize = self.queues.iter().map(VecDeque::len).sum();
+        let mut batch = Vec::with_capacity(queued.min(BATCH_LEN));
         for queue in &mut self.queues {
             let room = BATCH_LEN - batch.len();
             batch.extend(queue.drain(..queue.len().min(room)));

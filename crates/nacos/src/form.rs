@@ -23,6 +23,8 @@ pub(crate) const DEFAULT_GROUP: &str = "DEFAULT_GROUP";
 pub(crate) const DEFAULT_CLUSTER: &str = "DEFAULT";
 /// Maximum number of parameters in one request.
 pub(crate) const PARAMETERS_MAX: usize = 1_000;
+/// Number of parameters that few requests exceed.
+const PARAMETERS_USUAL: usize = 16;
 /// Default number of entries per page in all lists of v3.
 const V3_PAGE_SIZE_DEFAULT: usize = 100;
 /// Name of the multipart field that contains an uploaded archive.
@@ -40,7 +42,7 @@ pub(crate) struct Form {
 
 impl Form {
     pub(crate) fn read(request: &http::Request<Bytes>) -> Result<Self, ApiError> {
-        let mut parameters = Vec::new();
+        let mut parameters = Vec::with_capacity(PARAMETERS_USUAL);
         read_pairs(&mut parameters, request.uri().query().unwrap_or_default().as_bytes())?;
         let content_type = request.headers().get(CONTENT_TYPE).map(http::HeaderValue::as_bytes);
         let content_type = content_type.unwrap_or(b"application/x-www-form-urlencoded");
@@ -74,9 +76,13 @@ impl Form {
 
     /// All values of a parameter that can be repeated, joined with commas as Spring does.
     pub(crate) fn joined(&self, name: &str) -> String {
-        let values = self.parameters.iter().filter(|(n, _)| n == name);
-        let values = values.map(|(_, value)| value.trim()).filter(|value| !value.is_empty());
-        values.collect::<Vec<_>>().join(",")
+        self.all(name).collect::<Vec<_>>().join(",")
+    }
+
+    /// All values of a parameter that are not blank, trimmed.
+    fn all(&self, name: &str) -> impl Iterator<Item = &str> {
+        let values = self.parameters.iter().filter(move |(n, _)| n == name);
+        values.map(|(_, value)| value.trim()).filter(|value| !value.is_empty())
     }
 
     /// Value of a header, trimmed; `None` if it is blank or not text.
@@ -131,7 +137,8 @@ impl Form {
         // `clusterName`. Operations that accept only one name call `cluster_name`, which checks the value again without
         // splitting it.
         for name in ["clusterName", "cluster", "clusters"] {
-            self.joined(name).split(',').map(str::trim).try_for_each(check::cluster)?;
+            let mut names = self.all(name).flat_map(|list| list.split(',')).map(str::trim);
+            names.try_for_each(check::cluster)?;
         }
         Ok(())
     }
@@ -256,8 +263,9 @@ fn read_parts(
 
 /// Splits `group@@name`. The group is `None` if there is no `@@`.
 pub(crate) fn split_grouped(text: &str) -> (Option<&str>, &str) {
-    match text.split_once("@@") {
-        Some((group, name)) => (Some(group), name),
+    // `split_once("@@")` prepares a general substring search, which takes longer than searching a name.
+    match text.as_bytes().windows(2).position(|pair| pair == b"@@") {
+        Some(at) => (Some(&text[..at]), &text[at + 2..]),
         None => (None, text),
     }
 }

@@ -111,13 +111,18 @@ pub(crate) fn texts<'de, D: Deserializer<'de>>(
 /// Converts a value to a string; `None` for null. A number keeps its original text, so that a version number such as `1.10`
 /// does not become `1.1`.
 fn scalar(value: &RawValue) -> Result<Option<String>, JsonError> {
-    match value.get().as_bytes().first() {
-        Some(b'"') => serde_json::from_str(value.get())
+    let json = value.get();
+    match json.as_bytes().first() {
+        // A raw value is valid JSON, so a string without escapes is the text between its quotes.
+        Some(b'"') if !json.as_bytes().contains(&b'\\') => {
+            Ok(Some(json[1..json.len() - 1].to_owned()))
+        }
+        Some(b'"') => serde_json::from_str(json)
             .map(Some)
             .map_err(|error| JsonError::Malformed(error.to_string())),
         Some(b'{' | b'[') => Err(JsonError::Malformed("not a text".to_owned())),
         Some(b'n') => Ok(None),
-        _ => Ok(Some(value.get().to_owned())),
+        _ => Ok(Some(json.to_owned())),
     }
 }
 

@@ -47,9 +47,9 @@ impl Publication {
 impl Config {
     /// Applies a committed command. Poll the outputs before reporting the outcome, so that the client can read its own
     /// write.
-    pub fn apply(&mut self, index: LogIndex, command: &Command) -> Applied {
+    pub fn apply(&mut self, index: LogIndex, command: Command) -> Applied {
         self.finish_restore();
-        match command.clone() {
+        match command {
             Command::Publish { key, content, md5, cas_md5, details, author, at_ms } => {
                 let content = StampedContent { content, md5, details };
                 let by = Publication { revision: index.into(), at_ms, author };

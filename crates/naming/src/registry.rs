@@ -107,13 +107,18 @@ impl Naming {
     }
 
     /// Applies an entry of the Raft log. The caller must execute the outputs before it reports the outcome.
-    pub fn apply(&mut self, index: LogIndex, command: &Command) -> Applied {
+    pub fn apply(&mut self, index: LogIndex, command: Command) -> Applied {
         self.replicated.end_restore(&mut self.context);
+        let removed = if let Command::RemoveService { service } = &command {
+            Some(service.clone())
+        } else {
+            None
+        };
         let applied = self.replicated.apply(&mut self.context, index, command);
-        if let Command::RemoveService { service } = command
+        if let Some(service) = removed
             && applied.outcome == Outcome::Done
         {
-            self.views.retire_empty(&mut self.context, service);
+            self.views.retire_empty(&mut self.context, &service);
         }
         self.publish_changed();
         applied

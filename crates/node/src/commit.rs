@@ -310,7 +310,7 @@ impl Node {
             Ok(entry) => entry,
             Err(reason) => return self.halt(Halt::permanent(reason)),
         };
-        let reply = self.apply_command(index, &command);
+        let reply = self.apply_command(index, command);
         // Publish the views before the reply, so a read after the reply returns the written data.
         self.pump_planes();
         if origin.node == self.id && origin.generation == self.generation {

@@ -50,7 +50,7 @@ pub(crate) trait Plane: Sized {
     fn apply_command(
         &mut self,
         index: LogIndex,
-        command: &Self::Command,
+        command: Self::Command,
     ) -> plane::Applied<Option<Self::Reply>>;
 
     /// Carries out an output that only this plane has.
@@ -164,7 +164,7 @@ impl Node {
     }
 
     /// Applies a committed command. Returns the reply for the client, unless the client has to wait.
-    pub(crate) fn apply_command(&mut self, index: LogIndex, command: &Command) -> Option<Reply> {
+    pub(crate) fn apply_command(&mut self, index: LogIndex, command: Command) -> Option<Reply> {
         let rows = self.cluster.use_protocol(command.protocol());
         self.add_rows::<::cluster::Cluster>(rows);
         match command {
@@ -176,7 +176,7 @@ impl Node {
         }
     }
 
-    fn apply_to<P: Plane>(&mut self, index: LogIndex, command: &P::Command) -> Option<Reply> {
+    fn apply_to<P: Plane>(&mut self, index: LogIndex, command: P::Command) -> Option<Reply> {
         let plane::Applied { outcome, rows } = P::of_mut(self).apply_command(index, command);
         self.add_rows::<P>(rows);
         outcome.map(P::REPLY)

@@ -335,8 +335,8 @@ proptest! {
             clock_ms += 10;
             let command = command(change, clock_ms + jitter);
             let index = at as u64 + 1;
-            let applied = one.apply(LogIndex(index), &command);
-            prop_assert_eq!(&applied, &two.apply(LogIndex(index), &command));
+            let applied = one.apply(LogIndex(index), command.clone());
+            prop_assert_eq!(&applied, &two.apply(LogIndex(index), command.clone()));
             prop_assert_eq!(&applied.outcome, &model.apply(index, &command));
             while one.poll().is_some() {}
             tables.write(applied.rows);
@@ -399,7 +399,7 @@ proptest! {
         for (at, (change, jitter)) in changes.iter().enumerate() {
             let index = at as u64 + 1;
             let command = command(change, index * 10 + jitter);
-            tables.write(config.apply(LogIndex(index), &command).rows);
+            tables.write(config.apply(LogIndex(index), command).rows);
             while let Some(output) = config.poll() {
                 if let Output::Effect(Effect::Notify { to, key, md5, .. }) = output {
                     let id = key.data_id.parse().expect("a number");
@@ -431,7 +431,7 @@ fn entry_may_shrink_above_quota() {
     let mut put = |config: &mut Config, content: &str| {
         index = index.next();
         let command = proposed(config, Now::START, publish("a", content, None));
-        let outcome = config.apply(index, &command).outcome;
+        let outcome = config.apply(index, command).outcome;
         while config.poll().is_some() {}
         outcome
     };

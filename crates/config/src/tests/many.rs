@@ -80,8 +80,8 @@ fn malformed_change_refuses_whole_batch() {
 #[test]
 fn failed_condition_refuses_whole_batch() {
     let mut config = Config::new(Settings::default());
-    config.apply(LogIndex(1), &single(&change("a", Some("1"), None)));
-    config.apply(LogIndex(2), &single(&change("b", Some("1"), None)));
+    config.apply(LogIndex(1), single(&change("a", Some("1"), None)));
+    config.apply(LogIndex(2), single(&change("b", Some("1"), None)));
     outputs(&mut config);
     let changes = vec![
         change("new", Some("x"), None),
@@ -89,7 +89,7 @@ fn failed_condition_refuses_whole_batch() {
         change("b", Some("2"), Some("other")),
         change("a2", None, Some("gone")),
     ];
-    let applied = config.apply(LogIndex(3), &proposed(changes));
+    let applied = config.apply(LogIndex(3), proposed(changes));
     let current_md5 = md5_hex("1").into();
     let missing = Conflict { at: 3, current_md5: "".into() };
     let conflicts = vec![Conflict { at: 2, current_md5 }, missing];
@@ -101,7 +101,7 @@ fn failed_condition_refuses_whole_batch() {
 #[test]
 fn batch_publishes_views_before_notifications() {
     let mut config = Config::new(Settings::default());
-    config.apply(LogIndex(1), &single(&change("old", Some("1"), None)));
+    config.apply(LogIndex(1), single(&change("old", Some("1"), None)));
     outputs(&mut config);
     let items = ["a", "b", "old"].map(|id| (key(id), Arc::from(""))).to_vec();
     ask(&mut config, Request::Listen { listener: 0, items, audience: crate::Audience::default() });
@@ -111,7 +111,7 @@ fn batch_publishes_views_before_notifications() {
         change("old", None, Some("1")),
         change("b", Some("y"), None),
     ];
-    let applied = config.apply(LogIndex(7), &proposed(changes));
+    let applied = config.apply(LogIndex(7), proposed(changes));
     assert_eq!(applied.outcome, Outcome::Published(Revision(7)));
     let kinds: String = outputs(&mut config)
         .iter()
@@ -135,13 +135,13 @@ fn batch_publishes_views_before_notifications() {
 fn quota_applies_to_sum_of_batch() {
     let mut config = Config::new(Settings::default());
     config.contents_bytes_max = 2 * 512 + 20;
-    config.apply(LogIndex(1), &single(&change("a", Some("0123456789"), None)));
+    config.apply(LogIndex(1), single(&change("a", Some("0123456789"), None)));
     // Each new config would fit alone, but not both. The removal makes enough room.
     let two = vec![change("b", Some("x"), None), change("c", Some("x"), None)];
-    let outcome = config.apply(LogIndex(2), &proposed(two.clone())).outcome;
+    let outcome = config.apply(LogIndex(2), proposed(two.clone())).outcome;
     assert_eq!(outcome, Outcome::QuotaExceeded { bytes_max: 2 * 512 + 20 });
     let with_removal = [two, vec![change("a", None, None)]].concat();
-    let outcome = config.apply(LogIndex(3), &proposed(with_removal)).outcome;
+    let outcome = config.apply(LogIndex(3), proposed(with_removal)).outcome;
     assert_eq!(outcome, Outcome::Published(Revision(3)));
     assert_eq!(config.contents_bytes(), 2 * 513);
 }
@@ -172,13 +172,13 @@ proptest! {
         let mut many = Config::new(Settings::default());
         for (index, change) in (1..).zip(&before) {
             let change = Change { cas_md5: None, ..change.clone() };
-            many.apply(LogIndex(index), &single(&change));
+            many.apply(LogIndex(index), single(&change));
         }
         outputs(&mut many);
         let mut one_by_one = Config::new(Settings::default());
         for (index, change) in (1..).zip(&before) {
             let change = Change { cas_md5: None, ..change.clone() };
-            one_by_one.apply(LogIndex(index), &single(&change));
+            one_by_one.apply(LogIndex(index), single(&change));
         }
         let (state_before, bytes_before) = (state(&many), many.contents_bytes());
         // The test evaluates the CAS conditions itself, because a separate `Request::Remove` has no such condition.
@@ -188,7 +188,7 @@ proptest! {
             (_, None) => true,
         };
         let wanted = together.iter().all(meets);
-        let applied = many.apply(LogIndex(100), &proposed(together.clone()));
+        let applied = many.apply(LogIndex(100), proposed(together.clone()));
         prop_assert_eq!(applied.outcome == Outcome::Published(Revision(100)), wanted);
         if !wanted {
             prop_assert_eq!(state(&many), state_before);
@@ -198,7 +198,7 @@ proptest! {
         }
         let mut changed = 0;
         for (index, change) in (100..).zip(&together) {
-            changed += one_by_one.apply(LogIndex(index), &single(change)).rows.len();
+            changed += one_by_one.apply(LogIndex(index), single(change)).rows.len();
         }
         prop_assert_eq!(state(&many), state(&one_by_one));
         prop_assert_eq!(many.contents_bytes(), one_by_one.contents_bytes());

@@ -106,7 +106,7 @@ impl Simulation {
         while let Some(output) = self.config.poll() {
             match output {
                 Output::Propose { command, .. } | Output::ProposeInternal(command) => {
-                    self.apply(&command);
+                    self.apply(command);
                 }
                 Output::Effect(Effect::Notify { to, md5, .. }) => {
                     let before = self.held.insert(to.counter, Arc::clone(&md5));
@@ -126,7 +126,7 @@ impl Simulation {
         }
     }
 
-    fn apply(&mut self, command: &Command) {
+    fn apply(&mut self, command: Command) {
         self.index += 1;
         let applied = self.config.apply(LogIndex(self.index), command);
         self.tables.write(applied.rows);

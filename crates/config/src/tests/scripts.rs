@@ -320,7 +320,7 @@ impl Conversation {
     fn commit(&mut self) {
         for (to, command) in std::mem::take(&mut self.proposed) {
             self.index = self.index.next();
-            let applied = self.config.apply(self.index, &command);
+            let applied = self.config.apply(self.index, command);
             self.drain();
             let outcome = match applied.outcome {
                 Outcome::CasConflict { current_md5 } => {

@@ -150,7 +150,7 @@ impl Registry {
                 }
                 ::naming::Output::Propose { to, id, command } => {
                     self.applied += 1;
-                    let applied = self.naming.apply(LogIndex(self.applied), &command);
+                    let applied = self.naming.apply(LogIndex(self.applied), command);
                     self.deliver_outputs(transcript);
                     let reply = edge::Reply::Naming(::naming::Reply::Outcome(applied.outcome));
                     self.step(to.counter, SessionEvent::Reply { id, reply }, transcript);

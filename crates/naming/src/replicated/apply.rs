@@ -28,14 +28,19 @@ impl Replicated {
         &mut self,
         context: &mut Context,
         index: LogIndex,
-        command: &Command,
+        command: Command,
     ) -> Applied {
-        let (changes, outcome) = match self.state.decide(index, command.clone()) {
+        let registration = if let Command::Register { service, instance } = &command {
+            Some((service.clone(), InstanceAddress::of(instance)))
+        } else {
+            None
+        };
+        let (changes, outcome) = match self.state.decide(index, command) {
             Ok(decided) => decided,
             Err(refusal) => {
-                if let Command::Register { service, instance } = command {
+                if let Some((service, address)) = registration {
                     let kind = Kind::Refused(refusal.to_string().into());
-                    context.instance_event(kind, service, &InstanceAddress::of(instance));
+                    context.instance_event(kind, &service, &address);
                 }
                 return Applied { outcome: Outcome::Refused(refusal), rows: Vec::new() };
             }

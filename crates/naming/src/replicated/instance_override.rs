@@ -32,26 +32,25 @@ impl InstanceOverride {
         Arc::new(shown)
     }
 
-    /// Returns the override after an edit.
-    pub(crate) fn edited(&self, edit: &Edit, revision: Revision) -> Self {
-        let mut instance_override = Self { revision, ..self.clone() };
-        match edit.clone() {
+    /// Returns the override after an edit. The edit is borrowed, because one command applies it to many instances.
+    pub(crate) fn edited(mut self, edit: &Edit, revision: Revision) -> Self {
+        self.revision = revision;
+        match edit {
             Edit::Replace { enabled, weight, metadata } => {
-                (instance_override.enabled, instance_override.weight) =
-                    (Some(enabled), Some(weight));
-                instance_override.metadata = metadata;
+                (self.enabled, self.weight) = (Some(*enabled), Some(*weight));
+                self.metadata = metadata.clone();
             }
             Edit::Patch { enabled, weight, metadata } => {
-                instance_override.enabled = enabled.or(instance_override.enabled);
-                instance_override.weight = weight.or(instance_override.weight);
-                instance_override.metadata = metadata.unwrap_or(instance_override.metadata);
+                self.enabled = enabled.or(self.enabled);
+                self.weight = weight.or(self.weight);
+                self.metadata = metadata.clone().unwrap_or(self.metadata);
             }
-            Edit::AddMetadata(metadata) => instance_override.metadata.extend(metadata),
+            Edit::AddMetadata(metadata) => self.metadata.extend(metadata.clone()),
             Edit::RemoveMetadata(keys) => keys.iter().for_each(|key| {
-                instance_override.metadata.remove(key);
+                self.metadata.remove(key);
             }),
         }
-        instance_override
+        self
     }
 
     /// Event for the values that differ from the former override.

@@ -306,7 +306,7 @@ fn edits_and_metadata_over_limit_are_refused() {
         let (service, addresses) = (service("web"), vec![address.clone()]);
         let edit = Edit::AddMetadata(with(key, value));
         let command = Command::EditInstances { service, addresses, edit };
-        conversation.naming.apply(base::LogIndex(100), &command).outcome
+        conversation.naming.apply(base::LogIndex(100), command).outcome
     });
     let limit = METADATA_CHARS_MAX;
     let refused = Outcome::Refused(Refusal::TooLong { what: LimitedText::Metadata, limit });

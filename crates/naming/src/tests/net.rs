@@ -250,7 +250,7 @@ impl Net {
     pub(super) fn apply(&mut self, command: &Command) {
         self.log += 1;
         for index in 0..self.nodes.len() {
-            self.nodes[index].apply(base::LogIndex(self.log), command);
+            self.nodes[index].apply(base::LogIndex(self.log), command.clone());
             self.collect(index);
         }
     }

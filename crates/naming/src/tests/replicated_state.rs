@@ -115,8 +115,8 @@ proptest! {
                 disturb(&mut busy, &mut now, &mut closed, *number);
             }
             let index = LogIndex(at as u64 + 1);
-            let applied = quiet.apply(index, command);
-            prop_assert_eq!(&applied, &busy.apply(index, command));
+            let applied = quiet.apply(index, command.clone());
+            prop_assert_eq!(&applied, &busy.apply(index, command.clone()));
             tables.write(applied.rows);
             while let Some(output) = quiet.poll() {
                 match output {

@@ -432,7 +432,7 @@ impl Conversation {
             return "held\n".into();
         }
         self.log += 1;
-        let applied = self.naming.apply(base::LogIndex(self.log), &command);
+        let applied = self.naming.apply(base::LogIndex(self.log), command);
         self.tables.write(applied.rows);
         let mut text = self.output();
         match applied.outcome {

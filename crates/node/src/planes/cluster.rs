@@ -15,9 +15,9 @@ impl Plane for Cluster {
     fn apply_command(
         &mut self,
         index: LogIndex,
-        command: &Command,
+        command: Command,
     ) -> plane::Applied<Option<Reply>> {
-        let plane::Applied { outcome, rows } = self.apply(index, command);
+        let plane::Applied { outcome, rows } = self.apply(index, &command);
         plane::Applied { outcome: Some(Reply::Outcome(outcome)), rows }
     }
 

@@ -15,7 +15,7 @@ impl Plane for Config {
     fn apply_command(
         &mut self,
         index: LogIndex,
-        command: &Command,
+        command: Command,
     ) -> plane::Applied<Option<Reply>> {
         let plane::Applied { outcome, rows } = self.apply(index, command);
         plane::Applied { outcome: Some(Reply::Outcome(outcome)), rows }

@@ -1,7 +1,7 @@
 //! In-memory model of a disk: every write is durable at once. It does not use redb.
 
 use base::{LogIndex, LogWrite, Row};
-use host::{DiskDone, DiskJob};
+use host::{DiskDone, QueuedJob};
 use std::collections::BTreeMap;
 
 /// Log writes and state tables of one node.
@@ -16,13 +16,13 @@ pub struct ModelDisk {
 
 impl ModelDisk {
     /// Runs one job.
-    pub fn run(&mut self, job: DiskJob) -> Option<DiskDone> {
+    pub fn run(&mut self, job: QueuedJob) -> Option<DiskDone> {
         match job {
-            DiskJob::Node(node::DiskJob::Persist { id, write }) => {
+            QueuedJob::Node(node::DiskJob::Persist { id, write }) => {
                 self.writes.push(write);
                 Some(DiskDone::Persisted(id))
             }
-            DiskJob::Node(node::DiskJob::Tables { applied, rows }) => {
+            QueuedJob::Node(node::DiskJob::Tables { applied, rows }) => {
                 self.applied = applied;
                 for Row { table, key, value } in rows {
                     match value {
@@ -32,22 +32,24 @@ impl ModelDisk {
                 }
                 None
             }
-            DiskJob::Node(node::DiskJob::Checkpoint) => Some(DiskDone::Checkpointed(self.applied)),
-            DiskJob::Node(node::DiskJob::Load { id, table, from, until, limit }) => {
+            QueuedJob::Node(node::DiskJob::Checkpoint) => {
+                Some(DiskDone::Checkpointed(self.applied))
+            }
+            QueuedJob::Node(node::DiskJob::Load { id, table, from, until, limit }) => {
                 let found = self.tables.range((table, until)..=(table, from)).rev().take(limit);
                 let rows = found.map(|((_, key), value)| (key.clone(), value.clone())).collect();
                 Some(DiskDone::Loaded { id, rows: Ok(rows) })
             }
             // There are no rows to restore, because all data of the first start is still in the log.
-            DiskJob::Node(node::DiskJob::Restore { .. }) => {
+            QueuedJob::Node(node::DiskJob::Restore { .. }) => {
                 Some(DiskDone::Piece { rows: Vec::new(), next: None })
             }
-            DiskJob::Node(node::DiskJob::Identity(_)) => Some(DiskDone::IdentityKept),
-            DiskJob::Snapshot(_)
-            | DiskJob::Backup(_)
-            | DiskJob::Clock(_)
-            | DiskJob::Node(node::DiskJob::WarmStart(_))
-            | DiskJob::Probe => None,
+            QueuedJob::Node(node::DiskJob::Identity(_)) => Some(DiskDone::IdentityKept),
+            QueuedJob::Snapshot(_)
+            | QueuedJob::Backup(_)
+            | QueuedJob::Clock(_)
+            | QueuedJob::Node(node::DiskJob::WarmStart(_))
+            | QueuedJob::Probe => None,
         }
     }
 }

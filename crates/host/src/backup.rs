@@ -4,7 +4,7 @@
 //! thread reads the next part of the backup whenever the client has accepted the previous part. So a backup needs memory
 //! for only a few parts, and delays no write to the Raft log.
 
-use crate::{DiskJob, Host, mutex::lock, session::Ready};
+use crate::{Host, QueuedJob, mutex::lock, session::Ready};
 use base::{ConnectionId, HybridTime, Limit, Now, RequestId};
 use bytes::Bytes;
 use edge::{Backup, BackupParts, BackupRefusal, HostReply, SessionEvent};
@@ -84,7 +84,7 @@ impl Host {
             index: 0, // The disk sets it.
             program: self.settings.version.to_owned(),
         };
-        self.push_disk_job(DiskJob::Backup(BackupJob { to, id, header, running }));
+        self.push_disk_job(QueuedJob::Backup(BackupJob { to, id, header, running }));
     }
 
     /// Passes an opened backup to the session that requested it.

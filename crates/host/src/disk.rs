@@ -36,9 +36,9 @@ use snapshots::Snapshots;
 pub use snapshots::{IncomingSnapshotId, OutgoingSnapshotId, SnapshotDone, SnapshotJob};
 pub use survivor::{RecoverError, Survivor};
 
-/// A job for the disk.
+/// A job in the queue of the disk worker: one of the node, or one of the host.
 #[derive(Debug)]
-pub enum DiskJob {
+pub enum QueuedJob {
     /// A job of the node.
     Node(node::DiskJob),
     /// A job of a snapshot transfer, in either direction.
@@ -51,7 +51,7 @@ pub enum DiskJob {
     Probe,
 }
 
-impl DiskJob {
+impl QueuedJob {
     /// Whether the job appends to the Raft log.
     #[must_use]
     pub fn is_log_write(&self) -> bool {
@@ -59,7 +59,7 @@ impl DiskJob {
     }
 }
 
-impl From<node::DiskJob> for DiskJob {
+impl From<node::DiskJob> for QueuedJob {
     fn from(job: node::DiskJob) -> Self {
         Self::Node(job)
     }
@@ -122,7 +122,7 @@ struct Waiting {
 pub struct DiskWorker {
     disk: Disk,
     /// Jobs that failed because the disk was full, oldest first. Later jobs wait behind them.
-    stalled: VecDeque<DiskJob>,
+    stalled: VecDeque<QueuedJob>,
     full: bool,
     /// Rows applied since the last checkpoint. If the disk runs out of space, the database is reopened at that checkpoint
     /// and loses these rows. The worker then writes them again, because the node assumes that they exist.
@@ -187,7 +187,7 @@ impl DiskWorker {
     }
 
     /// Executes jobs in order. Adjacent log writes share one transaction and one fsync.
-    pub fn run(&mut self, jobs: Vec<DiskJob>) -> Vec<DiskDone> {
+    pub fn run(&mut self, jobs: Vec<QueuedJob>) -> Vec<DiskDone> {
         self.stalled.extend(jobs);
         let mut done = Vec::new();
         if self.behind && !self.bring_back(&mut done) {
@@ -195,13 +195,13 @@ impl DiskWorker {
         }
         while let Some(job) = self.stalled.pop_front() {
             let step = match job {
-                DiskJob::Node(job) => self.node_job(job, &mut done),
-                DiskJob::Snapshot(job) => self.snapshot(job, &mut done),
-                DiskJob::Backup(job) => self.open_backup(job, &mut done),
-                DiskJob::Clock(ceiling) => self
+                QueuedJob::Node(job) => self.node_job(job, &mut done),
+                QueuedJob::Snapshot(job) => self.snapshot(job, &mut done),
+                QueuedJob::Backup(job) => self.open_backup(job, &mut done),
+                QueuedJob::Clock(ceiling) => self
                     .set_clock(ceiling)
-                    .inspect_err(|_| self.stalled.push_front(DiskJob::Clock(ceiling))),
-                DiskJob::Probe => Ok(()),
+                    .inspect_err(|_| self.stalled.push_front(QueuedJob::Clock(ceiling))),
+                QueuedJob::Probe => Ok(()),
             };
             match step {
                 Ok(()) => {}
@@ -286,16 +286,18 @@ impl DiskWorker {
         let (mut ids, mut writes, mut tables) = (vec![id], vec![write], VecDeque::new());
         while let Some(job) = self.stalled.pop_front() {
             match job {
-                DiskJob::Node(node::DiskJob::Persist { id, write }) if write.install.is_none() => {
+                QueuedJob::Node(node::DiskJob::Persist { id, write })
+                    if write.install.is_none() =>
+                {
                     ids.push(id);
                     writes.push(write);
                 }
-                DiskJob::Node(node::DiskJob::Tables { .. }) => tables.push_back(job),
-                DiskJob::Node(_)
-                | DiskJob::Snapshot(_)
-                | DiskJob::Backup(_)
-                | DiskJob::Clock(_)
-                | DiskJob::Probe => {
+                QueuedJob::Node(node::DiskJob::Tables { .. }) => tables.push_back(job),
+                QueuedJob::Node(_)
+                | QueuedJob::Snapshot(_)
+                | QueuedJob::Backup(_)
+                | QueuedJob::Clock(_)
+                | QueuedJob::Probe => {
                     self.stalled.push_front(job);
                     break;
                 }

@@ -1,7 +1,7 @@
 //! Processing of queued inputs by the node, on the thread that delivered them.
 
 use crate::{
-    DiskDone, DiskJob, GeneratedPassword, Host, NodeCell, Timers, Work, WorkResult,
+    DiskDone, GeneratedPassword, Host, NodeCell, QueuedJob, Timers, Work, WorkResult,
     mutex::lock,
     session::{AnySlot, ClientsTask, Ready},
     start::{CLOCK_AHEAD_MS, CLOCK_RUNS, clock_ceiling},
@@ -44,7 +44,7 @@ impl Host {
             slow_clients = timers.slow_clients.take_if(|at| *at <= now.instant).is_some();
             if timers.probe.is_some_and(|at| at <= now.instant) {
                 timers.probe = Some(now.instant.after(PROBE_INTERVAL));
-                self.push_disk_job(DiskJob::Probe);
+                self.push_disk_job(QueuedJob::Probe);
             }
         }
         if links {
@@ -300,7 +300,7 @@ impl Host {
             let reached = if runs { near.unix_ms() + CLOCK_AHEAD_MS } else { near.unix_ms() };
             cell.ceiling = clock_ceiling(HybridTime::from_unix_ms(reached), now);
             cell.ceiling_raised = now.instant;
-            self.push_disk_job(DiskJob::Clock(cell.ceiling));
+            self.push_disk_job(QueuedJob::Clock(cell.ceiling));
         }
     }
 
@@ -347,7 +347,7 @@ impl Host {
         assert!(queued.is_ok(), "only requests of clients are limited");
     }
 
-    pub(crate) fn push_disk_job(&self, job: DiskJob) {
+    pub(crate) fn push_disk_job(&self, job: QueuedJob) {
         lock(&self.disk_jobs).push_back(job);
         self.disk_signal.raise();
     }

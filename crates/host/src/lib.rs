@@ -81,9 +81,9 @@ pub use counters::{
 };
 pub use denials::Denials;
 pub use disk::{
-    BackupSummary, DiskDone, DiskJob, DiskWorker, IncomingSnapshotId, OpenedDisk,
-    OutgoingSnapshotId, RecoverError, RestoreError, RestoredNode, SnapshotDone, SnapshotJob,
-    Survivor, restore_backup, verify_backup,
+    BackupSummary, DiskDone, DiskWorker, IncomingSnapshotId, OpenedDisk, OutgoingSnapshotId,
+    QueuedJob, RecoverError, RestoreError, RestoredNode, SnapshotDone, SnapshotJob, Survivor,
+    restore_backup, verify_backup,
 };
 pub use drive::panic_text;
 pub use interceptor::Interceptor;
@@ -149,7 +149,7 @@ pub struct Host {
     /// Sessions that are notified about changes of the access tables.
     access_watchers: Mutex<BTreeSet<ConnectionId>>,
     timers: Mutex<Timers>,
-    disk_jobs: Mutex<VecDeque<DiskJob>>,
+    disk_jobs: Mutex<VecDeque<QueuedJob>>,
     checks: Mutex<Vec<Check>>,
     work: Mutex<work::WorkQueue>,
     /// Random source for the salts of new passwords. It has its own lock, so that sessions need not wait for the node.
@@ -298,7 +298,7 @@ impl Host {
 
     /// Takes the queued disk jobs, in order, for `DiskWorker::run`.
     #[must_use]
-    pub fn take_disk_jobs(&self) -> Vec<DiskJob> {
+    pub fn take_disk_jobs(&self) -> Vec<QueuedJob> {
         lock(&self.disk_jobs).drain(..).collect()
     }
 

@@ -43,7 +43,7 @@ pub use outgoing_snapshots::SNAPSHOTS_SENT_MAX;
 
 use crate::{
     Host, Limits,
-    disk::{DiskJob, SnapshotDone},
+    disk::{QueuedJob, SnapshotDone},
     mutex::lock,
 };
 use base::{Instant, LogIndex, NodeId, Now, Rng};
@@ -94,7 +94,7 @@ enum Effect {
         message: PeerMessage,
         bytes: usize,
     },
-    Disk(DiskJob),
+    Disk(QueuedJob),
 }
 
 /// All links of a node, in both directions.

@@ -1,7 +1,7 @@
 //! Threads for blocking work: one for the disk, several for bcrypt.
 
 use crate::clock::Clock;
-use host::{DiskJob, DiskWorker, Host};
+use host::{DiskWorker, Host, QueuedJob};
 use std::{
     sync::{
         Arc,
@@ -93,7 +93,7 @@ fn run_disk(host: &Host, clock: Clock, mut worker: DiskWorker, stop: &AtomicBool
             std::thread::park();
             continue;
         }
-        let has_log_write = jobs.iter().any(DiskJob::is_log_write);
+        let has_log_write = jobs.iter().any(QueuedJob::is_log_write);
         let start = std::time::Instant::now();
         let done = worker.run(jobs);
         if has_log_write {

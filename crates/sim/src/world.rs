@@ -28,7 +28,7 @@ use crate::{
 };
 use base::{Duration, Instant, Rng};
 use bytes::Bytes;
-use host::{Arrival, DiskDone, DiskJob, Settings, TransportId, Work};
+use host::{Arrival, DiskDone, QueuedJob, Settings, TransportId, Work};
 use machine::Machine;
 use network::Network;
 use peer_links::{PeerLink, PeerLinkEvent};
@@ -68,7 +68,7 @@ pub(crate) enum ClientMessage {
 pub(crate) enum MachineEvent {
     Start,
     Wake { generation: u64, deadline: Instant },
-    DiskRun { generation: u64, jobs: Vec<DiskJob>, took: Duration },
+    DiskRun { generation: u64, jobs: Vec<QueuedJob>, took: Duration },
     DiskDone { generation: u64, done: Vec<DiskDone>, last: bool },
     WorkDone { generation: u64, work: Work },
     Arrives { link: LinkId, message: ClientMessage },

@@ -3,7 +3,7 @@
 //! other snapshots are refused until the engine has rejected this snapshot or the node has loaded its rows.
 
 use super::{BadFrame, Effect, InboundId, Links};
-use crate::disk::{DiskJob, IncomingSnapshotId, SnapshotJob};
+use crate::disk::{IncomingSnapshotId, QueuedJob, SnapshotJob};
 use base::{Duration, Instant, LogIndex, NodeId, Now};
 use bytes::Bytes;
 use node::PeerMessage;
@@ -210,5 +210,5 @@ impl Links {
 }
 
 fn job(job: SnapshotJob) -> Effect {
-    Effect::Disk(DiskJob::Snapshot(job))
+    Effect::Disk(QueuedJob::Snapshot(job))
 }

@@ -3,7 +3,7 @@
 //! memory.
 
 use super::{Effect, FRAME_BYTES_MAX, LinkId, Links, frame, outbox::QueuedFrame};
-use crate::disk::{DiskJob, OutgoingSnapshotId, SnapshotJob};
+use crate::disk::{OutgoingSnapshotId, QueuedJob, SnapshotJob};
 use base::{Duration, Instant, LogIndex, NodeId, Now};
 use node::{Input, Lane, PeerMessage};
 use std::collections::BTreeMap;
@@ -73,7 +73,7 @@ impl Links {
                 self.outgoing
                     .in_progress
                     .insert(id, OutgoingSnapshot { to, link, state: State::Opening });
-                self.effects.push_back(Effect::Disk(DiskJob::Snapshot(SnapshotJob::Open(id))));
+                self.effects.push_back(Effect::Disk(QueuedJob::Snapshot(SnapshotJob::Open(id))));
             }
             None => {
                 let refused = Input::SnapshotOpened { to, through: None };
@@ -123,7 +123,7 @@ impl Links {
                 && self.outboxes.get(&transfer.link).is_some_and(|o| o.bulk.bytes() < ROOM_BYTES)
             {
                 *is_reading = true;
-                self.effects.push_back(Effect::Disk(DiskJob::Snapshot(SnapshotJob::Read(*id))));
+                self.effects.push_back(Effect::Disk(QueuedJob::Snapshot(SnapshotJob::Read(*id))));
             }
         }
     }
@@ -190,5 +190,5 @@ impl Links {
 }
 
 fn drop_view(id: OutgoingSnapshotId) -> Effect {
-    Effect::Disk(DiskJob::Snapshot(SnapshotJob::Drop(id)))
+    Effect::Disk(QueuedJob::Snapshot(SnapshotJob::Drop(id)))
 }

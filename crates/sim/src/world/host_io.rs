@@ -11,7 +11,7 @@ use crate::{
 };
 use base::{Duration, Instant};
 use edge::Login;
-use host::{Arrival, Chunk, DiskDone, DiskJob, Host, Sending, StartError, StreamId, Work};
+use host::{Arrival, Chunk, DiskDone, Host, QueuedJob, Sending, StartError, StreamId, Work};
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
     sync::Arc,
@@ -91,7 +91,7 @@ impl World {
         &mut self,
         machine: usize,
         generation: u64,
-        jobs: Vec<DiskJob>,
+        jobs: Vec<QueuedJob>,
         took: Duration,
     ) {
         if self.running_host(machine, generation).is_none() {

@@ -5,7 +5,7 @@ use crate::{
     world::status::LastStatus,
 };
 use base::{Duration, Instant, Now, Rng};
-use host::{DiskDone, DiskJob, DiskWorker, Host, Settings, StartError};
+use host::{DiskDone, DiskWorker, Host, QueuedJob, Settings, StartError};
 use std::sync::Arc;
 use storage::{Location, SimDisk, Survivors};
 
@@ -187,11 +187,11 @@ impl Machine {
     }
 
     /// Results that a planted bug returns before the jobs run.
-    pub(crate) fn early_results(&self, jobs: &[DiskJob]) -> Vec<DiskDone> {
+    pub(crate) fn early_results(&self, jobs: &[QueuedJob]) -> Vec<DiskDone> {
         self.disk_bug.early_results(jobs)
     }
 
-    pub(crate) fn run_disk(&mut self, jobs: Vec<DiskJob>) -> DiskRun {
+    pub(crate) fn run_disk(&mut self, jobs: Vec<QueuedJob>) -> DiskRun {
         let expected = completions(&jobs);
         let jobs = self.disk_bug.jobs(jobs);
         let running = self.running.as_mut().expect("the host is running");

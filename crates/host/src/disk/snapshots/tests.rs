@@ -1,5 +1,5 @@
 use super::*;
-use crate::{DiskJob, OpenedDisk};
+use crate::{OpenedDisk, QueuedJob};
 use base::{LogWrite, Rng, Row};
 use storage::{Location, SimDisk, Survivors};
 
@@ -10,20 +10,20 @@ fn open(disk: &SimDisk) -> OpenedDisk {
     DiskWorker::open(Location::Simulated(disk.clone())).expect("whole")
 }
 
-fn tables(applied: u64, keys: std::ops::Range<u16>, len: usize) -> DiskJob {
+fn tables(applied: u64, keys: std::ops::Range<u16>, len: usize) -> QueuedJob {
     let row = |key: u16| Row {
         table: 16,
         key: key.to_be_bytes().to_vec(),
         value: Some(vec![key as u8; len]),
     };
-    DiskJob::Node(node::DiskJob::Tables {
+    QueuedJob::Node(node::DiskJob::Tables {
         applied: LogIndex(applied),
         rows: keys.map(row).collect(),
     })
 }
 
 fn snapshot(worker: &mut DiskWorker, job: SnapshotJob) -> Vec<DiskDone> {
-    worker.run(vec![DiskJob::Snapshot(job)])
+    worker.run(vec![QueuedJob::Snapshot(job)])
 }
 
 /// Pieces of a snapshot of a disk with these rows.
@@ -52,9 +52,9 @@ fn behind(disk: &SimDisk) -> DiskWorker {
     let entries = (1..4).map(|index| (LogIndex(index), vec![7; 100])).collect();
     let write = LogWrite { entries, hard_state: Some(vec![1]), ..LogWrite::default() };
     let jobs = vec![
-        DiskJob::Node(node::DiskJob::Persist { id: WriteId(1), write }),
+        QueuedJob::Node(node::DiskJob::Persist { id: WriteId(1), write }),
         tables(1, 0..4, 10),
-        DiskJob::Node(node::DiskJob::Checkpoint),
+        QueuedJob::Node(node::DiskJob::Checkpoint),
         tables(2, 4..5, 10),
     ];
     worker.run(jobs);
@@ -64,24 +64,24 @@ fn behind(disk: &SimDisk) -> DiskWorker {
 fn stage(worker: &mut DiskWorker, pieces: &[Bytes]) -> Vec<DiskDone> {
     let begin = SnapshotJob::Stage { id: STAGE, through: THROUGH };
     let puts = pieces.iter().map(|piece| SnapshotJob::Put(STAGE, piece.clone()));
-    worker.run([begin].into_iter().chain(puts).map(DiskJob::Snapshot).collect())
+    worker.run([begin].into_iter().chain(puts).map(QueuedJob::Snapshot).collect())
 }
 
-fn install() -> DiskJob {
+fn install() -> QueuedJob {
     let write = LogWrite {
         install: Some((THROUGH, b"snapshot".to_vec())),
         entries: vec![(THROUGH.next(), b"next".to_vec())],
         hard_state: Some(vec![2]),
         ..LogWrite::default()
     };
-    DiskJob::Node(node::DiskJob::Persist { id: WriteId(2), write })
+    QueuedJob::Node(node::DiskJob::Persist { id: WriteId(2), write })
 }
 
 fn keys(worker: &mut DiskWorker) -> Vec<u16> {
     let mut keys = Vec::new();
     let mut next = Some((16, None));
     while let Some((table, after)) = next.take() {
-        match worker.run(vec![DiskJob::Node(node::DiskJob::Restore { table, after })]).pop() {
+        match worker.run(vec![QueuedJob::Node(node::DiskJob::Restore { table, after })]).pop() {
             Some(DiskDone::Piece { rows, next: following }) => {
                 let two = |row: Row| u16::from_be_bytes(row.key.try_into().expect("two"));
                 keys.extend(rows.into_iter().map(two));
@@ -167,13 +167,13 @@ fn install_on_full_disk_completes_when_space_is_free() {
         for index in 4..4 + u64::from(writes) {
             let entries = vec![(LogIndex(index), vec![7; 40_000])];
             let write = LogWrite { entries, ..LogWrite::default() };
-            worker.run(vec![DiskJob::Node(node::DiskJob::Persist { id: WriteId(100), write })]);
+            worker.run(vec![QueuedJob::Node(node::DiskJob::Persist { id: WriteId(100), write })]);
         }
         let mut done = worker.run(vec![install()]);
         if !is_persisted(&done) {
             refused += 1;
             disk.free();
-            done = worker.run(vec![DiskJob::Probe]);
+            done = worker.run(vec![QueuedJob::Probe]);
         }
         assert!(is_persisted(&done) && lost(&done).is_none(), "{writes}: {done:?}");
         assert_eq!(keys(&mut worker), (100..800).collect::<Vec<u16>>());
@@ -195,7 +195,7 @@ fn full_disk_drops_only_the_staged_snapshot() {
     let view = DiskDone::Snapshot(SnapshotDone::Lost(OutgoingSnapshotId(7)));
     assert!(done.iter().any(|done| format!("{done:?}") == format!("{view:?}")), "{done:?}");
     disk.free();
-    worker.run(vec![DiskJob::Probe]);
+    worker.run(vec![QueuedJob::Probe]);
     assert_eq!(keys(&mut worker), [0, 1, 2, 3, 4]);
     let done = stage(&mut worker, &pieces(100..200));
     assert!(lost(&done).is_none(), "{done:?}");

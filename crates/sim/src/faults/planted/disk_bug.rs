@@ -2,7 +2,7 @@
 
 use super::PlantedBug;
 use base::{Duration, HybridTime};
-use host::{DiskDone, DiskJob, DiskWorker, Settings};
+use host::{DiskDone, DiskWorker, QueuedJob, Settings};
 use storage::{Location, SimDisk};
 
 /// Minimum size of a row that contains the content of a config.
@@ -18,9 +18,9 @@ pub(crate) struct DiskBug {
     /// Whether an installed snapshot has not been read completely.
     installed: bool,
     /// Log writes that wait until their rows are written.
-    held: Vec<DiskJob>,
+    held: Vec<QueuedJob>,
     /// Log writes whose rows are durable.
-    due: Vec<DiskJob>,
+    due: Vec<QueuedJob>,
 }
 
 impl DiskBug {
@@ -61,7 +61,7 @@ impl DiskBug {
     }
 
     /// Results that the host receives before the jobs run.
-    pub(crate) fn early_results(&self, jobs: &[DiskJob]) -> Vec<DiskDone> {
+    pub(crate) fn early_results(&self, jobs: &[QueuedJob]) -> Vec<DiskDone> {
         let Some(PlantedBug::LogWriteAckedEarly | PlantedBug::TablesAheadOfLog) = self.bug else {
             return Vec::new();
         };
@@ -71,18 +71,18 @@ impl DiskBug {
     }
 
     /// Disk jobs, changed by the bug.
-    pub(crate) fn jobs(&mut self, mut jobs: Vec<DiskJob>) -> Vec<DiskJob> {
+    pub(crate) fn jobs(&mut self, mut jobs: Vec<QueuedJob>) -> Vec<QueuedJob> {
         match self.bug {
             Some(PlantedBug::WarmStartNotWritten) => {
-                jobs.retain(|job| !matches!(job, DiskJob::Node(node::DiskJob::WarmStart(_))))
+                jobs.retain(|job| !matches!(job, QueuedJob::Node(node::DiskJob::WarmStart(_))))
             }
             Some(PlantedBug::WarmStartChangesLost) => {
                 let is_change = |piece: &naming::WarmStartPiece| !piece.begins && !piece.completes;
-                jobs.retain(|job| !matches!(job, DiskJob::Node(node::DiskJob::WarmStart(piece)) if is_change(piece)));
+                jobs.retain(|job| !matches!(job, QueuedJob::Node(node::DiskJob::WarmStart(piece)) if is_change(piece)));
             }
             Some(PlantedBug::TableWritesLost) => {
                 for job in &mut jobs {
-                    if let DiskJob::Node(node::DiskJob::Tables { rows, .. }) = job {
+                    if let QueuedJob::Node(node::DiskJob::Tables { rows, .. }) = job {
                         self.count += 1;
                         if self.count.is_multiple_of(4) {
                             rows.clear();
@@ -92,18 +92,18 @@ impl DiskBug {
             }
             Some(PlantedBug::VoteNotWritten) => {
                 for job in &mut jobs {
-                    if let DiskJob::Node(node::DiskJob::Persist { write, .. }) = job {
+                    if let QueuedJob::Node(node::DiskJob::Persist { write, .. }) = job {
                         write.hard_state = None;
                     }
                 }
             }
             Some(PlantedBug::SnapshotRowsLost) => {
                 self.installed |= jobs.iter().any(
-                    |job| matches!(job, DiskJob::Node(node::DiskJob::Persist { write, .. }) if write.install.is_some()),
+                    |job| matches!(job, QueuedJob::Node(node::DiskJob::Persist { write, .. }) if write.install.is_some()),
                 );
             }
             Some(PlantedBug::IdentityNotWritten) => {
-                jobs.retain(|job| !matches!(job, DiskJob::Node(node::DiskJob::Identity(_))))
+                jobs.retain(|job| !matches!(job, QueuedJob::Node(node::DiskJob::Identity(_))))
             }
             Some(PlantedBug::TablesAheadOfLog) => jobs = self.tables_first(jobs),
             _ => {}
@@ -155,11 +155,11 @@ impl DiskBug {
     }
 
     /// Delays log writes until the rows that follow from them are durable.
-    fn tables_first(&mut self, jobs: Vec<DiskJob>) -> Vec<DiskJob> {
-        let (log, mut rest): (Vec<_>, Vec<_>) = jobs.into_iter().partition(DiskJob::is_log_write);
+    fn tables_first(&mut self, jobs: Vec<QueuedJob>) -> Vec<QueuedJob> {
+        let (log, mut rest): (Vec<_>, Vec<_>) = jobs.into_iter().partition(QueuedJob::is_log_write);
         let mut jobs = std::mem::take(&mut self.due);
-        if rest.iter().any(|job| matches!(job, DiskJob::Node(node::DiskJob::Tables { .. }))) {
-            rest.push(DiskJob::Node(node::DiskJob::Checkpoint));
+        if rest.iter().any(|job| matches!(job, QueuedJob::Node(node::DiskJob::Tables { .. }))) {
+            rest.push(QueuedJob::Node(node::DiskJob::Checkpoint));
             self.due = std::mem::take(&mut self.held);
         }
         jobs.append(&mut rest);
@@ -181,16 +181,16 @@ impl DiskBug {
 }
 
 /// Completions that the host expects for these jobs.
-pub(crate) fn completions(jobs: &[DiskJob]) -> Vec<DiskDone> {
+pub(crate) fn completions(jobs: &[QueuedJob]) -> Vec<DiskDone> {
     jobs.iter()
         .filter_map(|job| match job {
-            DiskJob::Node(node::DiskJob::Persist { id, .. }) => Some(DiskDone::Persisted(*id)),
-            DiskJob::Node(node::DiskJob::Identity(_)) => Some(DiskDone::IdentityKept),
-            DiskJob::Node(_)
-            | DiskJob::Snapshot(_)
-            | DiskJob::Backup(_)
-            | DiskJob::Clock(_)
-            | DiskJob::Probe => None,
+            QueuedJob::Node(node::DiskJob::Persist { id, .. }) => Some(DiskDone::Persisted(*id)),
+            QueuedJob::Node(node::DiskJob::Identity(_)) => Some(DiskDone::IdentityKept),
+            QueuedJob::Node(_)
+            | QueuedJob::Snapshot(_)
+            | QueuedJob::Backup(_)
+            | QueuedJob::Clock(_)
+            | QueuedJob::Probe => None,
         })
         .collect()
 }

@@ -48,7 +48,11 @@ impl ModelDisk {
             QueuedJob::Snapshot(_)
             | QueuedJob::Backup(_)
             | QueuedJob::Clock(_)
-            | QueuedJob::Node(node::DiskJob::WarmStart(_))
+            | QueuedJob::Node(
+                node::DiskJob::OpenSnapshot { .. }
+                | node::DiskJob::OpenBackup { .. }
+                | node::DiskJob::WarmStart(_),
+            )
             | QueuedJob::Probe => None,
         }
     }

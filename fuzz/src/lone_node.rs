@@ -96,8 +96,6 @@ impl LoneNode {
                     | Output::Peer { .. }
                     | Output::Links(_)
                     | Output::Left
-                    | Output::OpenBackup { .. }
-                    | Output::OpenSnapshot { .. }
                     | Output::SendSnapshot { .. }
                     | Output::QueryClients { .. }
                     | Output::Read { .. }
@@ -132,7 +130,10 @@ impl LoneNode {
                 Some(Input::Loaded { id, rows: Ok(rows) })
             }
             DiskJob::Identity(_) => Some(Input::IdentityKept),
-            DiskJob::Restore { .. } | DiskJob::WarmStart(_) => None,
+            DiskJob::Restore { .. }
+            | DiskJob::OpenSnapshot { .. }
+            | DiskJob::OpenBackup { .. }
+            | DiskJob::WarmStart(_) => None,
         }
     }
 }

@@ -6,7 +6,7 @@
 use crate::{BackupJob, OpenedBackup};
 use base::{HybridTime, LogIndex, LogWrite, Row};
 use naming::WarmStartPiece;
-use node::{RESTORED_TABLES, consensus::WriteId};
+use node::{DiskJob, RESTORED_TABLES, consensus::WriteId};
 use std::{
     collections::{BTreeMap, VecDeque},
     ops::Bound,
@@ -40,7 +40,7 @@ pub use survivor::{RecoverError, Survivor};
 #[derive(Debug)]
 pub enum QueuedJob {
     /// A job of the node.
-    Node(node::DiskJob),
+    Node(DiskJob),
     /// A job of a snapshot transfer, in either direction.
     Snapshot(SnapshotJob),
     /// Open the state tables for a backup.
@@ -55,12 +55,12 @@ impl QueuedJob {
     /// Whether the job appends to the Raft log.
     #[must_use]
     pub fn is_log_write(&self) -> bool {
-        matches!(self, Self::Node(node::DiskJob::Persist { .. }))
+        matches!(self, Self::Node(DiskJob::Persist { .. }))
     }
 }
 
-impl From<node::DiskJob> for QueuedJob {
-    fn from(job: node::DiskJob) -> Self {
+impl From<DiskJob> for QueuedJob {
+    fn from(job: DiskJob) -> Self {
         Self::Node(job)
     }
 }
@@ -220,19 +220,19 @@ impl DiskWorker {
         done
     }
 
-    fn node_job(&mut self, job: node::DiskJob, done: &mut Vec<DiskDone>) -> Result<(), Error> {
+    fn node_job(&mut self, job: DiskJob, done: &mut Vec<DiskDone>) -> Result<(), Error> {
         match job {
-            node::DiskJob::Persist { id, write } if write.install.is_some() => {
+            DiskJob::Persist { id, write } if write.install.is_some() => {
                 self.install(id, write, done)
             }
-            node::DiskJob::Persist { id, write } => self.persist(id, write, done),
-            node::DiskJob::Tables { applied, rows } => self.tables(applied, rows, done),
-            node::DiskJob::Checkpoint => {
-                self.checkpoint(done).inspect_err(|_| self.repeat(node::DiskJob::Checkpoint))
+            DiskJob::Persist { id, write } => self.persist(id, write, done),
+            DiskJob::Tables { applied, rows } => self.tables(applied, rows, done),
+            DiskJob::Checkpoint => {
+                self.checkpoint(done).inspect_err(|_| self.repeat(DiskJob::Checkpoint))
             }
-            node::DiskJob::Load { id, table, from, until, limit } => {
+            DiskJob::Load { id, table, from, until, limit } => {
                 if let Err(error) = self.put_waiting() {
-                    self.repeat(node::DiskJob::Load { id, table, from, until, limit });
+                    self.repeat(DiskJob::Load { id, table, from, until, limit });
                     return Err(error);
                 }
                 let range = storage::Range {
@@ -246,18 +246,21 @@ impl DiskWorker {
                 done.push(DiskDone::Loaded { id, rows });
                 Ok(())
             }
-            node::DiskJob::Restore { table, after } => self.piece(table, after, done),
-            node::DiskJob::Identity(bytes) => {
+            DiskJob::Restore { table, after } => self.piece(table, after, done),
+            DiskJob::Identity(bytes) => {
                 if let Err(error) = self.disk.set_identity(&bytes) {
-                    self.repeat(node::DiskJob::Identity(bytes));
+                    self.repeat(DiskJob::Identity(bytes));
                     return Err(error);
                 }
                 done.push(DiskDone::IdentityKept);
                 Ok(())
             }
-            node::DiskJob::WarmStart(piece) => {
+            DiskJob::WarmStart(piece) => {
                 self.warm_start_pieces.push_back(piece);
                 Ok(())
+            }
+            DiskJob::OpenSnapshot { .. } | DiskJob::OpenBackup { .. } => {
+                unreachable!("the host queues `Snapshot` and `Backup` in their place")
             }
         }
     }
@@ -270,7 +273,7 @@ impl DiskWorker {
     }
 
     /// Puts a failed job back at the front of the queue, so that it is retried first.
-    fn repeat(&mut self, job: node::DiskJob) {
+    fn repeat(&mut self, job: DiskJob) {
         self.stalled.push_front(job.into());
     }
 
@@ -286,13 +289,11 @@ impl DiskWorker {
         let (mut ids, mut writes, mut tables) = (vec![id], vec![write], VecDeque::new());
         while let Some(job) = self.stalled.pop_front() {
             match job {
-                QueuedJob::Node(node::DiskJob::Persist { id, write })
-                    if write.install.is_none() =>
-                {
+                QueuedJob::Node(DiskJob::Persist { id, write }) if write.install.is_none() => {
                     ids.push(id);
                     writes.push(write);
                 }
-                QueuedJob::Node(node::DiskJob::Tables { .. }) => tables.push_back(job),
+                QueuedJob::Node(DiskJob::Tables { .. }) => tables.push_back(job),
                 QueuedJob::Node(_)
                 | QueuedJob::Snapshot(_)
                 | QueuedJob::Backup(_)
@@ -308,7 +309,7 @@ impl DiskWorker {
         }
         if let Err(error) = self.disk.append(&writes) {
             for (id, write) in ids.into_iter().zip(writes).rev() {
-                self.repeat(node::DiskJob::Persist { id, write });
+                self.repeat(DiskJob::Persist { id, write });
             }
             return Err(error);
         }
@@ -323,7 +324,7 @@ impl DiskWorker {
         done: &mut Vec<DiskDone>,
     ) -> Result<(), Error> {
         if let Err(error) = self.put_waiting() {
-            self.repeat(node::DiskJob::Restore { table, after });
+            self.repeat(DiskJob::Restore { table, after });
             return Err(error);
         }
         let mut rows: Vec<Row> = Vec::new();
@@ -366,7 +367,7 @@ impl DiskWorker {
         self.unsettled_bytes += bytes;
         self.unsettled.push((applied, rows));
         if self.unsettled_bytes > UNSETTLED_BYTES_MAX {
-            return self.checkpoint(done).inspect_err(|_| self.repeat(node::DiskJob::Checkpoint));
+            return self.checkpoint(done).inspect_err(|_| self.repeat(DiskJob::Checkpoint));
         }
         if self.waiting.rows > WAITING_ROWS_MAX || self.waiting.bytes > WAITING_BYTES_MAX {
             return self.put_waiting();

@@ -9,7 +9,7 @@ use crate::{
 };
 use base::{ConnectionId, Duration, HybridTime, Instant, Now, RequestId, Rng};
 use edge::{Notification, Reply, SessionEvent};
-use node::{Halt, Input, Notice, Output, ViewUpdate};
+use node::{DiskJob, Halt, Input, Notice, Output, ViewUpdate};
 use std::{
     net::IpAddr,
     panic::{AssertUnwindSafe, catch_unwind},
@@ -204,7 +204,7 @@ impl Host {
                 self.reply_to(to, id, reply, ready);
             }
             Output::Notify { to, notification } => self.notify(to, notification, ready),
-            Output::Disk(job) => self.push_disk_job(job.into()),
+            Output::Disk(job) => self.start_disk_job(now, job, ready),
             Output::Notice(what) => self.notice(what),
             Output::Check(check) => self.queue_check(check),
             Output::Links(addresses) => self.set_wanted_links(now, addresses),
@@ -221,12 +221,26 @@ impl Host {
                 self.state_signal.raise();
             }
             Output::Peer { to, message } => self.send_to_peer(now, to, &message),
-            Output::OpenSnapshot { to } => self.open_snapshot(to),
-            Output::OpenBackup { to, id, clock } => self.open_backup(now, (to, id), clock, ready),
             Output::SendSnapshot { to, through, message } => {
                 self.send_snapshot(to, through, message);
             }
             Output::NeedSecrets | Output::Halt(_) => unreachable!("`drive` handles it"),
+        }
+    }
+
+    /// Queues a disk job of the node. The host limits and tracks snapshots and backups, so it queues jobs of its own for
+    /// them.
+    fn start_disk_job(&self, now: Now, job: DiskJob, ready: &mut Ready) {
+        match job {
+            DiskJob::OpenSnapshot { to } => self.open_snapshot(to),
+            DiskJob::OpenBackup { to, id, clock } => self.open_backup(now, (to, id), clock, ready),
+            DiskJob::Persist { .. }
+            | DiskJob::Tables { .. }
+            | DiskJob::Checkpoint
+            | DiskJob::Load { .. }
+            | DiskJob::Restore { .. }
+            | DiskJob::Identity(_)
+            | DiskJob::WarmStart(_) => self.push_disk_job(job.into()),
         }
     }
 

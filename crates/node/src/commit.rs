@@ -186,7 +186,7 @@ impl Node {
             consensus::Output::SnapshotWanted { to } => {
                 // The snapshot must contain the rows of all applied entries.
                 self.flush_tables();
-                self.outputs.push_back(Output::OpenSnapshot { to });
+                self.disk(DiskJob::OpenSnapshot { to });
             }
             consensus::Output::SendSnapshot { to, index: through, message } => {
                 let message = PeerMessage::unsent(PeerPayload::Consensus(message));

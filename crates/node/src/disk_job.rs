@@ -1,6 +1,6 @@
 //! Work for the disk of a node.
 
-use base::{LogIndex, LogWrite, Row};
+use base::{ConnectionId, HybridTime, LogIndex, LogWrite, NodeId, RequestId, Row};
 use consensus::WriteId;
 use naming::WarmStartPiece;
 
@@ -39,6 +39,15 @@ pub enum DiskJob {
         table: u8,
         /// Last key that was already read; `None` to start at the first key.
         after: Option<Vec<u8>>,
+    },
+    /// Open a snapshot of the state tables for a peer. `Input::SnapshotOpened` follows.
+    OpenSnapshot { to: NodeId },
+    /// Open the state tables for a backup, and reply to the client.
+    OpenBackup {
+        to: ConnectionId,
+        id: RequestId,
+        /// Upper bound of the hybrid times issued so far.
+        clock: HybridTime,
     },
     /// Make this identity record durable. `Input::IdentityKept` follows.
     Identity(Vec<u8>),

@@ -1,7 +1,7 @@
 //! Passes requests to their planes, and reports the status of the node.
 
 use crate::{
-    Node, Phase, ViewUpdate,
+    DiskJob, Node, Phase, ViewUpdate,
     agreement::Member,
     command::{Command, Entry, Origin},
     proposals::Waiter,
@@ -55,7 +55,7 @@ impl Node {
                 // The backup must contain the rows of all applied entries.
                 self.flush_tables();
                 let clock = self.clock_high_water();
-                self.outputs.push_back(Output::OpenBackup { to: from, id, clock });
+                self.disk(DiskJob::OpenBackup { to: from, id, clock });
             }
             Request::Host(_) => unreachable!("the host carries these out"),
         }

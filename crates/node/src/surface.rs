@@ -1,7 +1,7 @@
 //! Inputs, outputs and views of a whole node.
 
 use crate::{ClientsQuery, DiskJob, Notice, PeerMessage, QueryId, QueryReply};
-use base::{ConnectionId, HybridTime, Instant, LogIndex, NodeId, RequestId, Row};
+use base::{ConnectionId, Instant, LogIndex, NodeId, RequestId, Row};
 use cluster::{Address, Introduction};
 use edge::{NodeRead, Notification, Reply, Request};
 use naming::ServiceKey;
@@ -90,7 +90,7 @@ pub enum Input {
         from: NodeId,
         message: PeerMessage,
     },
-    /// Reply to `Output::OpenSnapshot`.
+    /// Reply to `DiskJob::OpenSnapshot`.
     SnapshotOpened {
         /// The peer that needs the snapshot.
         to: NodeId,
@@ -209,17 +209,6 @@ pub enum Output {
     Links(Vec<Address>),
     /// The preparations for `Input::Leave` are complete, and the process may end.
     Left,
-    /// Open a snapshot of the state tables for a peer. `Input::SnapshotOpened` follows.
-    OpenSnapshot {
-        to: NodeId,
-    },
-    /// Open the state tables for a backup, and reply to the client.
-    OpenBackup {
-        to: ConnectionId,
-        id: RequestId,
-        /// Upper bound of the hybrid times issued so far.
-        clock: HybridTime,
-    },
     /// Send the opened snapshot, then the message. `Input::SnapshotSent` follows.
     SendSnapshot {
         to: NodeId,

@@ -7,21 +7,17 @@ fn row(key: u8) -> Row {
 }
 
 fn tables(applied: u64) -> QueuedJob {
-    QueuedJob::Node(node::DiskJob::Tables {
-        applied: LogIndex(applied),
-        rows: vec![row(applied as u8)],
-    })
+    QueuedJob::Node(DiskJob::Tables { applied: LogIndex(applied), rows: vec![row(applied as u8)] })
 }
 
 fn write(id: u64, index: u64) -> QueuedJob {
     let entries = vec![(LogIndex(index), vec![7; 4000])];
     let write = LogWrite { entries, ..Default::default() };
-    QueuedJob::Node(node::DiskJob::Persist { id: WriteId(id), write })
+    QueuedJob::Node(DiskJob::Persist { id: WriteId(id), write })
 }
 
 fn stored(worker: &mut DiskWorker) -> Vec<u8> {
-    match &worker.run(vec![QueuedJob::Node(node::DiskJob::Restore { table: 16, after: None })])[..]
-    {
+    match &worker.run(vec![QueuedJob::Node(DiskJob::Restore { table: 16, after: None })])[..] {
         [DiskDone::Piece { rows, .. }] => rows.iter().map(|row| row.key[0]).collect(),
         other => panic!("not a piece: {other:?}"),
     }
@@ -37,7 +33,7 @@ fn rows_after_checkpoint_survive_a_full_disk() {
     worker.run(vec![
         write(1, 1),
         tables(1),
-        QueuedJob::Node(node::DiskJob::Checkpoint),
+        QueuedJob::Node(DiskJob::Checkpoint),
         tables(2),
         tables(3),
     ]);
@@ -59,7 +55,7 @@ fn rows_after_checkpoint_survive_a_full_disk() {
     );
     assert!(done.iter().any(|done| matches!(done, DiskDone::Full(false))), "{done:?}");
     assert_eq!(stored(&mut worker), [1, 2, 3, 4]);
-    worker.run(vec![QueuedJob::Node(node::DiskJob::Checkpoint)]);
+    worker.run(vec![QueuedJob::Node(DiskJob::Checkpoint)]);
     drop(worker);
     disk.crash(Survivors::None);
     let OpenedDisk { mut worker, recovered, .. } =
@@ -98,11 +94,11 @@ fn small_tables_share_a_piece_when_restored() {
         .collect();
     let mut expected: Vec<_> = rows.iter().map(|row| (row.table, row.key.clone())).collect();
     expected.sort();
-    worker.run(vec![QueuedJob::Node(node::DiskJob::Tables { applied: LogIndex(1), rows })]);
+    worker.run(vec![QueuedJob::Node(DiskJob::Tables { applied: LogIndex(1), rows })]);
     let (mut found, mut pieces) = (Vec::new(), 0);
     let mut next = Some((RESTORED_TABLES.start, None));
     while let Some((table, after)) = next.take() {
-        match worker.run(vec![QueuedJob::Node(node::DiskJob::Restore { table, after })]).pop() {
+        match worker.run(vec![QueuedJob::Node(DiskJob::Restore { table, after })]).pop() {
             Some(DiskDone::Piece { rows, next: following }) => {
                 found.extend(rows.into_iter().map(|row| (row.table, row.key)));
                 next = following;

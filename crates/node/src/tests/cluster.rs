@@ -293,7 +293,7 @@ impl Cluster {
                 let message = PeerMessage::decode(&bytes).expect("it reads back");
                 self.post(id, to, (message, None));
             }
-            Output::OpenSnapshot { to } => {
+            Output::Disk(DiskJob::OpenSnapshot { to }) => {
                 let view = (disk.log.applied, disk.tables.clone());
                 let through = Some(view.0);
                 self.snapshots.insert((id, to), view);
@@ -323,7 +323,7 @@ impl Cluster {
                 disk.identity = Some(cluster::Identity::decode(&bytes).expect("it reads back"));
                 self.step(id, Input::IdentityKept);
             }
-            Output::OpenBackup { .. } => panic!("no step requests a backup"),
+            Output::Disk(DiskJob::OpenBackup { .. }) => panic!("no step requests a backup"),
             Output::Left => writeln!(self.transcript, "left").expect("text"),
             // Acts as the `host` crate. Node n serves 10 · n clients.
             Output::QueryClients { from, id: query_id, query } => {

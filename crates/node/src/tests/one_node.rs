@@ -150,12 +150,12 @@ impl OneNode {
                     self.warm_start.push(piece.bytes);
                     None
                 }
-                Output::OpenBackup { .. } => {
+                Output::Disk(DiskJob::OpenBackup { .. }) => {
                     let (through, tables) = &self.tables;
                     Some(format!("backup of {} rows through {through}", tables.rows().len()))
                 }
                 Output::Peer { .. }
-                | Output::OpenSnapshot { .. }
+                | Output::Disk(DiskJob::OpenSnapshot { .. })
                 | Output::SendSnapshot { .. }
                 | Output::QueryClients { .. }
                 | Output::Read { .. }

@@ -5,8 +5,8 @@
 //! later counts as the copy and must stop, because two nodes voting under one id can elect two leaders and lose
 //! acknowledged writes.
 
-use crate::{Body, Cluster, Lane, Output};
-use base::{Duration, HybridTime, Instant, NodeId};
+use crate::{Body, Cluster, Output};
+use base::{Duration, HybridTime, Instant, Lane, NodeId};
 
 /// Messages of an old generation may still arrive for this long after the first message of the next generation.
 const LATE_MESSAGES: Duration = Duration::from_secs(10);

@@ -4,8 +4,8 @@
 //! together with the pending join requests, by one membership change at a time. This needs no state of its own: after a
 //! leader failure, the next leader finds the same differences.
 
-use crate::{Body, Cluster, Effect, Formation, MemberChange, Output};
-use base::{Duration, Instant, LogIndex, NodeId};
+use crate::{Body, Cluster, Effect, Formation, Output};
+use base::{Duration, Instant, LogIndex, MemberChange, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Interval at which a joining node repeats its request, and the leader compares the Raft members with the wanted ones.
@@ -172,10 +172,10 @@ impl Cluster {
                 continue;
             }
             if !learners.contains(node) {
-                return Some(Output::Effect(Effect::Change(MemberChange::AddLearner(*node))));
+                return Some(Output::Effect(Effect::Change(vec![MemberChange::AddLearner(*node)])));
             }
             if self.is_ready(*node) && voters.len() < VOTERS_MAX && !self.is_address_taken(*node) {
-                return Some(Output::Effect(Effect::Change(MemberChange::AddVoter(*node))));
+                return Some(Output::Effect(Effect::Change(vec![MemberChange::AddVoter(*node)])));
             }
         }
         None
@@ -188,13 +188,15 @@ impl Cluster {
         learners.contains(&node) && its > 0 && its + LAG_MAX >= applied.0
     }
 
-    /// Change that removes a member. If another node has replaced the member, that node receives the vote.
-    fn removal(&self, old: NodeId) -> MemberChange {
+    /// Changes that remove a member. If another node has replaced the member, that node receives the vote.
+    fn removal(&self, old: NodeId) -> Vec<MemberChange> {
         let voters = &self.membership.voters;
         let next = self.replaced_by(old).filter(|new| !voters.contains(new));
         match next {
-            Some(new) if voters.contains(&old) => MemberChange::Replace { old, new },
-            Some(_) | None => MemberChange::Remove(old),
+            Some(new) if voters.contains(&old) => {
+                vec![MemberChange::Remove(old), MemberChange::AddVoter(new)]
+            }
+            Some(_) | None => vec![MemberChange::Remove(old)],
         }
     }
 

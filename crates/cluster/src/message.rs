@@ -1,7 +1,7 @@
 //! Messages between the cluster planes of two nodes.
 
 use crate::{Address, Error, Formation};
-use base::{HybridTime, LogIndex, NodeId};
+use base::{HybridTime, Lane, LogIndex, NodeId};
 use serde::{Deserialize, Serialize};
 
 /// Format version, the first byte of a message.
@@ -9,15 +9,6 @@ const VERSION: u8 = 1;
 const WHAT: &str = "a message of the cluster plane";
 /// Maximum size of an encoded message: a gossip message and its envelope.
 pub const MESSAGE_BYTES_MAX: usize = gossip::MESSAGE_BYTES_MAX + 256;
-
-/// Priority of a message. The lanes use separate connections, so long messages do not delay heartbeats.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Lane {
-    /// Votes, heartbeats and acknowledgements. Their delay looks like a failure.
-    Urgent,
-    /// Log entries and records, which may be long.
-    Bulk,
-}
 
 /// A message with its sender's generation and address.
 #[derive(Clone, Debug, PartialEq)]
@@ -129,20 +120,11 @@ impl Message {
         Ok(Self { generation, address, body: body.decode()?, sent_ms })
     }
 
-    /// Lane for this message. The messages of a gossip exchange may be long, so they use the bulk lane.
+    /// Lane for this message.
     #[must_use]
     pub fn lane(&self) -> Lane {
         match &self.body {
-            Body::Gossip(message) => match message.body {
-                gossip::Body::Probe { .. }
-                | gossip::Body::Ack { .. }
-                | gossip::Body::IndirectProbe { .. }
-                | gossip::Body::Nack { .. }
-                | gossip::Body::Gossip => Lane::Urgent,
-                gossip::Body::Digest(_) | gossip::Body::Summary(_) | gossip::Body::Delta(_) => {
-                    Lane::Bulk
-                }
-            },
+            Body::Gossip(message) => message.body.lane(),
             Body::Forming(_)
             | Body::Join { .. }
             | Body::TransferLeader(_)

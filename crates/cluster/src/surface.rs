@@ -1,10 +1,12 @@
 //! Inputs and outputs of the plane.
 
 use crate::{
-    Address, Command, Identity, Introduction, Lane, LinkRefusal, Message, Outcome, Reply, Request,
+    Address, Command, Identity, Introduction, LinkRefusal, Message, Outcome, Reply, Request,
     Secret, TokenId, View,
 };
-use base::{ConnectionId, HybridTime, Instant, LogIndex, NodeId, RequestId, Row};
+use base::{
+    ConnectionId, HybridTime, Instant, Lane, LogIndex, MemberChange, NodeId, RequestId, Row,
+};
 use std::{net::IpAddr, sync::Arc};
 
 #[derive(Clone, Debug, PartialEq)]
@@ -96,25 +98,12 @@ pub enum Effect {
         /// Time at which the local node last received anything from `node`.
         last_seen: Instant,
     },
-    /// Propose a change of the Raft members. Only the leader emits this.
-    Change(MemberChange),
+    /// Propose these changes of the Raft members as one entry. Only the leader emits this.
+    Change(Vec<MemberChange>),
     /// Transfer the Raft leadership to the given node.
     TransferLeader(NodeId),
     /// The departure is announced, or the time for it is over.
     Left,
     /// Stop the node for this reason. It has a new id on disk and must be started again.
     Restart(String),
-}
-
-/// A change of the Raft members.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MemberChange {
-    /// Add a node without a vote.
-    AddLearner(NodeId),
-    /// Give a learner a vote.
-    AddVoter(NodeId),
-    /// Remove a member.
-    Remove(NodeId),
-    /// Remove `old` and give its vote to `new` in one joint change.
-    Replace { old: NodeId, new: NodeId },
 }

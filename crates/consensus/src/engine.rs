@@ -1,9 +1,10 @@
 //! Wraps the Raft engine as a state machine with `step`, `poll` and `deadline`.
 
 use crate::{
-    Error, HaltReason, Input, MemberChange, Members, Message, MessageFault, MessageKind, Output,
-    Settings, WriteId,
+    Error, HaltReason, Input, Members, Message, MessageFault, MessageKind, Output, Settings,
+    WriteId,
     gate::{Decision, Gate},
+    members::conf_change,
     memory_log::MemoryLog,
     proposals::{ProposalData, Proposals},
     reads::{Leadership, Reads},
@@ -502,8 +503,7 @@ impl Consensus {
     fn change_members(&mut self, entry: &raft::eraftpb::Entry, proposal: Option<base::ProposalId>) {
         let changes = crate::wire::changes_of(entry);
         let mut change = raft::eraftpb::ConfChangeV2::default();
-        change
-            .set_changes(changes.into_iter().map(MemberChange::single).collect::<Vec<_>>().into());
+        change.set_changes(changes.into_iter().map(conf_change).collect::<Vec<_>>().into());
         // An invalid change fails on every node alike and changes nothing.
         if let Ok(state) = self.raw.apply_conf_change(&change) {
             self.members.insert(entry.index, Members::from_state(&state));

@@ -122,7 +122,7 @@ mod writes;
 
 pub use engine::{APPEND_BYTES_MAX, APPENDS_IN_FLIGHT_MAX, APPLY_BYTES_MAX, Consensus};
 pub use error::{Error, HaltReason, MessageFault};
-pub use members::{MEMBERS_MAX, MemberChange, Members};
+pub use members::{MEMBERS_MAX, Members};
 pub use proposals::PROPOSALS_MAX;
 pub use reads::READS_WAITING_MAX;
 pub use settings::Settings;

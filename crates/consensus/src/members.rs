@@ -1,6 +1,6 @@
 //! Raft membership, stored in the log. Members are identified by node id, never by address.
 
-use base::NodeId;
+use base::{MemberChange, NodeId};
 use raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfState};
 use serde::{Deserialize, Serialize};
 
@@ -22,58 +22,40 @@ pub struct Members {
     pub auto_leave: bool,
 }
 
-/// Change of one member.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum MemberChange {
-    /// Give the node a vote. It should first catch up as a learner.
-    AddVoter(NodeId),
-    /// Send the log to the node, without a vote.
-    AddLearner(NodeId),
-    /// Remove the node from the members.
-    Remove(NodeId),
+/// Converts a change to the type of the engine.
+pub(crate) fn conf_change(change: MemberChange) -> ConfChangeSingle {
+    let mut single = ConfChangeSingle { node_id: change.node().0, ..Default::default() };
+    single.set_change_type(match change {
+        MemberChange::AddVoter(_) => ConfChangeType::AddNode,
+        MemberChange::AddLearner(_) => ConfChangeType::AddLearnerNode,
+        MemberChange::Remove(_) => ConfChangeType::RemoveNode,
+    });
+    single
 }
 
-impl MemberChange {
-    pub(crate) fn node(self) -> NodeId {
-        match self {
-            Self::AddVoter(node) | Self::AddLearner(node) | Self::Remove(node) => node,
+/// `ConfChangeV2` in protobuf, which the engine parses when a change is proposed. This function always encodes the
+/// bytes anew, so the protobuf parser never receives bytes from a peer or a disk. Format: `changes = 2 {
+/// change_type = 1, node_id = 2 }`.
+pub(crate) fn conf_change_bytes(changes: &[MemberChange]) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    for change in changes {
+        let kind = match change {
+            MemberChange::AddVoter(_) => 0,
+            MemberChange::Remove(_) => 1,
+            MemberChange::AddLearner(_) => 2,
+        };
+        let mut single = vec![0x08, kind, 0x10];
+        let mut id = change.node().0;
+        while id >= 0x80 {
+            single.push(id as u8 | 0x80);
+            id >>= 7;
         }
+        single.push(id as u8);
+        bytes.push(0x12);
+        bytes.push(single.len() as u8);
+        bytes.extend(single);
     }
-
-    pub(crate) fn single(self) -> ConfChangeSingle {
-        let mut single = ConfChangeSingle { node_id: self.node().0, ..Default::default() };
-        single.set_change_type(match self {
-            Self::AddVoter(_) => ConfChangeType::AddNode,
-            Self::AddLearner(_) => ConfChangeType::AddLearnerNode,
-            Self::Remove(_) => ConfChangeType::RemoveNode,
-        });
-        single
-    }
-
-    /// `ConfChangeV2` in protobuf, which the engine parses when a change is proposed. This function always encodes the
-    /// bytes anew, so the protobuf parser never receives bytes from a peer or a disk. Format: `changes = 2 {
-    /// change_type = 1, node_id = 2 }`.
-    pub(crate) fn protobuf(changes: &[Self]) -> Vec<u8> {
-        let mut bytes = Vec::new();
-        for change in changes {
-            let kind = match change {
-                Self::AddVoter(_) => 0,
-                Self::Remove(_) => 1,
-                Self::AddLearner(_) => 2,
-            };
-            let mut single = vec![0x08, kind, 0x10];
-            let mut id = change.node().0;
-            while id >= 0x80 {
-                single.push(id as u8 | 0x80);
-                id >>= 7;
-            }
-            single.push(id as u8);
-            bytes.push(0x12);
-            bytes.push(single.len() as u8);
-            bytes.extend(single);
-        }
-        bytes
-    }
+    bytes
 }
 
 impl Members {

@@ -1,11 +1,11 @@
 //! Pending proposals of this node and their outcomes.
 
 use crate::{
-    Consensus, MemberChange, Output, Refusal,
+    Consensus, Output, Refusal,
     memory_log::cost,
     wire::{LogEntry, data_entry, members_entry},
 };
-use base::ProposalId;
+use base::{MemberChange, ProposalId};
 use raft::{
     StateRole,
     eraftpb::{self, MessageType},

@@ -1,7 +1,7 @@
 //! Inputs and outputs of a Raft node.
 
-use crate::{HaltReason, MemberChange, Members, Message, MessageFault};
-use base::{LogIndex, LogWrite, NodeId, ProposalId, RequestId, Term};
+use crate::{HaltReason, Members, Message, MessageFault};
+use base::{LogIndex, LogWrite, MemberChange, NodeId, ProposalId, RequestId, Term};
 
 /// Id of an [`Output::Persist`], increasing by one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -10,12 +10,12 @@
 //! transaction.
 
 use crate::{
-    Error, MemberChange, Members,
+    Error, Members,
     memory_log::MemoryLog,
     recover,
     wire::{Blob, Content, HardState, LogEntry, SnapshotMeta, encode},
 };
-use base::{LogIndex, LogWrite, NodeId, RecoveredLog, Term};
+use base::{LogIndex, LogWrite, MemberChange, NodeId, RecoveredLog, Term};
 use raft::{GetEntriesContext, Storage, eraftpb::Entry};
 use std::collections::BTreeSet;
 

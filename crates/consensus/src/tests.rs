@@ -1,7 +1,9 @@
 //! Tests of Raft groups on a simulated network with simulated disks.
 
 use crate::*;
-use base::{Duration, LogIndex, LogWrite, NodeId, Now, ProposalId, RecoveredLog, RequestId};
+use base::{
+    Duration, LogIndex, LogWrite, MemberChange, NodeId, Now, ProposalId, RecoveredLog, RequestId,
+};
 use world::World;
 
 mod bytes;

@@ -1,7 +1,8 @@
 //! Encoding of peer messages and disk records: postcard after a version byte. The engine's protobuf types never leave
 //! the process, because their parser is unsafe for untrusted bytes (RUSTSEC-2024-0437).
 
-use crate::{Error, MemberChange, Members};
+use crate::{Error, Members, members::conf_change_bytes};
+use base::MemberChange;
 use bytes::Bytes;
 use raft::eraftpb;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -116,7 +117,7 @@ pub(crate) fn members_entry(changes: &[MemberChange]) -> eraftpb::Entry {
     let mut entry = eraftpb::Entry::default();
     entry.set_entry_type(eraftpb::EntryType::EntryConfChangeV2);
     if !changes.is_empty() {
-        entry.data = MemberChange::protobuf(changes).into();
+        entry.data = conf_change_bytes(changes).into();
         entry.context = body(&changes).into();
     }
     entry

@@ -200,7 +200,7 @@ pub use record::{
     Roles,
 };
 pub use settings::{Exchange, Settings};
-pub use surface::{Change, Counters, Event, Input, Lane, OUTPUTS_LEN_MAX, Output, SEEDS_LEN_MAX};
+pub use surface::{Change, Counters, Event, Input, OUTPUTS_LEN_MAX, Output, SEEDS_LEN_MAX};
 pub use wire::{MESSAGE_BYTES_MAX, WIRE_VERSION};
 
 use alloc::{collections::VecDeque, sync::Arc, vec::Vec};

@@ -1,17 +1,32 @@
 //! Composes messages: a body, plus as many updates as fit.
 
 use crate::{
-    Address, Body, CONFIRMERS_LEN_MAX, Event, Gossip, Lane, Member, Message, OUTPUTS_LEN_MAX,
-    Output, State, UPDATES_LEN_MAX, Update, wire,
+    Address, Body, CONFIRMERS_LEN_MAX, Event, Gossip, Member, Message, OUTPUTS_LEN_MAX, Output,
+    State, UPDATES_LEN_MAX, Update, wire,
 };
 use alloc::vec::Vec;
-use base::{NodeId, Now};
+use base::{Lane, NodeId, Now};
 
 /// Maximum number of updates that are skipped because they are too long for the remaining space. A
 /// shorter one may follow.
 const TOO_LONG_MAX: usize = 4;
 /// A list of more than 127 updates needs this many additional bytes for its length.
 const LIST_LEN_BYTES: usize = 1;
+
+impl Body {
+    /// Lane for this body. The messages of an exchange may be long, so they use the bulk lane.
+    #[must_use]
+    pub fn lane(&self) -> Lane {
+        match self {
+            Self::Probe { .. }
+            | Self::Ack { .. }
+            | Self::IndirectProbe { .. }
+            | Self::Nack { .. }
+            | Self::Gossip => Lane::Urgent,
+            Self::Digest(_) | Self::Summary(_) | Self::Delta(_) => Lane::Bulk,
+        }
+    }
+}
 
 impl Gossip {
     /// Sends to a member at the address in its record.
@@ -23,14 +38,7 @@ impl Gossip {
 
     /// Sends a message, with piggybacked updates if it may be a datagram.
     pub(crate) fn send(&mut self, to: Option<NodeId>, address: Address, body: Body) {
-        let lane = match &body {
-            Body::Probe { .. }
-            | Body::Ack { .. }
-            | Body::IndirectProbe { .. }
-            | Body::Nack { .. }
-            | Body::Gossip => Lane::Urgent,
-            Body::Digest(_) | Body::Summary(_) | Body::Delta(_) => Lane::Bulk,
-        };
+        let lane = body.lane();
         let mut message = self.message(body);
         // Lifeguard's buddy system: a suspect is notified first, because only the suspect can
         // refute.

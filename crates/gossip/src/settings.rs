@@ -51,7 +51,7 @@ pub struct Settings {
     pub gossip_fanout: usize,
     /// Each update is sent `retransmit_factor · ceil(log10(members + 1))` times: SWIM's `λ`.
     pub retransmit_factor: u32,
-    /// Maximum length of a message of [`crate::Lane::Urgent`] in bytes.
+    /// Maximum length of a message of [`base::Lane::Urgent`] in bytes.
     pub datagram_bytes_max: usize,
     /// Interval between two exchanges with a random member.
     pub exchange_interval: Duration,

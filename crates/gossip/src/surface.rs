@@ -2,7 +2,7 @@
 
 use crate::{Address, Description, Error, Generation, Incarnation, Member, Message, State};
 use alloc::vec::Vec;
-use base::NodeId;
+use base::{Lane, NodeId};
 
 /// Maximum number of outputs waiting to be polled. Above it, messages are dropped, and so are
 /// changes. The host then receives one [`Event::Overflowed`] and must read
@@ -46,7 +46,8 @@ pub enum Output {
         address: Address,
         /// The message to send.
         message: Message,
-        /// Priority of the message.
+        /// Priority of the message. An urgent message is at most
+        /// [`crate::Settings::datagram_bytes_max`] long, and may be a datagram.
         lane: Lane,
     },
     /// The membership view changed.
@@ -58,16 +59,6 @@ pub enum Output {
     },
     /// An event for operators or for the plane above.
     Event(Event),
-}
-
-/// Priority of a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Lane {
-    /// Must not wait behind other messages, because a delay looks like a failure. At most
-    /// [`crate::Settings::datagram_bytes_max`] long; may be a datagram.
-    Urgent,
-    /// May be long and may wait.
-    Bulk,
 }
 
 /// Kind of change of a member.

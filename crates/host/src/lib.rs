@@ -95,7 +95,7 @@ pub use links::{
     URGENT_BYTES_MAX,
 };
 pub use naming::{Check, Checker};
-pub use node::{Halt, Lane, MemberNotice, Notice};
+pub use node::{Halt, MemberNotice, Notice};
 pub use password_reset::PasswordReset;
 pub use probe::Probe;
 pub use reload::ReloadRequests;

@@ -46,14 +46,14 @@ use crate::{
     disk::{QueuedJob, SnapshotDone},
     mutex::lock,
 };
-use base::{Instant, LogIndex, NodeId, Now, Rng};
+use base::{Instant, Lane, LogIndex, NodeId, Now, Rng};
 use bytes::Bytes;
 use cluster::{Address, Introduction, Secret, TokenId};
 use dialer::Dialer;
 use frame::Frame;
 use inbound::Inbounds;
 use incoming_snapshot::IncomingSnapshot;
-use node::{Input, Lane, PeerMessage, PeerPayload};
+use node::{Input, PeerMessage, PeerPayload};
 use outbox::{Outbox, Overflow, QueuedFrame};
 use outgoing_snapshots::OutgoingSnapshots;
 use std::{

@@ -82,7 +82,6 @@ mod start;
 mod surface;
 
 pub use backup::{BackupCheck, BackupCounts, is_backed_up};
-pub use cluster::Lane;
 pub use command::removals;
 pub use consensus;
 pub use disk_job::DiskJob;

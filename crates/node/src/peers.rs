@@ -20,8 +20,8 @@ use crate::{
     proposals::{PROPOSALS_MAX, SentProposal, Waiter, may_be_sent},
     queries::QueryMessage,
 };
-use base::{Duration, HybridTime, Instant, NodeId, ProposalId, Term};
-use cluster::{Address, Introduction, Lane};
+use base::{Duration, HybridTime, Instant, Lane, NodeId, ProposalId, Term};
+use cluster::{Address, Introduction};
 use edge::{Reply, Unavailable};
 use journal::{Cause, Kind, Subject};
 use serde::{Deserialize, Serialize};

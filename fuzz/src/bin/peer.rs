@@ -4,11 +4,11 @@
 #![no_main]
 #![forbid(unsafe_code)]
 
-use base::{Duration, HybridTime, NodeId};
+use base::{Duration, HybridTime, Lane, NodeId};
 use bytes::Bytes;
 use cluster::{Address, Introduction};
 use fuzz::{Machine, records, with_stoppable_machine};
-use host::{InboundId, KeyName, Lane, LinkId};
+use host::{InboundId, KeyName, LinkId};
 
 /// Id that differs from the machine's own.
 const PEER: NodeId = NodeId(9);

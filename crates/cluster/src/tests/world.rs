@@ -1,10 +1,10 @@
 //! A few cluster planes without Raft engines, in virtual time, with automatic links.
 
 use crate::{
-    Address, Cluster, Effect, Formation, Identity, Input, Lane, Message, Output, Protocols,
-    Request, Secret, Settings, State,
+    Address, Cluster, Effect, Formation, Identity, Input, Message, Output, Protocols, Request,
+    Secret, Settings, State,
 };
-use base::{ConnectionId, Duration, HybridTime, Instant, NodeId, Now, RequestId, Rng};
+use base::{ConnectionId, Duration, HybridTime, Instant, Lane, NodeId, Now, RequestId, Rng};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use testkit::{Faults, Network, Subject, Wait};
@@ -194,8 +194,9 @@ impl World {
                 let reply = reply.split(" {").next().unwrap_or_default();
                 self.print(&format!("{name}: reply {id} {reply}"));
             }
-            Output::Effect(Effect::Change(change)) => {
-                self.print(&format!("{name}: change {change:?}"))
+            Output::Effect(Effect::Change(changes)) => {
+                let changes: Vec<_> = changes.iter().map(|change| format!("{change:?}")).collect();
+                self.print(&format!("{name}: change {}", changes.join(", ")))
             }
             Output::Effect(Effect::TransferLeader(to)) => {
                 let who = self.name_of(to);

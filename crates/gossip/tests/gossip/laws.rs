@@ -163,7 +163,7 @@ fn check_outputs(core: &mut Gossip) -> Result<(), TestCaseError> {
         if let Output::Send { message, lane, .. } = output {
             prop_assert_eq!(message.check(), Ok(()));
             let bytes = message.encode();
-            prop_assert!(lane == Lane::Bulk || bytes.len() <= 1200, "{} bytes", bytes.len());
+            prop_assert!(lane == base::Lane::Bulk || bytes.len() <= 1200, "{} bytes", bytes.len());
             prop_assert_eq!(Message::decode(&bytes), Ok(message));
         }
     }

@@ -2,10 +2,10 @@
 //! stopped nodes, all from one seed.
 #![allow(dead_code, reason = "the tests and the measuring program share it, and each uses a part")]
 
-use base::{Duration, Instant, NodeId, Now, Rng};
+use base::{Duration, Instant, Lane, NodeId, Now, Rng};
 use gossip::{
-    Address, Body, Delta, Description, Fact, Generation, Gossip, Input, Lane, Member, Message,
-    Output, Protocols, Roles, Settings, Update,
+    Address, Body, Delta, Description, Fact, Generation, Gossip, Input, Member, Message, Output,
+    Protocols, Roles, Settings, Update,
 };
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,8 @@
 //! Connections that other nodes dialed.
 
 use crate::Signal;
+use base::Lane;
 use cluster::{Introduction, LinkRefusal};
-use node::Lane;
 use std::{collections::BTreeMap, sync::Arc, task::Waker};
 
 /// Maximum number of accepted connections: two from each of 64 nodes. The server reserves twice this number of file

@@ -4,8 +4,8 @@
 
 use super::{Effect, FRAME_BYTES_MAX, LinkId, Links, frame, outbox::QueuedFrame};
 use crate::disk::{OutgoingSnapshotId, QueuedJob, SnapshotJob};
-use base::{Duration, Instant, LogIndex, NodeId, Now};
-use node::{Input, Lane, PeerMessage};
+use base::{Duration, Instant, Lane, LogIndex, NodeId, Now};
+use node::{Input, PeerMessage};
 use std::collections::BTreeMap;
 
 /// Maximum number of snapshots that are sent at the same time. Further ones are refused, and the Raft engine tries

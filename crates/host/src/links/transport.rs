@@ -6,10 +6,10 @@ use super::{
     dialer, frame,
 };
 use crate::{Host, mutex::lock};
-use base::{NodeId, Now};
+use base::{Lane, NodeId, Now};
 use bytes::Bytes;
 use cluster::{Admission, Introduction, LinkRefusal, Secret};
-use node::{Input, Lane};
+use node::Input;
 use std::{
     net::IpAddr,
     sync::{Arc, atomic::Ordering},

@@ -2,8 +2,8 @@
 
 use super::{Plane, common_items};
 use crate::{DiskJob, Halt, LeaveStep, Node, PeerPayload};
-use base::LogIndex;
-use cluster::{Cluster, Command, Effect, MemberChange, Reply, View};
+use base::{LogIndex, MemberChange};
+use cluster::{Cluster, Command, Effect, Reply, View};
 use std::sync::Arc;
 
 impl Plane for Cluster {
@@ -38,7 +38,7 @@ impl Plane for Cluster {
                 }
                 node.naming.step(now, naming::Input::NodeGone { node: peer, last_seen });
             }
-            Effect::Change(change) => node.change_members(change),
+            Effect::Change(changes) => node.change_members(changes),
             Effect::TransferLeader(to) => {
                 node.step_consensus(consensus::Input::TransferLeader { to })
             }
@@ -50,15 +50,7 @@ impl Plane for Cluster {
 
 impl Node {
     /// Proposes a membership change. No reply is needed: the cluster plane observes the members and tries again.
-    fn change_members(&mut self, change: MemberChange) {
-        let changes = match change {
-            MemberChange::AddLearner(node) => vec![consensus::MemberChange::AddLearner(node)],
-            MemberChange::AddVoter(node) => vec![consensus::MemberChange::AddVoter(node)],
-            MemberChange::Remove(node) => vec![consensus::MemberChange::Remove(node)],
-            MemberChange::Replace { old, new } => {
-                vec![consensus::MemberChange::Remove(old), consensus::MemberChange::AddVoter(new)]
-            }
-        };
+    fn change_members(&mut self, changes: Vec<MemberChange>) {
         let id = self.proposals.next_id();
         self.step_consensus(consensus::Input::ChangeMembers { id, changes });
     }

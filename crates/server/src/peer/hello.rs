@@ -1,8 +1,9 @@
 //! First message of each side. Its size is fixed, so an unauthenticated client cannot cause allocations.
 
 use super::PeerError;
+use base::Lane;
 use cluster::TokenId;
-use host::{KeyName, Lane};
+use host::KeyName;
 
 /// Version of the handshake. Later versions can change everything except the first five bytes.
 pub(super) const VERSION: u8 = 1;

@@ -7,9 +7,10 @@ use super::{
     proof, socket,
 };
 use crate::{phase::Phase, spawn::spawn_in, waker};
+use base::Lane;
 use bytes::Bytes;
 use cluster::{Address, Introduction, LinkRefusal, Secret};
-use host::{Dial, KeyName, Lane, LinkId};
+use host::{Dial, KeyName, LinkId};
 use std::collections::BTreeMap;
 use tokio::{
     io::{AsyncReadExt, ReadHalf, split},

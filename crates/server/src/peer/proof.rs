@@ -4,8 +4,9 @@ use super::{
     PeerError, Step,
     hello::{HELLO_BYTES, Hello, NONCE_BYTES, Role},
 };
+use base::Lane;
 use hmac::{Hmac, Mac};
-use host::{KeyName, Lane};
+use host::KeyName;
 use sha2::Sha256;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 

@@ -8,9 +8,10 @@ use super::{
     proof::{self, Binding},
     tls::Tls,
 };
+use base::Lane;
 use bytes::Bytes;
 use cluster::{LinkRefusal, TokenId};
-use host::{KeyName, Lane};
+use host::KeyName;
 use proptest::prelude::*;
 use std::{collections::VecDeque, future::Future, time::Duration};
 use testkit::Format;

@@ -7,11 +7,10 @@ use crate::world::{
     host_io::machine_address,
     network::{Channel, Endpoint},
 };
-use base::{Duration, Instant};
+use base::{Duration, Instant, Lane};
 use bytes::Bytes;
 use cluster::{Introduction, LinkRefusal, Secret};
 use host::{AcceptError, BadFrame, Dial, Flow, Host, InboundId, LinkId, Reading};
-use node::Lane;
 use std::{collections::VecDeque, sync::Arc};
 
 /// Port on which machines accept connections from peers.

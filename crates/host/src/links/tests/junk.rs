@@ -3,8 +3,8 @@
 //! panic.
 
 use super::net::Net;
-use crate::{Host, InboundId, Lane, links::frame};
-use base::Rng;
+use crate::{Host, InboundId, links::frame};
+use base::{Lane, Rng};
 use bytes::Bytes;
 use cluster::Introduction;
 use std::sync::Arc;

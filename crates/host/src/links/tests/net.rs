@@ -1,10 +1,10 @@
 //! Several machines with one host each, linked by pipes that transport the frames of the hosts.
 
 use crate::{
-    AcceptError, Arrival, ClusterSettings, DiskWorker, Host, InboundId, KeyName, Lane, LinkId,
-    Reading, Sending, Settings, StartedHost,
+    AcceptError, Arrival, ClusterSettings, DiskWorker, Host, InboundId, KeyName, LinkId, Reading,
+    Sending, Settings, StartedHost,
 };
-use base::{Duration, NodeId, Now, Rng};
+use base::{Duration, Lane, NodeId, Now, Rng};
 use bytes::Bytes;
 use cluster::{Address, ClusterId, Formation, Founder, Identity, JoinToken, Secret};
 use edge::{CallId, Login};

@@ -3,9 +3,9 @@
 
 use super::net::Net;
 use crate::links::frame::{self, Frame};
-use base::Duration;
+use base::{Duration, Lane};
 use bytes::Bytes;
-use node::{Lane, PeerPayload};
+use node::PeerPayload;
 use std::{
     collections::BTreeMap,
     fs,

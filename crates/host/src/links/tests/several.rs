@@ -1,8 +1,8 @@
 //! Behavior of a cluster as seen by clients of several nodes.
 
 use super::net::Net;
-use crate::{AcceptError, Flow, Lane, Reading, mutex::lock};
-use base::Duration;
+use crate::{AcceptError, Flow, Reading, mutex::lock};
+use base::{Duration, Lane};
 use std::{
     sync::{
         Arc,

@@ -32,6 +32,9 @@ pub struct Settings {
     /// Maximum number of characters in the metadata of one instance or service (keys and values). The default is 1 024
     /// as in Nacos, the maximum [`METADATA_CHARS_MAX`](crate::METADATA_CHARS_MAX).
     pub metadata_chars_max: usize,
+    /// Maximum number of instances in one reply to a peer that compares service lists. For a service with more
+    /// instances, the reply contains only their number.
+    pub instances_per_verify_reply_max: usize,
 }
 
 impl Default for Settings {
@@ -48,6 +51,7 @@ impl Default for Settings {
             instances_per_connection_max: INSTANCES_PER_CONNECTION_MAX,
             subscriptions_per_connection_max: SUBSCRIPTIONS_PER_CONNECTION_MAX,
             metadata_chars_max: 1_024,
+            instances_per_verify_reply_max: 20_000,
         }
     }
 }

@@ -30,9 +30,6 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Timeout for the replies of other nodes.
 pub const VERIFY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Maximum number of instances in one reply. For a service with more instances, the reply contains only their number.
-const INSTANCES_PER_REPLY_MAX: usize = if cfg!(test) { 200 } else { 20_000 };
-
 /// Result of a comparison, for one page of services.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct VerifyReport {
@@ -193,15 +190,16 @@ pub(super) fn reply(
     };
     let (ours, theirs) = (sums(ours), sums(theirs));
     let keys: BTreeSet<&ServiceKey> = ours.keys().chain(theirs.keys()).collect();
+    let instances_max = context.settings.instances_per_verify_reply_max;
     let (mut services, mut instances_count) = (Vec::new(), 0);
     for key in keys {
         if end.as_ref().is_some_and(|end| key > end) || ours.get(key) == theirs.get(key) {
             continue;
         }
         let count = ours.get(key).map_or(0, |(instances, _)| *instances);
-        let is_too_large = count > INSTANCES_PER_REPLY_MAX;
+        let is_too_large = count > instances_max;
         instances_count += if is_too_large { 0 } else { count };
-        if services.len() >= DIFFERENCES_PER_PEER_MAX || instances_count > INSTANCES_PER_REPLY_MAX {
+        if services.len() >= DIFFERENCES_PER_PEER_MAX || instances_count > instances_max {
             more = true;
             break;
         }

@@ -247,7 +247,8 @@ fn verify_over_limits_is_truncated_or_refused() {
 
 #[test]
 fn verify_of_large_service_reports_only_its_size() {
-    let mut net = Net::new(2, &Settings::default());
+    let settings = Settings { instances_per_verify_reply_max: 200, ..Settings::default() };
+    let mut net = Net::new(2, &settings);
     net.lossy_links = vec![(0, 1)];
     let from = ConnectionId { node: id(0), boot: HybridTime(1), counter: 1 << 32 };
     net.step(0, Input::Opened(from));

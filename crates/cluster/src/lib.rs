@@ -117,7 +117,7 @@ pub use balance::{ClientCount, ClientMove, MachineLoad, TOLERANCE, plan_rebalanc
 pub use cluster::Cluster;
 pub use error::Error;
 pub use formation::{ClusterId, Formation, Founder};
-pub use gossip::{Address, Protocols};
+pub use gossip::{Address, Protocols, State};
 pub use identity::{IDENTITY_BYTES_MAX, Identity};
 pub use introduction::{INTRODUCTION_BYTES_MAX, Introduction, LinkRefusal};
 pub use links::LINKS_MAX;
@@ -130,4 +130,4 @@ pub use secret::{JoinToken, SECRET_BYTES_MAX, SECRET_BYTES_MIN, Secret, TokenId}
 pub use settings::{SEEDS_MAX, Settings};
 pub use strangers::Stranger;
 pub use surface::{Applied, Effect, Input, Output};
-pub use view::{Admission, Member, Role, State, Token, View};
+pub use view::{Admission, Member, Role, Token, View};

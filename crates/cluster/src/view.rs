@@ -1,8 +1,8 @@
 //! Published copy of the cluster's state. Reading it needs no request.
 
 use crate::{
-    Address, Cluster, Formation, Introduction, LinkRefusal, Output, Secret, Stranger, TokenId,
-    liveness::started_ms,
+    Address, Cluster, Formation, Introduction, LinkRefusal, Output, Secret, State, Stranger,
+    TokenId, liveness::started_ms,
 };
 use base::{HybridTime, NodeId};
 use serde::{Deserialize, Serialize};
@@ -59,17 +59,6 @@ pub struct Member {
     pub is_leader: bool,
     /// Whether the local node has a link to the member. Always true for the local node itself.
     pub is_linked: bool,
-}
-
-/// Liveness of a node according to gossip.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum State {
-    Alive,
-    /// A probe failed, and the node has not yet refuted the suspicion.
-    Suspect,
-    Down,
-    /// The node announced its departure.
-    Left,
 }
 
 /// Role of a node in Raft.
@@ -240,12 +229,10 @@ impl Cluster {
             } else {
                 known.and_then(|member| started_ms(&member.record.description))
             },
-            state: match known.map(|member| member.state) {
-                Some(gossip::State::Alive) => State::Alive,
-                Some(gossip::State::Suspect) => State::Suspect,
-                Some(gossip::State::Left) => State::Left,
+            state: match known {
+                Some(member) => member.state,
                 None if is_self => State::Alive,
-                Some(gossip::State::Down) | None => State::Down,
+                None => State::Down,
             },
             role,
             is_self,

@@ -75,7 +75,7 @@ pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse};
 pub use password::Password;
 pub use password_check::{PasswordCheck, PasswordVerdict};
 pub use reply::{HostReply, Reloaded, Reply, Unavailable};
-pub use request::{HostRequest, Request};
+pub use request::{HostRequest, Request, RequestKind};
 pub use session::{Notification, Session, SessionEvent};
 pub use status::{Counters, ListenAddress, ServerInfo, Status};
 pub use views::{Format, NodeState, Page, ReadinessCheck, Views};

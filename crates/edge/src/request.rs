@@ -70,6 +70,49 @@ pub enum Request {
     Host(HostRequest),
 }
 
+/// Kind of a request. It determines the priority, and whether a starting node answers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RequestKind {
+    /// Keeps an instance or a lock of a client alive.
+    KeepAlive,
+    /// Any other request to a plane that serves clients.
+    Plane,
+    /// Request about the members of the cluster.
+    Membership,
+    /// Read that waits for fresh data, or for the disk.
+    Read,
+    /// Request about status, journal or clients of the nodes.
+    Diagnostic,
+    /// Request that the node never receives.
+    Host,
+}
+
+impl Request {
+    /// The kind of this request.
+    #[must_use]
+    pub fn kind(&self) -> RequestKind {
+        match self {
+            Self::Naming(naming::Request::Beat { .. })
+            | Self::Lock(lock::Request::Renew { .. } | lock::Request::KeepAlive { .. }) => {
+                RequestKind::KeepAlive
+            }
+            Self::Naming(_) | Self::Config(_) | Self::Access(_) | Self::Lock(_) => {
+                RequestKind::Plane
+            }
+            Self::Cluster(_) => RequestKind::Membership,
+            Self::Fresh(_) | Self::Backup => RequestKind::Read,
+            Self::Explain { .. }
+            | Self::Journal { .. }
+            | Self::Read { .. }
+            | Self::Agreement
+            | Self::CountClients { .. }
+            | Self::Rebalance { .. }
+            | Self::Status => RequestKind::Diagnostic,
+            Self::Host(_) => RequestKind::Host,
+        }
+    }
+}
+
 /// A request that the host of a node carries out itself.
 #[derive(Clone, Debug, PartialEq)]
 pub enum HostRequest {

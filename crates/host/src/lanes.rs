@@ -1,7 +1,7 @@
 //! Lanes: the queues in which inputs wait for the node, one per priority. A flood of inputs in one lane never delays the
 //! inputs of a more urgent lane.
 
-use edge::Request;
+use edge::RequestKind;
 use node::Input;
 use std::collections::VecDeque;
 
@@ -129,26 +129,13 @@ fn lane(input: &Input) -> Lane {
         // writes.
         Input::Opened(_) | Input::Moving(_) | Input::Closed { .. } | Input::Leave => Lane::Write,
         Input::ClientsReply { .. } | Input::RegistrationDenied { .. } => Lane::Inspect,
-        Input::Request { request, .. } => match request {
+        Input::Request { request, .. } => match request.kind() {
             // Keep-alives get the highest priority, so that clients do not lose their instances and locks under load.
-            Request::Naming(naming::Request::Beat { .. })
-            | Request::Lock(lock::Request::Renew { .. } | lock::Request::KeepAlive { .. }) => {
-                Lane::Vital
-            }
-            Request::Naming(_)
-            | Request::Config(_)
-            | Request::Access(_)
-            | Request::Lock(_)
-            | Request::Cluster(_) => Lane::Write,
-            Request::Fresh(_) | Request::Backup => Lane::Read,
-            Request::Explain { .. }
-            | Request::Journal { .. }
-            | Request::Read { .. }
-            | Request::Agreement
-            | Request::CountClients { .. }
-            | Request::Rebalance { .. }
-            | Request::Status => Lane::Inspect,
-            Request::Host(_) => unreachable!("it never reaches the node"),
+            RequestKind::KeepAlive => Lane::Vital,
+            RequestKind::Plane | RequestKind::Membership => Lane::Write,
+            RequestKind::Read => Lane::Read,
+            RequestKind::Diagnostic => Lane::Inspect,
+            RequestKind::Host => unreachable!("it never reaches the node"),
         },
     }
 }
@@ -157,6 +144,7 @@ fn lane(input: &Input) -> Lane {
 mod tests {
     use super::*;
     use base::{ConnectionId, HybridTime, NodeId, RequestId};
+    use edge::Request;
 
     #[test]
     fn urgent_inputs_precede_requests_of_a_full_lane() {

@@ -9,7 +9,7 @@ use crate::{
 };
 use base::{ConnectionId, RequestId};
 use cluster::State;
-use edge::{Counters, Reply, Request, Status, Unavailable};
+use edge::{Counters, Reply, Request, RequestKind, Status, Unavailable};
 use journal::Cause;
 
 impl Node {
@@ -189,21 +189,8 @@ impl Node {
 /// Whether the request needs a node that serves. Requests about status, journal and clients do not, because they are
 /// needed most when a node does not serve.
 fn needs_ready(request: &Request) -> bool {
-    match request {
-        Request::Naming(_)
-        | Request::Config(_)
-        | Request::Access(_)
-        | Request::Lock(_)
-        | Request::Fresh(_)
-        | Request::Backup => true,
-        Request::Explain { .. }
-        | Request::Journal { .. }
-        | Request::Read { .. }
-        | Request::Agreement
-        | Request::CountClients { .. }
-        | Request::Rebalance { .. }
-        | Request::Status
-        | Request::Cluster(_)
-        | Request::Host(_) => false,
+    match request.kind() {
+        RequestKind::KeepAlive | RequestKind::Plane | RequestKind::Read => true,
+        RequestKind::Membership | RequestKind::Diagnostic | RequestKind::Host => false,
     }
 }

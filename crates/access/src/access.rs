@@ -125,6 +125,12 @@ impl Access {
     }
 }
 
+impl Default for View {
+    fn default() -> Self {
+        Self::empty()
+    }
+}
+
 impl View {
     /// A view with neither users nor a token key. It refuses every token and every user.
     #[must_use]

@@ -37,24 +37,30 @@ type ServiceNames = BTreeMap<(Arc<str>, Arc<str>), BTreeSet<Arc<str>>>;
 /// All data that can be read without the node's lock.
 pub(crate) struct ViewStore {
     node: NodeId,
-    services: RwLock<BTreeMap<ServiceKey, Arc<ServiceView>>>,
-    /// Past changes of `services`. This lock is taken before that of `services`, so that a reader sees changes and current
-    /// lists that are consistent with each other.
-    past_lists: Mutex<PastLists>,
-    names: RwLock<ServiceNames>,
-    configs: RwLock<BTreeMap<ConfigKey, Arc<Entry>>>,
-    config_counts: RwLock<BTreeMap<Arc<str>, usize>>,
-    grays: RwLock<BTreeMap<ConfigKey, Arc<Grays>>>,
-    locks: RwLock<BTreeMap<Arc<str>, Arc<lock::View>>>,
-    access: RwLock<Arc<AccessView>>,
+    planes: PlaneViews,
     read_status: RwLock<ReadStatus>,
-    switches: RwLock<Switches>,
-    cluster: RwLock<Option<Arc<cluster::View>>>,
     draining: AtomicBool,
     last_version: AtomicU64,
     rendered: RenderedBytes,
     pub(crate) credentials: Credentials,
     server: ServerFacts,
+}
+
+/// The views that the planes have published. All are empty at the start.
+#[derive(Default)]
+struct PlaneViews {
+    services: RwLock<BTreeMap<ServiceKey, Arc<ServiceView>>>,
+    /// Past changes of `services`. This lock is taken before that of `services`, so that a reader sees changes and current
+    /// lists that are consistent with each other.
+    past_lists: Mutex<PastLists>,
+    names: RwLock<ServiceNames>,
+    switches: RwLock<Switches>,
+    configs: RwLock<BTreeMap<ConfigKey, Arc<Entry>>>,
+    config_counts: RwLock<BTreeMap<Arc<str>, usize>>,
+    grays: RwLock<BTreeMap<ConfigKey, Arc<Grays>>>,
+    access: RwLock<Arc<AccessView>>,
+    cluster: RwLock<Option<Arc<cluster::View>>>,
+    locks: RwLock<BTreeMap<Arc<str>, Arc<lock::View>>>,
 }
 
 /// Static part of [`ServerInfo`], and the counter of open connections.
@@ -109,17 +115,8 @@ impl ViewStore {
         let read_status = ReadStatus::default();
         Self {
             node,
-            services: RwLock::default(),
-            past_lists: Mutex::default(),
-            names: RwLock::default(),
-            configs: RwLock::default(),
-            config_counts: RwLock::default(),
-            grays: RwLock::default(),
-            locks: RwLock::default(),
-            access: RwLock::new(Arc::new(AccessView::empty())),
+            planes: PlaneViews::default(),
             read_status: RwLock::new(read_status),
-            switches: RwLock::default(),
-            cluster: RwLock::default(),
             draining: AtomicBool::new(false),
             // Starts at the boot time, which exceeds all list versions of earlier runs. This is necessary because an SDK
             // ignores a service list whose version is older than that of its current list.
@@ -144,18 +141,18 @@ impl ViewStore {
         match update {
             ViewUpdate::Naming(update) => self.update_naming(now, update),
             ViewUpdate::Config(update) => self.update_config(update),
-            ViewUpdate::Access(view) => *write(&self.access) = view,
-            ViewUpdate::Cluster(view) => *write(&self.cluster) = Some(view),
+            ViewUpdate::Access(view) => *write(&self.planes.access) = view,
+            ViewUpdate::Cluster(view) => *write(&self.planes.cluster) = Some(view),
             ViewUpdate::Lock(lock::ViewUpdate::Held(view)) => {
-                write(&self.locks).insert(view.key.clone(), view);
+                write(&self.planes.locks).insert(view.key.clone(), view);
             }
             ViewUpdate::Lock(lock::ViewUpdate::Free(key)) => {
-                write(&self.locks).remove(&key);
+                write(&self.planes.locks).remove(&key);
             }
             ViewUpdate::ReadStatus(read_status) => {
                 *write(&self.read_status) = read_status;
                 if read_status.ready {
-                    lock(&self.past_lists).begin(now.unix_ms);
+                    lock(&self.planes.past_lists).begin(now.unix_ms);
                 }
             }
         }
@@ -165,12 +162,12 @@ impl ViewStore {
         match update {
             naming::ViewUpdate::Service(view) => self.swap_service(now, view),
             naming::ViewUpdate::ServiceRemoved(key) => {
-                let mut past = lock(&self.past_lists);
-                let former = write(&self.services).remove(&key);
+                let mut past = lock(&self.planes.past_lists);
+                let former = write(&self.planes.services).remove(&key);
                 past.record(now.unix_ms, &key, former.as_deref(), None);
                 drop(past);
                 self.rendered.forget(&key);
-                let mut names = write(&self.names);
+                let mut names = write(&self.planes.names);
                 let group = (key.namespace, key.group);
                 if let Some(set) = names.get_mut(&group) {
                     set.remove(&key.name);
@@ -179,7 +176,7 @@ impl ViewStore {
                     }
                 }
             }
-            naming::ViewUpdate::Switches(switches) => *write(&self.switches) = switches,
+            naming::ViewUpdate::Switches(switches) => *write(&self.planes.switches) = switches,
         }
     }
 
@@ -188,22 +185,22 @@ impl ViewStore {
             config::ViewUpdate::Entry(entry) => {
                 let key = entry.key.clone();
                 let namespace = key.namespace.clone();
-                if write(&self.configs).insert(key, entry).is_none() {
-                    *write(&self.config_counts).entry(namespace).or_default() += 1;
+                if write(&self.planes.configs).insert(key, entry).is_none() {
+                    *write(&self.planes.config_counts).entry(namespace).or_default() += 1;
                 }
             }
             config::ViewUpdate::Removed(key) => {
-                if write(&self.configs).remove(&key).is_some()
-                    && let Some(count) = write(&self.config_counts).get_mut(&key.namespace)
+                if write(&self.planes.configs).remove(&key).is_some()
+                    && let Some(count) = write(&self.planes.config_counts).get_mut(&key.namespace)
                 {
                     *count -= 1;
                 }
             }
             config::ViewUpdate::Grays(grays) if grays.versions.is_empty() => {
-                write(&self.grays).remove(&grays.key);
+                write(&self.planes.grays).remove(&grays.key);
             }
             config::ViewUpdate::Grays(grays) => {
-                write(&self.grays).insert(grays.key.clone(), grays);
+                write(&self.planes.grays).insert(grays.key.clone(), grays);
             }
         }
     }
@@ -211,19 +208,19 @@ impl ViewStore {
     fn swap_service(&self, now: Now, view: Arc<ServiceView>) {
         self.last_version.fetch_max(view.version, Ordering::Relaxed);
         let key = view.key.clone();
-        let mut past = lock(&self.past_lists);
-        let former = write(&self.services).insert(key.clone(), Arc::clone(&view));
+        let mut past = lock(&self.planes.past_lists);
+        let former = write(&self.planes.services).insert(key.clone(), Arc::clone(&view));
         past.record(now.unix_ms, &key, former.as_deref(), Some(&view));
         drop(past);
         if former.is_none() {
             let group = (key.namespace, key.group);
-            write(&self.names).entry(group).or_default().insert(key.name);
+            write(&self.planes.names).entry(group).or_default().insert(key.name);
         }
     }
 
     /// Current view of the cluster; `None` before the node has published one.
     pub(crate) fn cluster(&self) -> Option<Arc<cluster::View>> {
-        read(&self.cluster).clone()
+        read(&self.planes.cluster).clone()
     }
 
     pub(crate) fn drain(&self) {
@@ -239,13 +236,14 @@ impl ViewStore {
     /// is released in between, so that views can be replaced.
     pub(crate) fn namespaces(&self, len_max: usize) -> BTreeMap<Arc<str>, NamespaceCounts> {
         let mut all: BTreeMap<Arc<str>, NamespaceCounts> = BTreeMap::new();
-        for (namespace, configs) in read(&self.config_counts).iter().filter(|(_, n)| **n > 0) {
+        for (namespace, configs) in read(&self.planes.config_counts).iter().filter(|(_, n)| **n > 0)
+        {
             all.entry(namespace.clone()).or_default().configs = *configs;
         }
         let mut from = Bound::Unbounded;
         loop {
             let piece: Vec<Arc<ServiceView>> = {
-                let services = read(&self.services);
+                let services = read(&self.planes.services);
                 let views = services.range((from, Bound::Unbounded)).map(|(_, view)| view);
                 views.take(SEARCH_PIECE_ENTRIES_MAX).cloned().collect()
             };
@@ -276,12 +274,12 @@ impl ViewStore {
 
     /// All configs, in key order.
     pub(crate) fn all_configs(&self) -> Vec<Arc<Entry>> {
-        read(&self.configs).values().cloned().collect()
+        read(&self.planes.configs).values().cloned().collect()
     }
 
     /// Number of configs in all namespaces.
     pub(crate) fn configs_len(&self) -> usize {
-        read(&self.configs).len()
+        read(&self.planes.configs).len()
     }
 }
 
@@ -359,11 +357,11 @@ impl Views for ViewStore {
     }
 
     fn lock(&self, key: &str) -> Option<Arc<lock::View>> {
-        read(&self.locks).get(key).cloned()
+        read(&self.planes.locks).get(key).cloned()
     }
 
     fn locks(&self, contains: &str, offset: usize, limit: usize) -> Page<Arc<lock::View>> {
-        let locks = read(&self.locks);
+        let locks = read(&self.planes.locks);
         let matching = locks.iter().filter(|(key, _)| key.contains(contains)).map(|(_, view)| view);
         page(matching, offset, limit)
     }
@@ -373,11 +371,11 @@ impl Views for ViewStore {
     }
 
     fn service(&self, key: &ServiceKey) -> Option<Arc<ServiceView>> {
-        read(&self.services).get(key).cloned()
+        read(&self.planes.services).get(key).cloned()
     }
 
     fn service_at(&self, key: &ServiceKey, at_ms: u64) -> Result<Option<Arc<ServiceView>>, u64> {
-        let past = lock(&self.past_lists);
+        let past = lock(&self.planes.past_lists);
         let found = past.find(key, self.service(key), at_ms);
         drop(past);
         found.restore()
@@ -390,7 +388,7 @@ impl Views for ViewStore {
         offset: usize,
         limit: usize,
     ) -> Page<Arc<str>> {
-        let names = read(&self.names);
+        let names = read(&self.planes.names);
         let Some(set) = names.get(&(Arc::from(namespace), Arc::from(group))) else {
             return Page::default();
         };
@@ -414,7 +412,7 @@ impl Views for ViewStore {
         let mut from = Bound::Included(first);
         loop {
             let piece: Vec<Arc<ServiceView>> = {
-                let services = read(&self.services);
+                let services = read(&self.planes.services);
                 let views = services.range((from, Bound::Unbounded)).map(|(_, view)| view);
                 views.take(SEARCH_PIECE_ENTRIES_MAX).cloned().collect()
             };
@@ -435,11 +433,11 @@ impl Views for ViewStore {
     }
 
     fn switches(&self) -> Switches {
-        *read(&self.switches)
+        *read(&self.planes.switches)
     }
 
     fn config(&self, key: &ConfigKey) -> Option<Arc<Entry>> {
-        read(&self.configs).get(key).cloned()
+        read(&self.planes.configs).get(key).cloned()
     }
 
     fn configs(
@@ -459,7 +457,7 @@ impl Views for ViewStore {
         let mut from = Bound::Included(first);
         loop {
             let piece: Vec<Arc<Entry>> = {
-                let configs = read(&self.configs);
+                let configs = read(&self.planes.configs);
                 let entries = configs.range((from, Bound::Unbounded)).map(|(_, entry)| entry);
                 entries.take(SEARCH_PIECE_ENTRIES_MAX).cloned().collect()
             };
@@ -480,15 +478,15 @@ impl Views for ViewStore {
     }
 
     fn grays(&self, key: &ConfigKey) -> Option<Arc<Grays>> {
-        read(&self.grays).get(key).cloned()
+        read(&self.planes.grays).get(key).cloned()
     }
 
     fn config_count(&self, namespace: &str) -> usize {
-        read(&self.config_counts).get(namespace).copied().unwrap_or(0)
+        read(&self.planes.config_counts).get(namespace).copied().unwrap_or(0)
     }
 
     fn access(&self) -> Arc<AccessView> {
-        read(&self.access).clone()
+        read(&self.planes.access).clone()
     }
 
     fn cluster(&self) -> Option<Arc<cluster::View>> {

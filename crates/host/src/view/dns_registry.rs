@@ -11,6 +11,6 @@ impl dns::Registry for Host {
     }
 
     fn first_service_from(&self, key: &ServiceKey) -> Option<Arc<ServiceView>> {
-        read(&self.views.services).range(key..).next().map(|(_, view)| Arc::clone(view))
+        read(&self.views.planes.services).range(key..).next().map(|(_, view)| Arc::clone(view))
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::{
     Input, Node, Output, Recovered, Settings,
-    planes::{Plane, table_of},
+    planes::{ListedPlane, table_of},
 };
 use base::{NodeId, Now, Rng, Row};
 
@@ -81,20 +81,20 @@ impl BackupCheck {
     pub fn finish(mut self) -> Result<BackupCounts, String> {
         self.step(Input::Restored)?;
         let Self { node, gray_versions, config_changes } = self;
-        let access = node.access.view();
+        let access = node.planes.access.view();
         if access.token_key.is_none() {
             return Err("the key of the login tokens is missing".to_owned());
         }
-        let naming = node.naming.counts();
+        let naming = node.planes.naming.counts();
         Ok(BackupCounts {
-            configs: node.config.entries_count(),
+            configs: node.planes.config.entries_count(),
             gray_versions,
             config_changes,
             users: access.users.len(),
             namespaces: access.namespaces.len(),
             services: naming.services,
             persistent_instances: naming.responsible_instances,
-            locks: node.lock.len().0,
+            locks: node.planes.lock.len().0,
         })
     }
 

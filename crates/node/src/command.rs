@@ -1,5 +1,6 @@
 //! Content of a Raft log entry: a command for one replicated plane, and its origin.
 
+use crate::planes::Command;
 use base::{HybridTime, NodeId, ProposalId};
 use cluster::PROTOCOLS;
 use serde::{Deserialize, Serialize};
@@ -7,17 +8,6 @@ use serde::{Deserialize, Serialize};
 /// First byte of an entry with a command of protocol version 1. Commands of later versions get greater bytes, so an older
 /// build stops at such an entry and names the reason.
 const FIRST_VERSION: u8 = 2;
-
-/// Command for a replicated plane.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) enum Command {
-    Config(config::Command),
-    Access(access::Command),
-    /// Persistent instances, service metadata and switches. Ephemeral instances are not in the log.
-    Naming(naming::Command),
-    Cluster(cluster::Command),
-    Lock(lock::Command),
-}
 
 /// Origin of an entry. A node recognizes its own entries by it, whichever leader appended them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,7 +4,7 @@ use crate::{
     DiskJob, Halt, Node, Notice, Output, PeerMessage, PeerPayload, Phase, RESTORED_TABLES,
     command::Entry,
     peers::ProposalRefusal,
-    planes::{Plane, each_plane},
+    planes::{ListedPlane, NodeEvent, each_plane},
     start::{Initialization, SecretsRequest},
 };
 use base::{
@@ -211,7 +211,7 @@ impl Node {
             }
             consensus::Output::MembersChanged { index: _, proposal: _, members } => {
                 let consensus::Members { voters, learners, .. } = members;
-                self.cluster.step(self.now, cluster::Input::Members { voters, learners });
+                self.planes.cluster.step(self.now, cluster::Input::Members { voters, learners });
             }
             consensus::Output::Checkpoint => {
                 self.flush_tables();
@@ -261,9 +261,7 @@ impl Node {
         if is_self {
             self.file(Kind::BecameLeader { term: term.0 }, Subject::Node);
         }
-        self.cluster.step(self.now, cluster::Input::Leader { leader, is_self });
-        self.lock.step(self.now, lock::Input::Leads(is_self));
-        self.config.step(self.now, config::Input::Leads(is_self));
+        self.notify_planes(NodeEvent::Leader { leader, is_self });
         self.send_held();
         self.catch_up();
     }
@@ -329,9 +327,7 @@ impl Node {
     fn advanced(&mut self, index: LogIndex) {
         assert!(index >= self.applied, "the log went back from {} to {index}", self.applied);
         self.applied = index;
-        self.cluster.step(self.now, cluster::Input::Applied(index));
-        self.lock.step(self.now, lock::Input::Applied);
-        self.config.step(self.now, config::Input::Applied);
+        self.notify_planes(NodeEvent::Applied(index));
         self.release_reads();
         self.catch_up();
         self.initialize();
@@ -401,7 +397,7 @@ impl Node {
     /// Marks the node as ready once it has caught up and the log contains the initial secrets of the cluster
     /// (`InitialSecrets`). If they are missing and this node leads, requests them.
     pub(crate) fn initialize(&mut self) {
-        if self.phase != Phase::Joining || self.naming.is_restoring() {
+        if self.phase != Phase::Joining || self.planes.naming.is_restoring() {
             return;
         }
         match self.initialization() {

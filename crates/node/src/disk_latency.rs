@@ -75,7 +75,7 @@ impl Node {
         } else {
             return;
         };
-        self.cluster.step(self.now, cluster::Input::DiskDegraded(why));
+        self.planes.cluster.step(self.now, cluster::Input::DiskDegraded(why));
     }
 }
 

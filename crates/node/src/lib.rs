@@ -87,18 +87,18 @@ pub use consensus;
 pub use disk_job::DiskJob;
 pub use notice::{MemberNotice, Notice};
 pub use peers::{PeerMessage, PeerPayload, ProposalMessage, ProposalRefusal};
-pub use planes::RESTORED_TABLES;
+pub use planes::{RESTORED_TABLES, ViewUpdate};
 pub use proposals::PROPOSALS_MAX;
 pub use queries::{
     ClientsQuery, NodeQuery, QUERIES_MAX, QueryId, QueryMessage, QueryReply, REPLY_TIMEOUT,
 };
 pub use start::{NO_CLIENT, Recovered, Settings};
-pub use surface::{Halt, InitialSecrets, Input, Output, ReadStatus, ViewUpdate};
+pub use surface::{Halt, InitialSecrets, Input, Output, ReadStatus};
 
 use base::{ConnectionId, HybridTime, Instant, LogIndex, NodeId, Now, ProposalId, RequestId, Row};
 use edge::{Notification, Reply, Unavailable};
 use journal::{Cause, Journal, Kind, Subject};
-use planes::{Plane, each_plane};
+use planes::{ListedPlane, NodeEvent, Planes, each_plane};
 use proposals::{ExpiredProposal, Proposals};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -140,11 +140,7 @@ pub struct Node {
     disk_latency: disk_latency::DiskLatency,
     now: Now,
     cause: Cause,
-    naming: naming::Naming,
-    config: config::Config,
-    access: access::Access,
-    cluster: cluster::Cluster,
-    lock: lock::Lock,
+    planes: Planes,
     /// `None` until the state tables are restored and the node belongs to a cluster, because consensus replays the log
     /// onto these tables.
     consensus: Option<consensus::Consensus>,
@@ -217,13 +213,17 @@ impl Node {
         match input {
             Input::Opened(connection) => self.opened(connection),
             Input::Activity(connection) => {
-                self.naming.step(now, naming::Input::Activity(connection))
+                self.planes.naming.step(now, naming::Input::Activity(connection))
             }
-            Input::Moving(connection) => self.naming.step(now, naming::Input::Moving(connection)),
+            Input::Moving(connection) => {
+                self.planes.naming.step(now, naming::Input::Moving(connection))
+            }
             Input::Closed { connection, reason } => self.closed(connection, reason),
             Input::Acknowledged { connection, service, version } => {
                 self.cause = Cause::Connection(connection);
-                self.naming.step(now, naming::Input::Acknowledged { connection, service, version });
+                self.planes
+                    .naming
+                    .step(now, naming::Input::Acknowledged { connection, service, version });
             }
             Input::RegistrationDenied { client, service, address, why } => {
                 self.registration_denied(client, &service, address, why);
@@ -232,36 +232,33 @@ impl Node {
             Input::Restore(rows) => self.restore(rows),
             Input::WarmStart(pieces) => {
                 self.cause = Cause::Start;
-                self.naming.step(now, naming::Input::WarmStart(pieces));
+                self.planes.naming.step(now, naming::Input::WarmStart(pieces));
             }
             Input::Restored => self.restored(),
             Input::PeerUp { address, peer } => self.peer_up(address, peer),
             Input::PeerDown(peer) => self.peer_down(peer),
             Input::Peer { from, message } => self.peer_message(from, message),
             Input::PeerRefused { address, why } => {
-                self.cluster.step(now, cluster::Input::PeerRefused { address, why });
+                self.planes.cluster.step(now, cluster::Input::PeerRefused { address, why });
             }
             Input::MemberExpected { by } => {
-                self.cluster.step(now, cluster::Input::MemberExpected { by });
+                self.planes.cluster.step(now, cluster::Input::MemberExpected { by });
             }
             Input::Welcome(secret) => {
-                self.cluster.step(now, cluster::Input::SecretReceived(secret))
+                self.planes.cluster.step(now, cluster::Input::SecretReceived(secret))
             }
             Input::Invited { token, node } => {
-                self.cluster.step(now, cluster::Input::TokenUsed { token, node });
+                self.planes.cluster.step(now, cluster::Input::TokenUsed { token, node });
             }
-            Input::IdentityKept => self.cluster.step(now, cluster::Input::IdentityKept),
-            Input::Leave => {
-                self.naming.step(now, naming::Input::Leave);
-                self.cluster.step(now, cluster::Input::Leave);
-            }
+            Input::IdentityKept => self.planes.cluster.step(now, cluster::Input::IdentityKept),
+            Input::Leave => self.leave(),
             Input::SnapshotOpened { to, through } => self.snapshot_opened(to, through),
             Input::SnapshotSent { to, ok } => {
                 self.step_consensus(consensus::Input::SnapshotSent { to, ok });
             }
             Input::ClientsReply { to, id, reply } => self.clients_reply(to, id, reply),
             Input::Checked { id, healthy } => {
-                self.naming.step(now, naming::Input::Checked { id, healthy });
+                self.planes.naming.step(now, naming::Input::Checked { id, healthy });
             }
             Input::Persisted(id) => {
                 self.disk_latency.write_finished(id, now.instant);
@@ -271,14 +268,10 @@ impl Node {
                 self.step_consensus(consensus::Input::Checkpointed { applied });
             }
             Input::Loaded { id, rows } => {
-                self.config.step(now, config::Input::Loaded { id, rows });
+                self.planes.config.step(now, config::Input::Loaded { id, rows });
             }
             Input::Secrets(initial) => self.secrets(initial),
-            Input::DiskFull(full) => {
-                self.disk_full = full;
-                self.report_disk_health();
-                self.initialize();
-            }
+            Input::DiskFull(full) => self.set_disk_full(full),
             Input::Wake => self.wake(),
         }
     }
@@ -315,6 +308,17 @@ impl Node {
             || self.consensus.as_ref().is_some_and(consensus::Consensus::installs)
     }
 
+    fn set_disk_full(&mut self, full: bool) {
+        self.disk_full = full;
+        self.report_disk_health();
+        self.initialize();
+    }
+
+    fn leave(&mut self) {
+        self.planes.naming.step(self.now, naming::Input::Leave);
+        self.planes.cluster.step(self.now, cluster::Input::Leave);
+    }
+
     fn left(&mut self, done: LeaveStep) {
         if self.left.insert(done)
             && self.left.len() == [LeaveStep::Registry, LeaveStep::Cluster].len()
@@ -341,7 +345,7 @@ impl Node {
         if self.clients.insert(connection) {
             self.file(Kind::Opened, Subject::Connection(connection));
         }
-        self.naming.step(self.now, naming::Input::Opened(connection));
+        self.planes.naming.step(self.now, naming::Input::Opened(connection));
     }
 
     fn closed(&mut self, connection: ConnectionId, reason: &'static str) {
@@ -349,10 +353,9 @@ impl Node {
         // Only connections from `Input::Opened` are in the journal. The others are short and too many.
         if self.clients.remove(&connection) {
             self.file(Kind::Closed(reason.into()), Subject::Connection(connection));
-            self.naming.step(self.now, naming::Input::Closed(connection));
+            self.planes.naming.step(self.now, naming::Input::Closed(connection));
         }
-        self.config.step(self.now, config::Input::Closed(connection));
-        self.lock.step(self.now, lock::Input::Closed(connection));
+        self.notify_planes(NodeEvent::Closed(connection));
     }
 
     fn wake(&mut self) {
@@ -391,9 +394,8 @@ impl Node {
     fn reply(&mut self, to: ConnectionId, id: RequestId, reply: Reply) {
         if to != NO_CLIENT {
             if let Reply::Unavailable(why) = reply {
-                let requester = lock::Requester { connection: to, id };
                 let maybe_written = why == Unavailable::OutcomeUnknown;
-                self.lock.step(self.now, lock::Input::Unanswered { requester, maybe_written });
+                self.notify_planes(NodeEvent::Unanswered { connection: to, id, maybe_written });
             }
             self.counters.count(&reply);
             self.outputs.push_back(Output::Reply { to, id, reply });
@@ -423,7 +425,7 @@ impl Node {
     /// Writes an event to the journal only.
     fn record(&mut self, kind: Kind, subject: Subject) {
         self.count(&kind);
-        self.journal.record(self.now, self.naming.clock(), self.cause, kind, subject);
+        self.journal.record(self.now, self.planes.naming.clock(), self.cause, kind, subject);
     }
 
     fn count(&mut self, kind: &Kind) {

@@ -210,15 +210,15 @@ impl Node {
     pub(crate) fn peer_up(&mut self, address: Address, peer: Introduction) {
         let node = peer.node;
         self.peers.insert(node);
-        self.cluster.step(self.now, cluster::Input::PeerUp { address, peer });
-        self.naming.step(self.now, naming::Input::PeerUp(node));
+        self.planes.cluster.step(self.now, cluster::Input::PeerUp { address, peer });
+        self.planes.naming.step(self.now, naming::Input::PeerUp(node));
         self.send_held();
     }
 
     pub(crate) fn peer_down(&mut self, peer: NodeId) {
         if self.peers.remove(&peer) {
-            self.cluster.step(self.now, cluster::Input::PeerDown(peer));
-            self.naming.step(self.now, naming::Input::PeerDown(peer));
+            self.planes.cluster.step(self.now, cluster::Input::PeerDown(peer));
+            self.planes.naming.step(self.now, naming::Input::PeerDown(peer));
             self.step_consensus(consensus::Input::Unreachable { peer });
             self.give_up_replies(peer);
             self.clocks_ahead.remove(&peer);
@@ -228,7 +228,7 @@ impl Node {
 
     /// Sends a message. A message that an older node cannot read is dropped, because it would break the link.
     pub(crate) fn send(&mut self, to: NodeId, payload: PeerPayload) {
-        if self.cluster.protocol_of(to) < payload.protocol() {
+        if self.planes.cluster.protocol_of(to) < payload.protocol() {
             return;
         }
         self.outputs.push_back(Output::Peer { to, message: PeerMessage::unsent(payload) });
@@ -240,7 +240,7 @@ impl Node {
     /// ignore a list with an equal version.
     pub(crate) fn stamp(&mut self, mut output: Output) -> Output {
         if let Output::Peer { message, .. } | Output::SendSnapshot { message, .. } = &mut output {
-            message.time = self.naming.stamp(self.now);
+            message.time = self.planes.naming.stamp(self.now);
             self.sent_times.note(self.now.instant, message.time);
         }
         output
@@ -248,7 +248,7 @@ impl Node {
 
     /// Advances the hybrid clock beyond the time of a received message, so effects sort after causes.
     fn follow_clock(&mut self, from: NodeId, at: HybridTime) {
-        if self.naming.observe(self.now, at) {
+        if self.planes.naming.observe(self.now, at) {
             return;
         }
         self.counters.clock_skew_rejected += 1;
@@ -271,7 +271,7 @@ impl Node {
         self.follow_clock(from, time);
         self.record_received_time(from, time);
         let lane = payload.lane();
-        self.cluster.step(self.now, cluster::Input::Activity { node: from, lane });
+        self.planes.cluster.step(self.now, cluster::Input::Activity { node: from, lane });
         match payload {
             PeerPayload::Cluster(message) => {
                 let sent_ms = message.sent_ms;
@@ -280,16 +280,16 @@ impl Node {
                 if let Some(notice) = notice {
                     self.notice(notice);
                 }
-                self.cluster.step(self.now, cluster::Input::Peer { from, message });
+                self.planes.cluster.step(self.now, cluster::Input::Peer { from, message });
             }
             PeerPayload::Consensus(message) => {
                 self.step_consensus(consensus::Input::Message { from, message });
             }
             PeerPayload::Query(message) => self.query_message(from, message),
             PeerPayload::Naming(message) => {
-                self.naming.step(self.now, naming::Input::Peer { from, message });
-                if let (Some(agreed_at), _) = self.naming.replication_status(from) {
-                    let members = &self.cluster.view().members;
+                self.planes.naming.step(self.now, naming::Input::Peer { from, message });
+                if let (Some(agreed_at), _) = self.planes.naming.replication_status(from) {
+                    let members = &self.planes.cluster.view().members;
                     let started_ms =
                         || members.iter().find(|member| member.node == from)?.started_ms;
                     self.agreements.update(self.now, from, agreed_at, started_ms);

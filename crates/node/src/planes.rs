@@ -1,15 +1,20 @@
 //! Connects all planes to the node.
 //!
-//! The code here is the same for every plane. `planes/` has one file per plane, for the parts that differ.
+//! The code here is the same for every plane. `planes/list.rs` lists the planes, and each has a file beside it for the
+//! parts that differ.
 
 mod access;
 mod cluster;
 mod config;
+mod list;
 mod lock;
 mod naming;
 
-use crate::{Halt, NO_CLIENT, Node, Output, ViewUpdate, command::Command};
-use base::{LogIndex, RequestId, Row};
+pub use list::ViewUpdate;
+pub(crate) use list::{Command, Planes, each_plane};
+
+use crate::{Halt, NO_CLIENT, Node, Output, Settings};
+use base::{ConnectionId, HybridClock, HybridTime, LogIndex, NodeId, Now, RequestId, Rng, Row};
 use edge::Reply;
 use std::{collections::BTreeMap, ops::Range};
 
@@ -17,19 +22,66 @@ use std::{collections::BTreeMap, ops::Range};
 const TABLES_PER_PLANE: u8 = 16;
 
 pub(crate) type PlaneOutput<P> = plane::Output<
-    <P as Plane>::Command,
-    <P as Plane>::Reply,
-    <P as Plane>::View,
+    <P as ListedPlane>::Command,
+    <P as ListedPlane>::Reply,
+    <P as ListedPlane>::View,
     <P as Plane>::Effect,
 >;
 
-/// One replicated plane.
-pub(crate) trait Plane: Sized {
+/// Values from which the planes of a starting node are created.
+pub(crate) struct PlaneStart<'a> {
+    pub(crate) settings: &'a Settings,
+    pub(crate) now: Now,
+    pub(crate) generation: HybridTime,
+    /// Hybrid clock of the node. The registry owns it from now on.
+    pub(crate) clock: HybridClock,
+    pub(crate) cluster_rng: Rng,
+}
+
+/// Event in the node that is offered to every plane, see [`Plane::input_for`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum NodeEvent {
+    /// All rows are restored, at the start or after a snapshot.
+    Restored,
+    /// The leader or the term has changed.
+    Leader { leader: Option<NodeId>, is_self: bool },
+    /// All entries up to this index are applied.
+    Applied(LogIndex),
+    /// The connection of a client has closed.
+    Closed(ConnectionId),
+    /// The node has answered a request with `Reply::Unavailable`.
+    Unanswered { connection: ConnectionId, id: RequestId, maybe_written: bool },
+}
+
+/// The parts of a plane that its own file in `planes/` implements.
+pub(crate) trait Plane: ListedPlane {
+    type Effect;
+
+    fn create(start: &PlaneStart<'_>) -> Self;
+
+    /// Protocol version that introduced a command, see `protocol.rs`.
+    fn command_protocol(command: &Self::Command) -> u16;
+
+    /// Applies a command. There is no reply yet if the client has to wait for another command.
+    fn apply_command(
+        &mut self,
+        index: LogIndex,
+        command: Self::Command,
+    ) -> plane::Applied<Option<Self::Reply>>;
+
+    /// The plane's input for an event, or `None` if the plane does not need the event.
+    fn input_for(event: NodeEvent) -> Option<Self::Input>;
+
+    /// Carries out an output that only this plane has.
+    fn carry_out(node: &mut Node, effect: Self::Effect);
+}
+
+/// The parts of a plane that follow from its row in `planes/list.rs`.
+pub(crate) trait ListedPlane: Sized {
     type Input;
     type Command;
     type Reply;
     type View;
-    type Effect;
 
     /// Number of the plane on disk, see [`TABLES_PER_PLANE`].
     const NUMBER: u8;
@@ -44,17 +96,9 @@ pub(crate) trait Plane: Sized {
     fn of(node: &Node) -> &Self;
     fn of_mut(node: &mut Node) -> &mut Self;
 
-    fn next_output(&mut self) -> Option<PlaneOutput<Self>>;
-
-    /// Applies a command. There is no reply yet if the client has to wait for another command.
-    fn apply_command(
-        &mut self,
-        index: LogIndex,
-        command: Self::Command,
-    ) -> plane::Applied<Option<Self::Reply>>;
-
-    /// Carries out an output that only this plane has.
-    fn carry_out(node: &mut Node, effect: Self::Effect);
+    fn next_output(&mut self) -> Option<PlaneOutput<Self>>
+    where
+        Self: Plane;
 
     /// Converts the plane's own number of a table to the number on disk.
     fn table_on_disk(table: u8) -> u8 {
@@ -62,66 +106,6 @@ pub(crate) trait Plane: Sized {
         Self::NUMBER * TABLES_PER_PLANE + table
     }
 }
-
-/// Items of [`Plane`] that differ only in the plane's number, crate and variant. The field of `Node` is named after the
-/// crate.
-macro_rules! common_items {
-    ($number:literal, $plane:ident, $variant:ident) => {
-        type Input = ::$plane::Input;
-        type Command = ::$plane::Command;
-        type Reply = ::$plane::Reply;
-
-        const NUMBER: u8 = $number;
-        const COMMAND: fn(Self::Command) -> crate::command::Command =
-            crate::command::Command::$variant;
-        const REPLY: fn(Self::Reply) -> edge::Reply = edge::Reply::$variant;
-        const VIEW: fn(Self::View) -> crate::ViewUpdate = crate::ViewUpdate::$variant;
-
-        const WAKE: Self::Input = ::$plane::Input::Wake;
-        const RESET: Self::Input = ::$plane::Input::Reset;
-        const RESTORE: fn(Vec<base::Row>) -> Self::Input = ::$plane::Input::Restore;
-
-        fn of(node: &crate::Node) -> &Self {
-            &node.$plane
-        }
-
-        fn of_mut(node: &mut crate::Node) -> &mut Self {
-            &mut node.$plane
-        }
-
-        fn next_output(&mut self) -> Option<super::PlaneOutput<Self>> {
-            self.poll()
-        }
-    };
-}
-use common_items;
-
-/// Evaluates an expression once for each plane. The given name stands for the type of the plane.
-macro_rules! each_plane {
-    ($plane:ident => $body:expr) => {{
-        {
-            type $plane = ::cluster::Cluster;
-            $body;
-        }
-        {
-            type $plane = ::naming::Naming;
-            $body;
-        }
-        {
-            type $plane = ::config::Config;
-            $body;
-        }
-        {
-            type $plane = ::access::Access;
-            $body;
-        }
-        {
-            type $plane = ::lock::Lock;
-            $body;
-        }
-    }};
-}
-pub(crate) use each_plane;
 
 /// Numbers of the tables to restore, in this order. Includes the numbers of planes that only a newer build has, so that
 /// this build stops instead of ignoring their rows.
@@ -135,9 +119,22 @@ pub(crate) fn table_of(on_disk: u8) -> (u8, u8) {
 impl Node {
     /// Carries out the pending outputs of all planes. Returns whether there were any.
     pub(crate) fn pump_planes(&mut self) -> bool {
-        let mut pumped = false;
-        each_plane!(P => pumped |= self.pump_plane::<P>());
+        // The cluster plane goes first, because its effects step the registry. The registry follows, then the others.
+        let first = [::cluster::Cluster::NUMBER, ::naming::Naming::NUMBER];
+        let mut pumped = self.pump_plane::<::cluster::Cluster>();
+        pumped |= self.pump_plane::<::naming::Naming>();
+        each_plane!(P => if !first.contains(&P::NUMBER) {
+            pumped |= self.pump_plane::<P>();
+        });
         pumped
+    }
+
+    /// Steps the planes that need this event. Their order does not matter, because a step changes only its own plane.
+    pub(crate) fn notify_planes(&mut self, event: NodeEvent) {
+        let now = self.now;
+        each_plane!(P => if let Some(input) = P::input_for(event) {
+            P::of_mut(self).step(now, input);
+        });
     }
 
     fn pump_plane<P: Plane>(&mut self) -> bool {
@@ -165,15 +162,9 @@ impl Node {
 
     /// Applies a committed command. Returns the reply for the client, unless the client has to wait.
     pub(crate) fn apply_command(&mut self, index: LogIndex, command: Command) -> Option<Reply> {
-        let rows = self.cluster.use_protocol(command.protocol());
+        let rows = self.planes.cluster.use_protocol(command.protocol());
         self.add_rows::<::cluster::Cluster>(rows);
-        match command {
-            Command::Config(command) => self.apply_to::<::config::Config>(index, command),
-            Command::Access(command) => self.apply_to::<::access::Access>(index, command),
-            Command::Naming(command) => self.apply_to::<::naming::Naming>(index, command),
-            Command::Cluster(command) => self.apply_to::<::cluster::Cluster>(index, command),
-            Command::Lock(command) => self.apply_to::<::lock::Lock>(index, command),
-        }
+        command.apply(self, index)
     }
 
     fn apply_to<P: Plane>(&mut self, index: LogIndex, command: P::Command) -> Option<Reply> {

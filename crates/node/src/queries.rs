@@ -259,7 +259,7 @@ impl Node {
                 self.outputs.push_back(Output::Read { from, id, read });
             }
             NodeQuery::Listeners(key) => {
-                let mut buckets = self.config.listener_buckets(&key);
+                let mut buckets = self.planes.config.listener_buckets(&key);
                 buckets.truncate(LISTENERS_MAX);
                 self.send_query_reply(from, id, QueryReply::Buckets(buckets));
             }
@@ -269,7 +269,7 @@ impl Node {
     /// Sends a reply of the `host` crate. Adds the number of subscriptions, which only the registry knows.
     pub(crate) fn clients_reply(&mut self, to: NodeId, id: QueryId, mut reply: QueryReply) {
         if let QueryReply::ClientCount(count) = &mut reply {
-            let subscriptions = self.naming.counts().subscriptions;
+            let subscriptions = self.planes.naming.counts().subscriptions;
             count.subscriptions = u32::try_from(subscriptions).unwrap_or(u32::MAX);
         }
         self.send_query_reply(to, id, reply);
@@ -340,7 +340,7 @@ impl Node {
     /// Whether a node has announced that it stops. Such a node has no clients, so the merged reply does not need its
     /// part.
     pub(crate) fn was_stopped(&self, node: NodeId) -> bool {
-        let mut members = self.cluster.view().members.iter();
+        let mut members = self.planes.cluster.view().members.iter();
         members.any(|member| member.node == node && member.state == State::Left)
     }
 

@@ -3,7 +3,8 @@
 use crate::{
     DiskJob, Node, Phase, ViewUpdate,
     agreement::Member,
-    command::{Command, Entry, Origin},
+    command::{Entry, Origin},
+    planes::Command,
     proposals::Waiter,
     surface::{Output, ReadStatus},
 };
@@ -21,19 +22,19 @@ impl Node {
         let now = self.now;
         match request {
             Request::Naming(request) => {
-                self.naming.step(now, naming::Input::Request { from, id, request });
+                self.planes.naming.step(now, naming::Input::Request { from, id, request });
             }
             Request::Config(request) => {
-                self.config.step(now, config::Input::Request { from, id, request });
+                self.planes.config.step(now, config::Input::Request { from, id, request });
             }
             Request::Access(request) => {
-                self.access.step(now, access::Input::Request { from, id, request });
+                self.planes.access.step(now, access::Input::Request { from, id, request });
             }
             Request::Cluster(request) => {
-                self.cluster.step(now, cluster::Input::Request { from, id, request });
+                self.planes.cluster.step(now, cluster::Input::Request { from, id, request });
             }
             Request::Lock(request) => {
-                self.lock.step(now, lock::Input::Request { from, id, request });
+                self.planes.lock.step(now, lock::Input::Request { from, id, request });
             }
             Request::Fresh(level) => self.read(from, id, level),
             Request::Explain { by, subject, limit, until_ms } => {
@@ -82,7 +83,7 @@ impl Node {
         Status {
             node: self.id,
             ready: self.serves,
-            cluster: self.cluster.view().clone(),
+            cluster: self.planes.cluster.view().clone(),
             term: self.term,
             leader: self.leader,
             // Applied entries are committed, even if the hard state on disk does not say so yet.
@@ -100,9 +101,9 @@ impl Node {
                 .iter()
                 .filter_map(|peer| Some((*peer, self.registry_lag(*peer).0?)))
                 .collect(),
-            round_trips: self.cluster.round_trips().collect(),
+            round_trips: self.planes.cluster.round_trips().collect(),
             behind: self.consensus.as_ref().map_or_else(Vec::new, consensus::Consensus::behind),
-            counts: self.naming.counts(),
+            counts: self.planes.naming.counts(),
             proposals_pending: self.proposals.len(),
             counters: Box::new(self.counters()),
         }
@@ -112,12 +113,12 @@ impl Node {
     /// number of records still to be sent to it.
     #[must_use]
     pub fn registry_lag(&self, peer: base::NodeId) -> (Option<base::Duration>, usize) {
-        let (agreed_at, unsent) = self.naming.replication_status(peer);
+        let (agreed_at, unsent) = self.planes.naming.replication_status(peer);
         (agreed_at.map(|at| self.now.instant.since(at)), unsent)
     }
 
     fn report_agreement(&mut self, to: ConnectionId, id: RequestId) {
-        let members = self.cluster.view().members.iter().filter(|member| !member.is_self);
+        let members = self.planes.cluster.view().members.iter().filter(|member| !member.is_self);
         let others = members.map(|member| Member {
             node: member.node,
             started_ms: member.started_ms,
@@ -137,7 +138,7 @@ impl Node {
     #[must_use]
     pub fn counters(&self) -> Counters {
         Counters {
-            config_listeners: self.config.listeners_len(),
+            config_listeners: self.planes.config.listeners_len(),
             journal_bytes: self.journal.bytes(),
             journal_events: self.journal.len(),
             journal_dropped: self.journal.dropped(),
@@ -175,9 +176,9 @@ impl Node {
         let known = caught_up || self.phase == Phase::Joining;
         known
             && self.reloading.is_none()
-            && self.access.view().token_key.is_some()
-            && !self.naming.is_restoring()
-            && self.naming.is_ready(members.voters.len() + members.learners.len())
+            && self.planes.access.view().token_key.is_some()
+            && !self.planes.naming.is_restoring()
+            && self.planes.naming.is_ready(members.voters.len() + members.learners.len())
     }
 
     fn is_sole_voter(&self) -> bool {

@@ -27,7 +27,9 @@ impl Node {
         let instances = guard.map_or(GuardedInstances::Unchanged, |(service, version)| {
             self.guarded_instances(service, version)
         });
-        self.config.step(self.now, Input::Observed { rollout, started, instances, listeners });
+        self.planes
+            .config
+            .step(self.now, Input::Observed { rollout, started, instances, listeners });
     }
 
     /// Instances of a service, unless its list still has this version.
@@ -35,18 +37,18 @@ impl Node {
         // After a partition, this node may lack changes from a peer, so the instances are unknown until both registries
         // match again. Peers that are down are ignored, because they send no changes. They can still be linked: if a
         // process hangs, its link stays open for minutes.
-        let members = &self.cluster.view().members;
+        let members = &self.planes.cluster.view().members;
         let is_down = |peer| {
             members.iter().any(|member| member.node == peer && member.state == cluster::State::Down)
         };
         let is_outdated = |peer: &NodeId| {
             !is_down(*peer) && self.registry_lag(*peer).0.is_none_or(|lag| lag > REGISTRY_LAG_MAX)
         };
-        if !self.serves || self.naming.is_restoring() || self.peers.iter().any(is_outdated) {
+        if !self.serves || self.planes.naming.is_restoring() || self.peers.iter().any(is_outdated) {
             return GuardedInstances::Unknown;
         }
         let GuardedService { namespace, group, name } = service;
-        let view = self.naming.service(&ServiceKey { namespace, group, name });
+        let view = self.planes.naming.service(&ServiceKey { namespace, group, name });
         let version = view.map_or(0, |view| view.version);
         if known == Some(version) {
             return GuardedInstances::Unchanged;

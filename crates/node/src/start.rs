@@ -3,9 +3,9 @@
 
 use crate::{
     Halt, InitialSecrets, Node, Output, Phase, ReadStatus,
-    command::Command,
     commit::{JoinProgress, Reads},
     disk_latency::DiskLatency,
+    planes::{Command, NodeEvent, PlaneStart, Planes},
     proposals::Proposals,
 };
 use base::{
@@ -92,10 +92,9 @@ impl Node {
             entry_bytes_max: (settings.log_bytes_max / 4).min(ENTRY_BYTES_MAX),
             ..consensus::Settings::new(id, Vec::new(), rng.next_u64())
         };
-        let fork = rng.fork();
+        let cluster_rng = rng.fork();
         let generation = new_generation(&mut clock, now, &mut rng);
-        let cluster = cluster::Cluster::new(settings.cluster, now, generation, fork)
-            .expect("the host checks the settings of the cluster");
+        let start = PlaneStart { settings: &settings, now, generation, clock, cluster_rng };
         let mut node = Self {
             id,
             generation,
@@ -104,11 +103,7 @@ impl Node {
             disk_latency: DiskLatency::default(),
             now,
             cause: Cause::Start,
-            naming: naming::Naming::new(settings.naming, now, id, clock),
-            config: config::Config::new(settings.config),
-            access: access::Access::new(settings.access),
-            cluster,
-            lock: lock::Lock::new(),
+            planes: Planes::new(&start),
             consensus: None,
             unstarted: Some(ConsensusStart { settings: consensus, log: recovered.log }),
             secrets: SecretsRequest::NotSent,
@@ -154,14 +149,12 @@ impl Node {
     }
 
     pub(crate) fn restored(&mut self) {
-        self.config.step(self.now, config::Input::Restored);
-        self.naming.step(self.now, naming::Input::Restored);
-        self.lock.step(self.now, lock::Input::Restored);
+        self.notify_planes(NodeEvent::Restored);
         if let Some(held) = self.reloading.take() {
             return self.reloaded(held);
         }
         self.phase = Phase::Forming;
-        self.cluster.step(self.now, cluster::Input::Restored);
+        self.planes.cluster.step(self.now, cluster::Input::Restored);
     }
 
     /// Starts consensus, because the node now belongs to a cluster.
@@ -184,7 +177,7 @@ impl Node {
         if !matches!(self.join, JoinProgress::Until(index) if index <= self.applied) {
             return Initialization::Waits;
         }
-        if self.access.view().token_key.is_some() {
+        if self.planes.access.view().token_key.is_some() {
             return Initialization::Done;
         }
         // A follower waits for the leader's secrets. A leader proposes them once.
@@ -223,6 +216,6 @@ impl Node {
 
     /// Upper bound of the hybrid times issued so far, to be stored on disk.
     pub fn clock_high_water(&mut self) -> HybridTime {
-        self.naming.clock_high_water()
+        self.planes.naming.clock_high_water()
     }
 }

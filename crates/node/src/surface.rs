@@ -1,6 +1,6 @@
 //! Inputs, outputs and views of a whole node.
 
-use crate::{ClientsQuery, DiskJob, Notice, PeerMessage, QueryId, QueryReply};
+use crate::{ClientsQuery, DiskJob, Notice, PeerMessage, QueryId, QueryReply, ViewUpdate};
 use base::{ConnectionId, Instant, LogIndex, NodeId, RequestId, Row};
 use cluster::{Address, Introduction};
 use edge::{NodeRead, Notification, Reply, Request};
@@ -137,20 +137,6 @@ pub enum Input {
     Leave,
     /// The deadline has passed.
     Wake,
-}
-
-/// A changed view. Sessions read views without a request to the node.
-#[derive(Clone, Debug, PartialEq)]
-pub enum ViewUpdate {
-    /// Services and switches.
-    Naming(naming::ViewUpdate),
-    Config(config::ViewUpdate),
-    /// Users, roles and permissions.
-    Access(Arc<access::View>),
-    /// Members of the cluster.
-    Cluster(Arc<cluster::View>),
-    Lock(lock::ViewUpdate),
-    ReadStatus(ReadStatus),
 }
 
 /// Read status of the node. It determines the freshness of reads from the views.

@@ -1,16 +1,36 @@
 //! Connects users and permissions to the node.
 
-use super::{Plane, common_items};
+use super::{NodeEvent, Plane, PlaneStart};
 use crate::Node;
-use access::{Access, Command, Reply, View};
+use access::{Access, Command, Input, Reply};
 use base::LogIndex;
-use std::{convert::Infallible, sync::Arc};
+use std::convert::Infallible;
 
 impl Plane for Access {
-    type View = Arc<View>;
     type Effect = Infallible;
 
-    common_items!(2, access, Access);
+    fn create(start: &PlaneStart<'_>) -> Self {
+        Self::new(start.settings.access)
+    }
+
+    fn command_protocol(command: &Command) -> u16 {
+        use access::Change as C;
+        match &command.change {
+            C::Initialize { .. }
+            | C::CreateAdministrator { .. }
+            | C::CreateUser { .. }
+            | C::SetPassword { .. }
+            | C::RemoveUser { .. }
+            | C::Grant { .. }
+            | C::Revoke { .. }
+            | C::Permit { .. }
+            | C::Forbid { .. }
+            | C::CreateNamespace { .. }
+            | C::UpdateNamespace { .. }
+            | C::RemoveNamespace { .. } => 1,
+            C::ReplaceCacheUser { .. } => 2,
+        }
+    }
 
     fn apply_command(
         &mut self,
@@ -19,6 +39,16 @@ impl Plane for Access {
     ) -> plane::Applied<Option<Reply>> {
         let plane::Applied { outcome, rows } = self.apply(index, &command);
         plane::Applied { outcome: Some(Reply::Outcome(outcome)), rows }
+    }
+
+    fn input_for(event: NodeEvent) -> Option<Input> {
+        match event {
+            NodeEvent::Restored
+            | NodeEvent::Leader { .. }
+            | NodeEvent::Applied(_)
+            | NodeEvent::Closed(_)
+            | NodeEvent::Unanswered { .. } => None,
+        }
     }
 
     fn carry_out(_: &mut Node, effect: Infallible) {

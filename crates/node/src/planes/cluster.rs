@@ -1,16 +1,29 @@
 //! Connects the cluster membership to the node.
 
-use super::{Plane, common_items};
+use super::{NodeEvent, Plane, PlaneStart};
 use crate::{DiskJob, Halt, LeaveStep, Node, PeerPayload};
 use base::{LogIndex, MemberChange};
-use cluster::{Cluster, Command, Effect, Reply, View};
-use std::sync::Arc;
+use cluster::{Cluster, Command, Effect, Input, Reply};
 
 impl Plane for Cluster {
-    type View = Arc<View>;
     type Effect = Effect;
 
-    common_items!(4, cluster, Cluster);
+    fn create(start: &PlaneStart<'_>) -> Self {
+        let (settings, rng) = (start.settings.cluster.clone(), start.cluster_rng.clone());
+        Self::new(settings, start.now, start.generation, rng)
+            .expect("the host checks the settings of the cluster")
+    }
+
+    fn command_protocol(command: &Command) -> u16 {
+        match command {
+            Command::MakeToken { .. }
+            | Command::EndTokens(_)
+            | Command::Remove(_)
+            | Command::MakeSingleToken { .. }
+            | Command::UseToken { .. } => 1,
+            Command::ClaimCache(_) | Command::ReleaseCache(_) => 2,
+        }
+    }
 
     fn apply_command(
         &mut self,
@@ -19,6 +32,16 @@ impl Plane for Cluster {
     ) -> plane::Applied<Option<Reply>> {
         let plane::Applied { outcome, rows } = self.apply(index, &command);
         plane::Applied { outcome: Some(Reply::Outcome(outcome)), rows }
+    }
+
+    fn input_for(event: NodeEvent) -> Option<Input> {
+        match event {
+            NodeEvent::Leader { leader, is_self } => Some(Input::Leader { leader, is_self }),
+            NodeEvent::Applied(index) => Some(Input::Applied(index)),
+            // `Input::Restored` starts consensus, so `Node::restored` sends it only at the start.
+            NodeEvent::Restored => None,
+            NodeEvent::Closed(_) | NodeEvent::Unanswered { .. } => None,
+        }
     }
 
     fn carry_out(node: &mut Node, effect: Effect) {
@@ -30,13 +53,13 @@ impl Plane for Cluster {
             Effect::Peer { to, message } => node.send(to, PeerPayload::Cluster(message)),
             Effect::NodeAlive { node: peer, generation } => {
                 let alive = naming::Input::NodeAlive { node: peer, generation };
-                node.naming.step(now, alive);
+                node.planes.naming.step(now, alive);
             }
             Effect::NodeGone { node: peer, last_seen } => {
                 if node.was_stopped(peer) {
                     node.agreements.stopped(peer);
                 }
-                node.naming.step(now, naming::Input::NodeGone { node: peer, last_seen });
+                node.planes.naming.step(now, naming::Input::NodeGone { node: peer, last_seen });
             }
             Effect::Change(changes) => node.change_members(changes),
             Effect::TransferLeader(to) => {
@@ -58,6 +81,6 @@ impl Node {
     /// Introduction that this node sends on every new link.
     #[must_use]
     pub fn introduction(&self) -> &cluster::Introduction {
-        self.cluster.introduction()
+        self.planes.cluster.introduction()
     }
 }

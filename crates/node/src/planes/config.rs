@@ -1,16 +1,33 @@
 //! Connects the config center to the node.
 
-use super::{Plane, common_items};
+use super::{ListedPlane, NodeEvent, Plane, PlaneStart};
 use crate::{DiskJob, Node, rollouts::Observation};
 use base::LogIndex;
-use config::{Command, Config, Effect, Reply, ViewUpdate};
+use config::{Command, Config, Effect, Input, Reply};
 use edge::Notification;
 
 impl Plane for Config {
-    type View = ViewUpdate;
     type Effect = Effect;
 
-    common_items!(1, config, Config);
+    fn create(start: &PlaneStart<'_>) -> Self {
+        Self::new(start.settings.config)
+    }
+
+    fn command_protocol(command: &Command) -> u16 {
+        match command {
+            Command::PublishWithMessage { .. }
+            | Command::PublishGray { rule: config::GrayRule::Labels(_), .. }
+            | Command::RemoveGray { name: config::GrayName::Labels(_), .. } => 2,
+            Command::Publish { .. }
+            | Command::Remove { .. }
+            | Command::PublishGray { .. }
+            | Command::RemoveGray { .. }
+            | Command::PublishMany { .. }
+            | Command::PublishManyOver { .. }
+            | Command::Rollout(_)
+            | Command::RecordPast { .. } => 1,
+        }
+    }
 
     fn apply_command(
         &mut self,
@@ -19,6 +36,16 @@ impl Plane for Config {
     ) -> plane::Applied<Option<Reply>> {
         let plane::Applied { outcome, rows } = self.apply(index, command);
         plane::Applied { outcome: Some(Reply::Outcome(outcome)), rows }
+    }
+
+    fn input_for(event: NodeEvent) -> Option<Input> {
+        match event {
+            NodeEvent::Restored => Some(Input::Restored),
+            NodeEvent::Leader { is_self, .. } => Some(Input::Leads(is_self)),
+            NodeEvent::Applied(_) => Some(Input::Applied),
+            NodeEvent::Closed(connection) => Some(Input::Closed(connection)),
+            NodeEvent::Unanswered { .. } => None,
+        }
     }
 
     fn carry_out(node: &mut Node, effect: Effect) {

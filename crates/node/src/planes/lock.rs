@@ -1,16 +1,27 @@
 //! Connects the lock plane to the node.
 
-use super::{Plane, common_items};
+use super::{NodeEvent, Plane, PlaneStart};
 use crate::Node;
 use base::LogIndex;
-use lock::{Command, Lock, Reply, ViewUpdate};
+use lock::{Command, Input, Lock, Reply};
 use std::convert::Infallible;
 
 impl Plane for Lock {
-    type View = ViewUpdate;
     type Effect = Infallible;
 
-    common_items!(5, lock, Lock);
+    fn create(_: &PlaneStart<'_>) -> Self {
+        Self::new()
+    }
+
+    fn command_protocol(command: &Command) -> u16 {
+        match command {
+            Command::Acquire { .. }
+            | Command::Renew { .. }
+            | Command::Release { .. }
+            | Command::End { .. } => 1,
+            Command::Enter { .. } | Command::Leave { .. } | Command::KeepAlive { .. } => 2,
+        }
+    }
 
     fn apply_command(
         &mut self,
@@ -19,6 +30,19 @@ impl Plane for Lock {
     ) -> plane::Applied<Option<Reply>> {
         let plane::Applied { outcome, rows } = self.apply(index, &command);
         plane::Applied { outcome: outcome.map(Reply::Outcome), rows }
+    }
+
+    fn input_for(event: NodeEvent) -> Option<Input> {
+        match event {
+            NodeEvent::Restored => Some(Input::Restored),
+            NodeEvent::Leader { is_self, .. } => Some(Input::Leads(is_self)),
+            NodeEvent::Applied(_) => Some(Input::Applied),
+            NodeEvent::Closed(connection) => Some(Input::Closed(connection)),
+            NodeEvent::Unanswered { connection, id, maybe_written } => {
+                let requester = lock::Requester { connection, id };
+                Some(Input::Unanswered { requester, maybe_written })
+            }
+        }
     }
 
     fn carry_out(_: &mut Node, effect: Infallible) {

@@ -1,16 +1,33 @@
 //! Connects the registry to the node.
 
-use super::{Plane, common_items};
+use super::{NodeEvent, Plane, PlaneStart};
 use crate::{DiskJob, LeaveStep, Node, PeerPayload};
 use base::LogIndex;
 use edge::Notification;
-use naming::{Command, Effect, Naming, Reply, ViewUpdate};
+use naming::{Command, Effect, Input, Naming, Reply};
 
 impl Plane for Naming {
-    type View = ViewUpdate;
     type Effect = Effect;
 
-    common_items!(3, naming, Naming);
+    fn create(start: &PlaneStart<'_>) -> Self {
+        let id = start.settings.cluster.identity.node;
+        Self::new(start.settings.naming.clone(), start.now, id, start.clock.clone())
+    }
+
+    fn command_protocol(command: &Command) -> u16 {
+        match command {
+            Command::Register { .. }
+            | Command::Deregister { .. }
+            | Command::CreateService { .. }
+            | Command::UpdateService { .. }
+            | Command::RemoveService { .. }
+            | Command::EditInstances { .. }
+            | Command::DeleteOverrides { .. }
+            | Command::UpdateCluster { .. }
+            | Command::SetHealth { .. }
+            | Command::Switch(_) => 1,
+        }
+    }
 
     fn apply_command(
         &mut self,
@@ -19,6 +36,15 @@ impl Plane for Naming {
     ) -> plane::Applied<Option<Reply>> {
         let plane::Applied { outcome, rows } = self.apply(index, command);
         plane::Applied { outcome: Some(Reply::Outcome(outcome)), rows }
+    }
+
+    fn input_for(event: NodeEvent) -> Option<Input> {
+        match event {
+            NodeEvent::Restored => Some(Input::Restored),
+            // The registry knows only connections from `Input::Opened`. `Node::closed` passes on their end.
+            NodeEvent::Closed(_) => None,
+            NodeEvent::Leader { .. } | NodeEvent::Applied(_) | NodeEvent::Unanswered { .. } => None,
+        }
     }
 
     fn carry_out(node: &mut Node, effect: Effect) {

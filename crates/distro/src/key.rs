@@ -1,7 +1,7 @@
 //! Record keys, and their hashes for digests.
 
 use crate::{BUCKETS_COUNT, Version};
-use alloc::vec::Vec;
+use alloc::{string::String, vec::Vec};
 use base::NodeId;
 use core::hash::Hasher;
 use siphasher::sip::SipHasher13;
@@ -17,6 +17,17 @@ pub trait Key: Ord + Clone {
 
     /// The node that the client is connected to, or `None` if the client may contact any node.
     fn connected_node(&self) -> Option<NodeId>;
+}
+
+/// A plain text as key. Its client may contact any node.
+impl Key for String {
+    fn bytes(&self, sink: &mut dyn FnMut(&[u8])) {
+        sink(self.as_bytes());
+    }
+
+    fn connected_node(&self) -> Option<NodeId> {
+        None
+    }
 }
 
 /// Hash of a key. Selects its bucket in the digests.

@@ -14,16 +14,6 @@ mod single_node;
 use crate::Key;
 use base::NodeId;
 
-impl Key for std::string::String {
-    fn bytes(&self, sink: &mut dyn FnMut(&[u8])) {
-        sink(self.as_bytes());
-    }
-
-    fn connected_node(&self) -> Option<NodeId> {
-        None
-    }
-}
-
 impl Key for u8 {
     fn bytes(&self, sink: &mut dyn FnMut(&[u8])) {
         sink(&[*self]);

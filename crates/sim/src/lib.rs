@@ -28,8 +28,8 @@
 //!
 //! A run has three phases. First, faults occur (60 s). Then there are no new faults, and clients
 //! only read. Finally, everything must recover; otherwise the report names what is stuck.
-//! `cargo run -p sim -- --seed 7 --trace` prints one run line by line.
-//! `cargo run -p sim -- --seed 1000 --seeds 500` runs new seeds.
+//! `cargo sim 7 --trace` prints one run line by line.
+//! `cargo sim 1000 --seeds 500` runs new seeds.
 //!
 //! # Guarantees
 //!

@@ -1,11 +1,11 @@
-//! Runs seeds and prints the reports. Examples: `cargo run -p sim -- --seed 7 --trace`,
-//! `cargo run -p sim -- --seed 1000 --seeds 500`. The exit code is 1 if a run fails.
+//! Runs seeds and prints the reports. Examples: `cargo sim 7 --trace`, `cargo sim 1000 --seeds 500`.
+//! The exit code is 1 if a run fails.
 #![forbid(unsafe_code)]
 
 use sim::{Drill, PlantedBug, run, run_cluster, run_drill};
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: sim [--seed N] [--seeds COUNT] [--nodes COUNT] [--drill crashes|partitions|lost-fsyncs|bit-flips|locks|no-faults|bootstrap] [--timeline] [--trace] [--planted BUG]";
+const USAGE: &str = "usage: sim [[--seed] SEED] [--seeds COUNT] [--nodes COUNT] [--drill crashes|partitions|lost-fsyncs|bit-flips|locks|no-faults|bootstrap] [--timeline] [--trace] [--planted BUG]";
 
 struct Options {
     first: u64,
@@ -39,7 +39,7 @@ fn options() -> Option<Options> {
             "--planted" => {
                 options.bug = Some(PlantedBug::named(&arguments.next()?)?);
             }
-            _ => return None,
+            seed => options.first = seed.parse().ok()?,
         }
     }
     Some(options)

@@ -17,9 +17,9 @@ fn outcome(arguments: &[&str]) -> String {
 fn same_seed_in_two_processes_gives_same_run() {
     let mut hashes = Vec::new();
     for seed in [1, 2, 3] {
-        let arguments = ["--seed", &seed.to_string()];
-        let first = outcome(&arguments);
-        assert_eq!(first, outcome(&arguments), "seed {seed}");
+        let seed = seed.to_string();
+        let first = outcome(&["--seed", &seed]);
+        assert_eq!(first, outcome(&[&seed]), "seed {seed}");
         hashes.push(first);
     }
     assert!(hashes[0] != hashes[1] && hashes[1] != hashes[2], "different seeds gave the same run");

@@ -83,7 +83,7 @@ struct Pair {
 impl Pair {
     fn new(seed: u8) -> Self {
         let rng = Rng::from_seed([seed; 32]);
-        let (primary, replica) = (Store::new(seed), Store::new(seed + 100));
+        let (primary, replica) = (Store::new(seed), Store::new(seed.wrapping_add(100)));
         Self { now: Now::START, rng, primary, replica, link: None, pipe: Vec::new(), file: None }
     }
 
@@ -189,7 +189,7 @@ fn random_command(rng: &mut Rng) -> String {
 /// The primary changes keys even while it sends the RDB file, and the connection breaks at random points.
 #[test]
 fn replica_gets_all_random_changes() {
-    for seed in 0..20 {
+    for seed in testkit::seeds(0..20) {
         let mut pair = Pair::new(seed);
         pair.replica.ask("set old 1");
         for step in 0..600 {
@@ -213,7 +213,7 @@ fn replica_gets_all_random_changes() {
 /// A faulty or malicious primary can send anything.
 #[test]
 fn damaged_bytes_of_primary_do_not_stop_the_store() {
-    for seed in 0..50 {
+    for seed in testkit::seeds(0..50) {
         let mut pair = Pair::new(seed);
         pair.replica.clients.follow(Some(("10.0.0.1".to_owned(), 6379)));
         for _ in 0..300 {

@@ -48,7 +48,7 @@ fn halted(world: &World, machine: usize) -> Option<&str> {
 
 #[test]
 fn follower_without_acknowledged_entries_halts() {
-    for seed in 0..3 {
+    for seed in testkit::seeds(0..3) {
         let mut world = cluster(seed);
         let leader = world.leader().expect("a leader");
         let bad = (leader + 1) % 3;
@@ -67,7 +67,7 @@ fn follower_without_acknowledged_entries_halts() {
 
 #[test]
 fn leader_without_acknowledged_entries_is_replaced() {
-    for seed in 0..3 {
+    for seed in testkit::seeds(0..3) {
         let mut world = cluster(seed);
         let bad = world.leader().expect("a leader");
         lose_fsyncs(&mut world, bad, 400);
@@ -83,7 +83,7 @@ fn leader_without_acknowledged_entries_is_replaced() {
 
 #[test]
 fn seeds_with_lost_fsyncs_pass() {
-    for seed in [7, 8] {
+    for seed in testkit::seeds([7, 8]) {
         let report = run_drill(seed, 3, &Drill::LOST_FSYNCS, None, false);
         assert!(report.passed(), "{report}\n{}", report.timeline.join("\n"));
     }
@@ -91,7 +91,7 @@ fn seeds_with_lost_fsyncs_pass() {
 
 #[test]
 fn seeds_with_bit_flips_pass() {
-    for seed in [27, 29] {
+    for seed in testkit::seeds([27, 29]) {
         let report = run_drill(seed, 3, &Drill::BIT_FLIPS, None, false);
         assert!(report.passed(), "{report}\n{}", report.timeline.join("\n"));
     }

@@ -44,8 +44,9 @@ fn five_nodes_form_one_cluster() {
 
 #[test]
 fn crashes_during_bootstrap_form_one_cluster() {
-    for step in 0..24 {
-        let mut world = World::cluster(seeded(step), 3, WorldSettings::default(), false);
+    for seed in testkit::seeds(0..24) {
+        let step = seed % 24;
+        let mut world = World::cluster(seeded(seed), 3, WorldSettings::default(), false);
         let survivors = [Survivors::None, Survivors::TornLast, Survivors::All][step as usize % 3];
         world.plan_on(step as usize % 3, at(10 + step * 4), Fault::PowerLoss(survivors));
         world.plan_on((step as usize + 1) % 3, at(40 + step * 7), Fault::Kill);
@@ -55,8 +56,9 @@ fn crashes_during_bootstrap_form_one_cluster() {
 
 #[test]
 fn network_cuts_during_bootstrap_form_one_cluster() {
-    for step in 0..8 {
-        let mut world = World::cluster(seeded(step), 3, WorldSettings::default(), false);
+    for seed in testkit::seeds(0..8) {
+        let step = seed % 8;
+        let mut world = World::cluster(seeded(seed), 3, WorldSettings::default(), false);
         let endpoint = |n: u64| Endpoint::Machine(((step + n) % 3) as usize);
         world.plan_network(at(20 + step * 9), NetworkFault::Cut(endpoint(0), endpoint(1)));
         world.plan_network(at(30 + step * 9), NetworkFault::Reset(1, 2));

@@ -41,10 +41,9 @@ fn assert_found(name: &str, checker: &str, first: u64) {
         violations.any(|what| what.starts_with(checker))
             || (checker == "stuck" && report.stuck.is_some())
     };
-    for seed in first..first + SEEDS_MAX {
+    for (needed, seed) in (1..).zip(testkit::seeds(first..first + SEEDS_MAX)) {
         let report = run(seed, Some(bug), false);
         if by_checker(&report) {
-            let needed = seed - first + 1;
             let violation = report.violations.iter().find(|what| what.starts_with(checker));
             let violation = violation.cloned().or(report.stuck).unwrap_or_default();
             println!("| {name} | {first} | {needed} | {violation}");

@@ -20,10 +20,9 @@ fn assert_found(name: &str, checker: &str, drill: &Drill, first: u64) {
         violations.any(|what| what.starts_with(checker))
             || (checker == "stuck" && report.stuck.is_some())
     };
-    for seed in first..first + SEEDS_MAX {
+    for (needed, seed) in (1..).zip(testkit::seeds(first..first + SEEDS_MAX)) {
         let report = run_drill(seed, 3, drill, Some(bug), false);
         if by_checker(&report) {
-            let needed = seed - first + 1;
             let violation = report.violations.iter().find(|what| what.starts_with(checker));
             let violation = violation.cloned().or(report.stuck).unwrap_or_default();
             println!("| {name} | {first} | {needed} | {violation}");
@@ -76,10 +75,14 @@ bugs! {
 fn assert_found_by(name: &str, seeds: u64, fails: fn(u64, Option<PlantedBug>) -> bool) {
     let bug = PlantedBug::named(name);
     assert!(bug.is_some(), "a known bug");
-    let found = (1..=seeds).find(|seed| fails(*seed, bug));
-    let found = found.unwrap_or_else(|| panic!("{name} was not found in {seeds} seeds"));
-    println!("| {name} | 1 | {found} | a scenario");
-    assert!(!fails(found, None), "{name}: seed {found} fails without the bug, too");
+    for seed in testkit::seeds(1..=seeds) {
+        if fails(seed, bug) {
+            println!("| {name} | 1 | {seed} | a scenario");
+            assert!(!fails(seed, None), "{name}: seed {seed} fails without the bug, too");
+            return;
+        }
+    }
+    panic!("{name} was not found in {seeds} seeds");
 }
 
 /// Whether a partitioned leader that does not know its successor returns content that the successor

@@ -30,7 +30,8 @@ fn full_disk_at_first_start_delays_start() {
 fn rows_before_full_disk_survive_next_crash() {
     let disk = started_disk();
     let ends = [Fault::Stop, Fault::Kill, Fault::PowerLoss(Survivors::Random)];
-    for (seed, end) in (0..6).zip(ends.into_iter().cycle()) {
+    for seed in testkit::seeds(0..6) {
+        let end = ends[seed as usize % ends.len()];
         let mut world = world(seed, &disk);
         let pause = Duration::from_millis(60);
         // With this many keys, most are written only once.
@@ -148,7 +149,8 @@ fn listen_after_partition_reports_change_as_stale() {
         let Event::Client { machine: 0, event, .. } = event else { return false };
         matches!(event, ClientEvent::ListenReplied { changed, stale: true, .. } if !changed.is_empty())
     };
-    for (seed, mended_after) in (0..8).zip((0..8).map(|n| Duration::from_millis(200 * n))) {
+    for seed in testkit::seeds(0..8) {
+        let mended_after = Duration::from_millis(200 * (seed % 8));
         let mut world = World::cluster(seeded(seed), 3, WorldSettings::default(), false);
         assert!(world.run_until(Duration::from_secs(20), World::is_ready));
         let pause = Duration::from_millis(40);

@@ -23,6 +23,8 @@
 //!
 //! To add a script, write its steps, list its name in `scripts!`, and record the output.
 //!
+//! A random test takes its seeds from [`seeds()`], which prints the command that replays a failed seed.
+//!
 //! [`Format`] checks encodings on disk and between nodes against recorded bytes in `tests/formats`.
 #![forbid(unsafe_code)]
 
@@ -32,6 +34,7 @@ mod golden;
 mod network;
 mod samples;
 mod script;
+mod seeds;
 mod wait;
 
 pub use disk::{Tables, write_log};
@@ -40,4 +43,5 @@ pub use golden::golden;
 pub use network::{Faults, Network};
 pub use samples::samples;
 pub use script::{Subject, check, check_names, duration, run, transcript, unknown};
+pub use seeds::{seeds, seeds_are_overridden};
 pub use wait::Wait;

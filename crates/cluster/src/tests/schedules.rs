@@ -211,7 +211,7 @@ fn machine(
 /// Runs all schedules of a setting. Returns how many of them formed a cluster.
 fn run(nodes: usize, expect: u32, wipes: bool) -> usize {
     let mut formed = 0;
-    for seed in 0..SEEDS {
+    for seed in testkit::seeds(0..SEEDS) {
         let mut schedule = Schedule::new(seed, nodes, expect);
         for _ in 0..600 {
             schedule.step(wipes);
@@ -232,7 +232,7 @@ fn random_schedules_form_at_most_one_cluster() {
     for (nodes, expect) in [(3, 2), (3, 3), (4, 3), (5, 3)] {
         let formed = run(nodes, expect, false);
         assert!(
-            formed > 20,
+            formed > 20 || testkit::seeds_are_overridden(),
             "{expect} of {nodes}: only {formed} of {SEEDS} schedules formed a cluster"
         );
     }
@@ -242,7 +242,10 @@ fn random_schedules_form_at_most_one_cluster() {
 fn random_schedules_with_disk_loss_form_one_cluster() {
     for nodes in [2, 3] {
         let formed = run(nodes, nodes as u32, true);
-        assert!(formed > 20, "{nodes}: only {formed} of {SEEDS} schedules formed a cluster");
+        assert!(
+            formed > 20 || testkit::seeds_are_overridden(),
+            "{nodes}: only {formed} of {SEEDS} schedules formed a cluster"
+        );
     }
 }
 

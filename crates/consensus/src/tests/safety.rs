@@ -109,7 +109,7 @@ fn chaos(seed: u8) -> World {
 fn random_faults_keep_acknowledged_writes() {
     let mut acknowledged = 0;
     let mut restores = 0;
-    for seed in 0..12 {
+    for seed in testkit::seeds(0..12) {
         let world = chaos(seed);
         assert!(world.leader().is_some(), "seed {seed}: no leader after the faults ended");
         let told: BTreeSet<_> =
@@ -132,6 +132,9 @@ fn random_faults_keep_acknowledged_writes() {
         for node in world.nodes.values() {
             assert_eq!(node.halted, None);
         }
+    }
+    if testkit::seeds_are_overridden() {
+        return;
     }
     assert!(acknowledged > 300, "{acknowledged}");
     assert!(restores > 3, "too few snapshots: {restores}");

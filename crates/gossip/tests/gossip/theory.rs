@@ -63,7 +63,7 @@ fn first_suspicion_matches_theory() {
 fn death_is_detected_before_orphans_expire() {
     // A confirmed suspicion lasts four periods in a small cluster and eight at a hundred nodes.
     for (count, seeds, down_all_max) in [(3, 20, 10.0), (100, 2, 16.0)] {
-        for seed in 0..seeds {
+        for seed in testkit::seeds(0..seeds) {
             let found = detection(count, seed, Faults::NONE);
             println!("{count} nodes: {found:?}");
             assert!(found.suspected <= found.down_first && found.down_first <= found.down_all);
@@ -80,7 +80,7 @@ fn updates_spread_in_logarithmic_time() {
     // with 30 % loss.
     for (count, seeds, loss, rounds_max) in [(10, 20, 0, 5.0), (100, 3, 0, 8.0), (100, 3, 300, 9.0)]
     {
-        for seed in 0..seeds {
+        for seed in testkit::seeds(0..seeds) {
             let rounds = seconds(spread(count, seed, Faults::loss(loss))) / 0.2;
             println!("{count} nodes, {loss} ‰ lost: {rounds:.1} rounds");
             assert!(rounds < rounds_max, "{count} nodes, seed {seed}: {rounds} rounds");

@@ -25,7 +25,6 @@ use base::Duration;
 use planted::PlantedBug;
 use std::{
     hash::Hasher,
-    ops::Range,
     panic::{AssertUnwindSafe, catch_unwind},
 };
 use world::World;
@@ -57,14 +56,14 @@ fn run_with_faults(seed: u64, bug: Option<PlantedBug>) {
 
 #[test]
 fn cluster_keeps_its_promises_under_faults() {
-    seeds(0..5).for_each(|seed| run_with_faults(seed, None));
+    testkit::seeds(0..5).for_each(|seed| run_with_faults(seed, None));
 }
 
 /// Runs seeds until a law is broken. To save time, `first_seed` is a seed that has found the bug before.
 fn find(bug: PlantedBug, first_seed: u64) {
     let breaks_law =
         |seed: &u64| catch_unwind(AssertUnwindSafe(|| run_with_faults(*seed, Some(bug)))).is_err();
-    let seed = seeds(first_seed..first_seed + SEEDS_PER_BUG).find(breaks_law);
+    let seed = testkit::seeds(first_seed..first_seed + SEEDS_PER_BUG).find(breaks_law);
     println!("{bug:?}: found with seed {seed:?}");
     assert!(seed.is_some(), "{bug:?} breaks no law");
 }
@@ -182,14 +181,6 @@ fn same_seed_gives_same_trace() {
         world.trace.finish()
     };
     assert_eq!(trace(), trace());
-}
-
-/// Seeds of a test. `SEEDS=100..200` tries others.
-fn seeds(default: Range<u64>) -> Range<u64> {
-    let Some(seeds) = std::env::var_os("SEEDS") else { return default };
-    let seeds = seeds.into_string().expect("SEEDS is a range");
-    let (first, end) = seeds.split_once("..").expect("SEEDS is a range");
-    first.parse().expect("a number")..end.parse().expect("a number")
 }
 
 /// Machines 3 and 4 replicate machine 0. Machine 4 is cut off when machine 0 restarts, so it misses the latest writes.

@@ -217,11 +217,13 @@ fn run_with_fault(seed: u64, operation: u64, fault: Fault) -> u64 {
 fn sweep(fault: Fault) {
     let operations = run_with_fault(0, 0, fault);
     assert!(operations > 50, "{operations}");
-    let one_run = (1..=operations).map(|operation| (0, operation));
-    let others = (1..RUNS).map(|seed| (seed, 1 + seed * 7 % operations));
-    for (seed, operation) in one_run.chain(others) {
-        println!("seed {seed}, {fault:?} at operation {operation}");
-        run_with_fault(seed, operation, fault);
+    for seed in testkit::seeds(0..RUNS) {
+        let one = 1 + seed * 7 % operations;
+        let faulty_operations = if seed == 0 { 1..=operations } else { one..=one };
+        for operation in faulty_operations {
+            println!("seed {seed}, {fault:?} at operation {operation}");
+            run_with_fault(seed, operation, fault);
+        }
     }
 }
 

@@ -14,7 +14,6 @@ use host::NODE_TIMEOUT;
 use journal::FailoverObstacle;
 use slots::{Command, FailoverMode, NodesFile, SlotChange};
 use std::hash::Hasher;
-use std::ops::Range;
 use world::World;
 
 #[test]
@@ -206,7 +205,7 @@ fn simultaneous_candidates_share_no_voter() {
 /// Redis needs about 9 s more for several shards than for one, because their candidates split the votes.
 #[test]
 fn many_lost_primaries_are_replaced_in_order() {
-    for seed in 0..2 {
+    for seed in testkit::seeds(0..2) {
         let time = |lost: usize| {
             let mut world = World::new(seed, 36);
             world.form_cluster(18);
@@ -322,7 +321,7 @@ fn forgotten_store_is_not_added_by_gossip() {
 /// Some messages are changed at random on their way. No store may panic, and none may list two owners for a slot.
 #[test]
 fn forged_messages_leave_consistent_views() {
-    for seed in seeds(0..3) {
+    for seed in testkit::seeds(0..3) {
         let mut world = World::new(seed, 6);
         world.form_cluster(3);
         world.forge = true;
@@ -337,7 +336,7 @@ fn forged_messages_leave_consistent_views() {
 
 #[test]
 fn cluster_survives_random_faults() {
-    for seed in seeds(0..3) {
+    for seed in testkit::seeds(0..3) {
         let primaries = if seed % 3 == 2 { 5 } else { 3 };
         println!("seed {seed}: {primaries} primaries");
         let mut world = World::new(seed, primaries * 2);
@@ -347,12 +346,4 @@ fn cluster_survives_random_faults() {
         let epochs = world.bus(0).info().current_epoch - before;
         assert!(epochs <= 40, "{epochs} epochs for 20 faults");
     }
-}
-
-/// Seeds of a test. `SEEDS=100..200` tries others.
-fn seeds(default: Range<u64>) -> Range<u64> {
-    let Some(seeds) = std::env::var_os("SEEDS") else { return default };
-    let seeds = seeds.into_string().expect("SEEDS is a range");
-    let (first, end) = seeds.split_once("..").expect("SEEDS is a range");
-    first.parse().unwrap()..end.parse().unwrap()
 }

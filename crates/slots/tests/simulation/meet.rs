@@ -1,7 +1,6 @@
 //! `CLUSTER MEET` on slow machines and with broken connections.
 
 use crate::host::{BUS_PORT, NODE_TIMEOUT};
-use crate::seeds;
 use crate::world::World;
 use base::Duration;
 use slots::{Command, NodeFlags};
@@ -67,8 +66,7 @@ fn store_stays_alone_after_reset() {
 /// All stores meet the first one, as with `redis-cli --cluster create`. For ten seconds, they stall at random.
 #[test]
 fn cluster_forms_on_overloaded_machine() {
-    for seed in seeds(0..10) {
-        println!("seed {seed}");
+    for seed in testkit::seeds(0..10) {
         let mut world = World::new(seed, 8);
         for round in 0..20 {
             if (2..9).contains(&round) {

@@ -128,7 +128,7 @@ fn warm_start_snapshot_is_read_up_to_first_damage() {
     sim.flip_bit("hint", 5, 1);
     sim.flip_bit("hint", 5100, 1);
     drop(disk);
-    for seed in 0..20 {
+    for seed in testkit::seeds(0..20_u64) {
         let torn = sim.copy();
         for _ in 0..seed {
             torn.crash(Survivors::None);

@@ -16,7 +16,7 @@ use gossip::{Exchange, Settings};
 use measures::{
     Churn, alarms, detection, formation, healing, mean, percentile, seconds, spread, traffic,
 };
-use network::{Faults, Slow};
+use network::{LAN, Slow, lossy};
 
 /// Cluster sizes, and the number of seeds to run for each.
 const SIZES: [(usize, u64); 4] = [(3, 500), (10, 500), (100, 50), (1000, 5)];
@@ -56,8 +56,7 @@ fn print_detection() {
     println!("seconds after a death, mean and p99: first suspicion; first down; down in all views");
     for (count, seeds) in sizes() {
         for loss in [0, 100] {
-            let all: Vec<_> =
-                (0..seeds).map(|seed| detection(count, seed, Faults::loss(loss))).collect();
+            let all: Vec<_> = (0..seeds).map(|seed| detection(count, seed, lossy(loss))).collect();
             let of = |pick: fn(&measures::Detection) -> Duration| {
                 line(all.iter().map(|found| seconds(pick(found))).collect())
             };
@@ -75,9 +74,8 @@ fn print_spread() {
     println!("rounds of 200 ms until an update has reached all nodes, mean and p99");
     for (count, seeds) in sizes() {
         for loss in [0, 100, 300] {
-            let found = (0..seeds)
-                .map(|seed| seconds(spread(count, seed, Faults::loss(loss))) / 0.2)
-                .collect();
+            let found =
+                (0..seeds).map(|seed| seconds(spread(count, seed, lossy(loss))) / 0.2).collect();
             println!("{count:5} nodes, {loss:3} ‰ lost: {}", line(found));
         }
     }
@@ -97,10 +95,10 @@ fn print_alarms() {
         let run = |slow, pattern, faults, adapt: &dyn Fn(&mut Settings)| {
             alarms((count, slow), pattern, 1, faults, Duration::from_secs(600), adapt)
         };
-        println!("{count:5} nodes, 10 % lost: {:?}", run(0, deaf, Faults::loss(100), &|_| {}));
-        println!("{count:5} nodes, {slow} deaf: {:?}", run(slow, deaf, Faults::NONE, &|_| {}));
-        println!("{count:5} nodes, {slow} paused: {:?}", run(slow, paused, Faults::NONE, &|_| {}));
-        println!("{count:5} … deaf, no Lifeguard: {:?}", run(slow, deaf, Faults::NONE, &plain));
+        println!("{count:5} nodes, 10 % lost: {:?}", run(0, deaf, lossy(100), &|_| {}));
+        println!("{count:5} nodes, {slow} deaf: {:?}", run(slow, deaf, LAN, &|_| {}));
+        println!("{count:5} nodes, {slow} paused: {:?}", run(slow, paused, LAN, &|_| {}));
+        println!("{count:5} … deaf, no Lifeguard: {:?}", run(slow, deaf, LAN, &plain));
     }
 }
 

@@ -23,25 +23,32 @@
 //!
 //! To add a script, write its steps, list its name in `scripts!`, and record the output.
 //!
+//! [`Network`] carries messages between nodes. A test that also schedules timers and pauses keeps all its events in an
+//! [`EventQueue`], and builds its links from [`Faults`], or from [`Pipe`] and [`Cuts`].
+//!
 //! A random test takes its seeds from [`seeds()`], which prints the command that replays a failed seed.
 //!
 //! [`Format`] checks encodings on disk and between nodes against recorded bytes in `tests/formats`.
 #![forbid(unsafe_code)]
 
 mod disk;
+mod events;
 mod format;
 mod golden;
 mod network;
 mod samples;
 mod script;
 mod seeds;
+mod tcp;
 mod wait;
 
 pub use disk::{Tables, write_log};
+pub use events::EventQueue;
 pub use format::{Format, decode_row, encode_row};
 pub use golden::golden;
 pub use network::{Faults, Network};
 pub use samples::samples;
 pub use script::{Subject, check, check_names, duration, run, transcript, unknown};
 pub use seeds::{seeds, seeds_are_overridden};
+pub use tcp::{Cuts, Pipe, RETRANSMISSION};
 pub use wait::Wait;

@@ -22,6 +22,26 @@ impl Faults {
     pub const fn none(delay: Duration) -> Self {
         Self { lost_per_mille: 0, doubled_per_mille: 0, delay_min: delay, delay_max: delay }
     }
+
+    /// Draws whether a message is lost.
+    pub fn loses(&self, rng: &mut Rng) -> bool {
+        chance(self.lost_per_mille, rng)
+    }
+
+    /// Draws whether a message is duplicated.
+    pub fn doubles(&self, rng: &mut Rng) -> bool {
+        chance(self.doubled_per_mille, rng)
+    }
+
+    /// Draws the time in transit of a message.
+    pub fn delay(&self, rng: &mut Rng) -> Duration {
+        let span = (self.delay_max - self.delay_min).as_nanos() as u64;
+        self.delay_min + Duration::from_nanos(rng.below(span + 1))
+    }
+}
+
+fn chance(per_mille: u64, rng: &mut Rng) -> bool {
+    per_mille > 0 && rng.below(1000) < per_mille
 }
 
 /// One direction between two nodes.
@@ -72,7 +92,7 @@ impl<N: Clone + Ord, M: Clone> Network<N, M> {
 
     /// Sends a message. Returns `false` if it is lost.
     pub fn send(&mut self, now: Instant, from: &N, to: &N, message: M) -> bool {
-        if !self.is_linked(from, to) || self.chance(self.faults.lost_per_mille) {
+        if !self.is_linked(from, to) || self.faults.loses(&mut self.rng) {
             return false;
         }
         let link = self.links.get_mut(&(from.clone(), to.clone()));
@@ -80,7 +100,7 @@ impl<N: Clone + Ord, M: Clone> Network<N, M> {
             link.losses -= 1;
             return false;
         }
-        if self.chance(self.faults.doubled_per_mille) {
+        if self.faults.doubles(&mut self.rng) {
             self.post(now, from, to, message.clone());
         }
         self.post(now, from, to, message);
@@ -88,9 +108,7 @@ impl<N: Clone + Ord, M: Clone> Network<N, M> {
     }
 
     fn post(&mut self, now: Instant, from: &N, to: &N, message: M) {
-        let Faults { delay_min, delay_max, .. } = self.faults;
-        let span = (delay_max - delay_min).as_nanos() as u64;
-        let mut arrival = now.after(delay_min + Duration::from_nanos(self.rng.below(span + 1)));
+        let mut arrival = now.after(self.faults.delay(&mut self.rng));
         if self.is_stream {
             let link = self.link(from, to);
             arrival = arrival.max(link.last_arrival);
@@ -98,10 +116,6 @@ impl<N: Clone + Ord, M: Clone> Network<N, M> {
         }
         self.sent_count += 1;
         self.in_transit.insert((arrival, from.clone(), to.clone(), self.sent_count), message);
-    }
-
-    fn chance(&mut self, per_mille: u64) -> bool {
-        per_mille > 0 && self.rng.below(1000) < per_mille
     }
 
     fn link(&mut self, from: &N, to: &N) -> &mut Link {

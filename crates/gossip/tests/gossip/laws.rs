@@ -86,7 +86,7 @@ proptest! {
     /// with the same view.
     #[test]
     fn loss_delay_and_duplicates_do_not_change_result(seed in 0..10_000u64, lost in 0..300u64, doubled in 0..300u64) {
-        let faults = crate::network::Faults {
+        let faults = testkit::Faults {
             lost_per_mille: lost,
             doubled_per_mille: doubled,
             delay_min: Duration::from_millis(1),

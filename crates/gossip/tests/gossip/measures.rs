@@ -2,10 +2,11 @@
 //! virtual time.
 #![allow(dead_code, reason = "the tests and the measuring program share it, and each uses a part")]
 
-use crate::network::{Faults, Network, Recorded, Slow, address, description, scattered};
+use crate::network::{LAN, Network, Recorded, Slow, address, description, scattered};
 use base::{Duration, Instant};
 use gossip::{Change, Exchange, Fact, Input, Output, Settings, State};
 use std::collections::BTreeSet;
+use testkit::Faults;
 
 /// Time for a new cluster to settle, until the initial updates are spread.
 const SETTLE_TIME: Duration = Duration::from_secs(4);
@@ -193,7 +194,7 @@ pub fn traffic(
     duration: Duration,
 ) -> Traffic {
     let adapt = move |settings: &mut Settings| settings.exchange = exchange;
-    let mut network = Network::formed(seed, Faults::NONE, count, adapt);
+    let mut network = Network::formed(seed, LAN, count, adapt);
     network.records = false;
     network.run(SETTLE_TIME * 2);
     for node in &mut network.nodes {
@@ -237,7 +238,7 @@ pub fn traffic(
 
 /// Starts all nodes with three seeds. Returns the time until all views are complete, and the bytes sent by each node.
 pub fn formation(count: usize, seed: u64) -> (Duration, u64) {
-    let mut network = Network::new(seed, Faults::NONE);
+    let mut network = Network::new(seed, LAN);
     network.records = false;
     for index in 0..count {
         network.add(scattered(index), address(index));
@@ -260,7 +261,7 @@ pub fn formation(count: usize, seed: u64) -> (Duration, u64) {
 /// Heals a cut after both halves declared each other down. Returns the time until all nodes are
 /// alive in all views.
 pub fn healing(count: usize, seed: u64, cut_for: Duration) -> Duration {
-    let mut network = Network::formed(seed, Faults::NONE, count, |_| {});
+    let mut network = Network::formed(seed, LAN, count, |_| {});
     network.records = false;
     network.run(SETTLE_TIME);
     let (ones, others): (Vec<usize>, Vec<usize>) = (0..count).partition(|index| index % 2 == 0);

@@ -1,5 +1,8 @@
 //! A simulated network of real cores in virtual time: loss, delay, duplicates, cuts, slow and
 //! stopped nodes, all from one seed.
+//!
+//! Unlike in `testkit::Network`, messages and timers share one queue, so a slow node postpones both in their order.
+//! A cut also spares the messages in transit.
 #![allow(dead_code, reason = "the tests and the measuring program share it, and each uses a part")]
 
 use base::{Duration, Instant, Lane, NodeId, Now, Rng};
@@ -8,6 +11,7 @@ use gossip::{
     Protocols, Roles, Settings, Update,
 };
 use std::collections::{BTreeMap, BTreeSet};
+use testkit::{EventQueue, Faults};
 
 /// Overhead of IPv4 and UDP per message.
 pub const DATAGRAM_FRAME_BYTES: u64 = 28;
@@ -15,29 +19,13 @@ pub const DATAGRAM_FRAME_BYTES: u64 = 28;
 /// Cluster number of all simulated nodes.
 pub const CLUSTER: u32 = 0x00c0_ffee;
 
-/// Faults applied to each message.
-#[derive(Clone, Copy, Debug)]
-pub struct Faults {
-    /// Lost messages per thousand.
-    pub lost_per_mille: u64,
-    /// Duplicated messages per thousand.
-    pub doubled_per_mille: u64,
-    pub delay_min: Duration,
-    pub delay_max: Duration,
-}
+/// A local network without faults.
+pub const LAN: Faults =
+    Faults { delay_max: Duration::from_millis(2), ..Faults::none(Duration::from_micros(200)) };
 
-impl Faults {
-    /// A local network without faults.
-    pub const NONE: Self = Self {
-        lost_per_mille: 0,
-        doubled_per_mille: 0,
-        delay_min: Duration::from_micros(200),
-        delay_max: Duration::from_millis(2),
-    };
-
-    pub const fn loss(per_mille: u64) -> Self {
-        Self { lost_per_mille: per_mille, ..Self::NONE }
-    }
+/// A local network that loses messages.
+pub const fn lossy(lost_per_mille: u64) -> Faults {
+    Faults { lost_per_mille, ..LAN }
 }
 
 /// A node that hangs periodically.
@@ -104,8 +92,7 @@ pub struct Network {
     /// Blocked links: index of the sender, index of the receiver.
     cut: BTreeSet<(usize, usize)>,
     by_address: BTreeMap<Address, usize>,
-    events: BTreeMap<(Instant, u64), Event>,
-    count: u64,
+    events: EventQueue<Event>,
 }
 
 /// Scatters ids over 32 bits, like real ones. Small ids would make messages shorter.
@@ -142,8 +129,7 @@ impl Network {
             traces: false,
             cut: BTreeSet::new(),
             by_address: BTreeMap::new(),
-            events: BTreeMap::new(),
-            count: 0,
+            events: EventQueue::default(),
         }
     }
 
@@ -260,12 +246,7 @@ impl Network {
     /// Advances the time until `done` returns `true`, which is checked after each event. Returns
     /// `false` if `end` comes first.
     pub fn run_until(&mut self, end: Instant, mut done: impl FnMut(&mut Self) -> bool) -> bool {
-        while let Some(entry) = self.events.first_entry() {
-            let (due, _) = *entry.key();
-            if due > end {
-                break;
-            }
-            let event = entry.remove();
+        while let Some((due, event)) = self.events.pop_until(end) {
             self.now = due;
             self.handle(event);
             if done(self) {
@@ -280,7 +261,7 @@ impl Network {
         let (Event::Arrival { to: index, .. } | Event::Wake { node: index }) = event;
         let timer = matches!(event, Event::Wake { .. });
         if let Some(later) = self.hangs_until(index, timer) {
-            self.plan(later, event);
+            self.events.schedule(later, event);
             return;
         }
         match event {
@@ -311,11 +292,6 @@ impl Network {
         (u128::from(phase) >= works.as_nanos()).then(|| self.now.after(Duration::from_nanos(left)))
     }
 
-    fn plan(&mut self, due: Instant, event: Event) {
-        self.count += 1;
-        self.events.insert((due, self.count), event);
-    }
-
     /// Processes a node's outputs and schedules its next wake.
     fn settle(&mut self, index: usize) {
         while let Some(output) = self.nodes[index].core.as_mut().and_then(Gossip::poll) {
@@ -334,7 +310,7 @@ impl Network {
         let due = due.max(self.now);
         if node.wake_at.is_none_or(|wake_at| due < wake_at) {
             node.wake_at = Some(due);
-            self.plan(due, Event::Wake { node: index });
+            self.events.schedule(due, Event::Wake { node: index });
         }
     }
 
@@ -348,7 +324,7 @@ impl Network {
         }
         let to = self.by_address.get(address).copied();
         let cut = to.is_none_or(|to| self.cut.contains(&(from, to)));
-        let lost = cut || self.chance(self.faults.lost_per_mille);
+        let lost = cut || self.faults.loses(&mut self.rng);
         if self.traces {
             let mark = if lost { " ✗" } else { "" };
             let line = format!("{}{mark}", show(&message, address));
@@ -356,23 +332,15 @@ impl Network {
         }
         let Some(to) = to.filter(|_| !lost) else { return };
         let from = self.nodes[from].address.clone();
-        if self.chance(self.faults.doubled_per_mille) {
-            let (from, message) = (from.clone(), message.clone());
-            let due = self.delay();
-            self.plan(due, Event::Arrival { to, from, message });
+        if self.faults.doubles(&mut self.rng) {
+            self.post(to, from.clone(), message.clone());
         }
-        let due = self.delay();
-        self.plan(due, Event::Arrival { to, from, message });
+        self.post(to, from, message);
     }
 
-    fn chance(&mut self, per_mille: u64) -> bool {
-        per_mille > 0 && self.rng.below(1000) < per_mille
-    }
-
-    fn delay(&mut self) -> Instant {
-        let Faults { delay_min, delay_max, .. } = self.faults;
-        let span = (delay_max - delay_min).as_nanos() as u64;
-        self.now.after(delay_min + Duration::from_nanos(self.rng.below(span + 1)))
+    fn post(&mut self, to: usize, from: Address, message: Message) {
+        let arrival = self.now.after(self.faults.delay(&mut self.rng));
+        self.events.schedule(arrival, Event::Arrival { to, from, message });
     }
 }
 

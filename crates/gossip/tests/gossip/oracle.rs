@@ -3,15 +3,15 @@
 //! shortest.
 
 use crate::measures::{Detection, detection, mean, seconds};
-use crate::network::Faults;
+use crate::network::LAN;
 use base::{Duration, Instant, Rng};
 use foca::{AccumulatingRuntime, Config, Foca, Member, OwnedNotification, PostcardCodec, Timer};
 use std::{
-    collections::BTreeMap,
     convert::Infallible,
     net::{Ipv4Addr, SocketAddrV4},
     num::NonZeroU32,
 };
+use testkit::EventQueue;
 
 /// Adapts our random generator to `foca`'s traits.
 struct Chance(Rng);
@@ -45,8 +45,7 @@ struct Others {
     now: Instant,
     rng: Rng,
     peers: Vec<Option<Peer>>,
-    events: BTreeMap<(Instant, u64), (usize, Event)>,
-    count: u64,
+    events: EventQueue<(usize, Event)>,
     /// Time and observer of each detected death.
     down: Vec<(Instant, usize)>,
 }
@@ -71,8 +70,7 @@ impl Others {
             now: Instant::START,
             rng,
             peers,
-            events: BTreeMap::new(),
-            count: 0,
+            events: EventQueue::default(),
             down: Vec::new(),
         };
         for index in 0..count {
@@ -108,14 +106,12 @@ impl Others {
     }
 
     fn plan(&mut self, delay: Duration, index: usize, event: Event) {
-        self.count += 1;
-        self.events.insert((self.now.after(delay), self.count), (index, event));
+        self.events.schedule(self.now.after(delay), (index, event));
     }
 
     fn run(&mut self, end: Instant) {
-        while let Some(entry) = self.events.first_entry().filter(|entry| entry.key().0 <= end) {
-            self.now = entry.key().0;
-            let (index, event) = entry.remove();
+        while let Some((due, (index, event))) = self.events.pop_until(end) {
+            self.now = due;
             self.with(index, |peer, runtime| match event {
                 Event::Arrival(bytes) => peer.handle_data(&bytes, runtime),
                 Event::Timer(timer) => peer.handle_timer(timer, runtime),
@@ -144,8 +140,7 @@ fn their_detection(count: usize, seed: u64) -> (f64, f64) {
 fn death_is_detected_as_fast_as_by_foca() {
     for (count, seeds) in [(3, 50), (10, 50), (50, 4)] {
         let theirs: Vec<(f64, f64)> = (0..seeds).map(|seed| their_detection(count, seed)).collect();
-        let ours: Vec<Detection> =
-            (0..seeds).map(|seed| detection(count, seed, Faults::NONE)).collect();
+        let ours: Vec<Detection> = (0..seeds).map(|seed| detection(count, seed, LAN)).collect();
         let of_theirs =
             |pick: fn(&(f64, f64)) -> f64| mean(&theirs.iter().map(pick).collect::<Vec<_>>());
         let of_ours = |pick: fn(&Detection) -> Duration| {

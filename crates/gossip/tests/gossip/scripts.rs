@@ -12,7 +12,7 @@
 //! seeds n1 a:1 b:1    change the seeds               times n1       show its round trips
 //! ```
 
-use crate::network::{CLUSTER, Faults, Network, show_member};
+use crate::network::{CLUSTER, Network, show_member};
 use base::{Duration, NodeId};
 use gossip::{Address, Body, Change, Input, Message, Output, Update};
 use std::{collections::BTreeMap, fmt::Write};
@@ -31,7 +31,7 @@ fn plain(text: &str) -> Address {
 impl Conversation {
     fn new() -> Self {
         let delay = Duration::from_millis(1);
-        let faults = Faults { delay_min: delay, delay_max: delay, ..Faults::NONE };
+        let faults = testkit::Faults::none(delay);
         Self { network: Network::new(1, faults), nodes: BTreeMap::new() }
     }
 

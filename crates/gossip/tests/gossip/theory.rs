@@ -5,7 +5,7 @@ use crate::measures::{
     Churn, alarms, detection, formation, healing, kill_one, mean, percentile, seconds, spread,
     traffic, update_one,
 };
-use crate::network::{Faults, Network, Slow};
+use crate::network::{LAN, Network, Slow, lossy};
 use base::{Duration, Rng};
 use gossip::{Exchange, Settings};
 
@@ -47,7 +47,7 @@ fn model(count: usize, runs: u64) -> Vec<f64> {
 fn first_suspicion_matches_theory() {
     for (count, theory) in FIRST_SUSPICION {
         let mut found: Vec<f64> =
-            (0..200).map(|seed| seconds(detection(count, seed, Faults::NONE).suspected)).collect();
+            (0..200).map(|seed| seconds(detection(count, seed, LAN).suspected)).collect();
         let (mean_found, p99_found) = (mean(&found), percentile(&mut found, 0.99));
         let mut model = model(count, 10_000);
         let (mean_model, p99_model) = (mean(&model), percentile(&mut model, 0.99));
@@ -64,7 +64,7 @@ fn death_is_detected_before_orphans_expire() {
     // A confirmed suspicion lasts four periods in a small cluster and eight at a hundred nodes.
     for (count, seeds, down_all_max) in [(3, 20, 10.0), (100, 2, 16.0)] {
         for seed in testkit::seeds(0..seeds) {
-            let found = detection(count, seed, Faults::NONE);
+            let found = detection(count, seed, LAN);
             println!("{count} nodes: {found:?}");
             assert!(found.suspected <= found.down_first && found.down_first <= found.down_all);
             assert!(seconds(found.down_all) < down_all_max, "{count}: {found:?}");
@@ -81,7 +81,7 @@ fn updates_spread_in_logarithmic_time() {
     for (count, seeds, loss, rounds_max) in [(10, 20, 0, 5.0), (100, 3, 0, 8.0), (100, 3, 300, 9.0)]
     {
         for seed in testkit::seeds(0..seeds) {
-            let rounds = seconds(spread(count, seed, Faults::loss(loss))) / 0.2;
+            let rounds = seconds(spread(count, seed, lossy(loss))) / 0.2;
             println!("{count} nodes, {loss} ‰ lost: {rounds:.1} rounds");
             assert!(rounds < rounds_max, "{count} nodes, seed {seed}: {rounds} rounds");
         }
@@ -90,7 +90,7 @@ fn updates_spread_in_logarithmic_time() {
 
 #[test]
 fn thousand_nodes_spread_updates_and_detect_death() {
-    let mut network = Network::formed(1, Faults::NONE, 1000, |_| {});
+    let mut network = Network::formed(1, LAN, 1000, |_| {});
     let rounds = seconds(update_one(&mut network)) / 0.2;
     let found = kill_one(&mut network);
     println!("1000 nodes: {rounds:.1} rounds, {found:?}");
@@ -101,7 +101,7 @@ fn thousand_nodes_spread_updates_and_detect_death() {
 #[test]
 fn message_loss_causes_no_false_alarm() {
     let minutes = Duration::from_secs(300);
-    let found = alarms((30, 0), DEAF, 7, Faults::loss(100), minutes, |_| {});
+    let found = alarms((30, 0), DEAF, 7, lossy(100), minutes, |_| {});
     println!("30 nodes, 5 min, 10 % lost: {found:?}");
     assert!(found.suspicions > 0, "the test must be able to fail: {found:?}");
     assert_eq!(found.false_downs, 0, "{found:?}");
@@ -110,7 +110,7 @@ fn message_loss_causes_no_false_alarm() {
 #[test]
 fn partial_cuts_cause_no_false_alarm() {
     // One link is cut one way, another both ways. The fifth node reaches all others.
-    let mut network = Network::formed(9, Faults::NONE, 5, |_| {});
+    let mut network = Network::formed(9, LAN, 5, |_| {});
     network.cut_one_way(0, 1);
     network.cut(2, 3);
     network.run(Duration::from_secs(300));
@@ -127,7 +127,7 @@ fn slow_node_causes_no_false_alarm() {
     let minutes = Duration::from_secs(200);
     let paused = Slow { deaf_only: false, ..DEAF };
     for slow in [DEAF, paused] {
-        let found = alarms((30, 2), slow, 3, Faults::NONE, minutes, |_| {});
+        let found = alarms((30, 2), slow, 3, LAN, minutes, |_| {});
         println!("30 nodes, 2 slow: {found:?}");
         assert_eq!((found.false_downs, found.false_downs_by_slow), (0, 0), "{found:?}");
     }
@@ -138,7 +138,7 @@ fn slow_node_causes_no_false_alarm() {
         settings.suspicion_factor = 3;
         settings.suspicion_max_factor = 1;
     };
-    let plain = alarms((30, 2), DEAF, 3, Faults::NONE, minutes, plain);
+    let plain = alarms((30, 2), DEAF, 3, LAN, minutes, plain);
     println!("without Lifeguard: {plain:?}");
     assert!(plain.false_downs + plain.false_downs_by_slow > 0, "{plain:?}");
 }

@@ -81,7 +81,7 @@ impl World {
             3 => {
                 let other = self.rng.below(machines as u64) as usize;
                 self.log(format_args!("cut {machine} from {other}"));
-                self.cuts.cut(machine, other);
+                self.cuts.cut(machine, [other]);
             }
             4 | 5 => {
                 let (sides, nodes) = (self.rng.next_u64(), machines + self.clients.len());

@@ -1,11 +1,12 @@
 //! Delivery of packets to machines and clients.
 
 use crate::{
-    network::{Connection, End, Packet, Port, RETRANSMISSION},
+    network::{Connection, End, Packet, Port},
     world::{Event, World},
 };
 use base::Duration;
 use std::hash::Hash;
+use testkit::RETRANSMISSION;
 
 const LATENCY_MAX: Duration = Duration::from_millis(2);
 
@@ -28,9 +29,7 @@ impl World {
     /// Sends a packet to an end of a connection.
     pub fn send(&mut self, connection: usize, end: usize, packet: Packet) {
         let delay = Duration::from_micros(100) + self.random(LATENCY_MAX);
-        let arrival = self.now.after(delay).max(self.connections[connection].arrival[end]);
-        self.connections[connection].arrival[end] = arrival;
-        self.connections[connection].packets[end].push_back(packet);
+        let arrival = self.connections[connection].packets[end].send(self.now.after(delay), packet);
         self.schedule(arrival, Event::Deliver { connection, end });
     }
 
@@ -85,7 +84,7 @@ impl World {
 
     /// Drops a packet for an end of a connection that no process uses, and replies with `Packet::Close`.
     fn refuse(&mut self, connection: usize, end: usize) {
-        let packet = self.connections[connection].packets[end].pop_front();
+        let packet = self.connections[connection].packets[end].receive();
         if !matches!(packet, Some(Packet::Close) | None) {
             self.send(connection, 1 - end, Packet::Close);
         }
@@ -93,7 +92,7 @@ impl World {
 
     fn take_packet(&mut self, connection: usize, end: usize) -> Option<Packet> {
         let connection = &mut self.connections[connection];
-        let packet = connection.packets[end].pop_front()?;
+        let packet = connection.packets[end].receive()?;
         connection.is_closed |= matches!(packet, Packet::Close);
         (self.now, &packet).hash(&mut self.trace);
         Some(packet)

@@ -191,7 +191,7 @@ fn newest_replica_wins_after_restart_of_primary() {
     world.process(4).order = Some("CLUSTER REPLICATE 0000000000000000000000000000000000000001\r\n");
     world.wake_store(4);
     world.pass(Duration::from_secs(15));
-    world.cuts.cut(0, 4);
+    world.cuts.cut(0, [4]);
     world.kill(0, false);
     world.start(0);
     world.pass(Duration::from_secs(6));

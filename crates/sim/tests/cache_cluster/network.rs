@@ -1,11 +1,7 @@
-//! Simulated TCP connections: ordered, delayed, and held back while the network is cut.
+//! Connections of machines and clients, and their packets.
 
 use crate::client::Write;
-use base::{Duration, Instant};
-use std::collections::{BTreeSet, VecDeque};
-
-/// Interval at which TCP repeats lost packets.
-pub const RETRANSMISSION: Duration = Duration::from_millis(200);
+use testkit::Pipe;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Port {
@@ -34,9 +30,7 @@ pub struct Connection {
     pub port: Port,
     pub ends: [End; 2],
     /// Packets on their way to each end.
-    pub packets: [VecDeque<Packet>; 2],
-    /// Earliest arrival of the next packet at each end.
-    pub arrival: [Instant; 2],
+    pub packets: [Pipe<Packet>; 2],
     pub is_closed: bool,
     /// Last write that a client has sent.
     pub write: Option<Write>,
@@ -44,33 +38,6 @@ pub struct Connection {
 
 impl Connection {
     pub fn new(port: Port, ends: [End; 2]) -> Self {
-        let arrival = [Instant::START; 2];
-        Self { port, ends, packets: Default::default(), arrival, is_closed: false, write: None }
-    }
-}
-
-/// Pairs of nodes that cannot reach each other.
-#[derive(Default)]
-pub struct Cuts(BTreeSet<(usize, usize)>);
-
-impl Cuts {
-    pub fn between(&self, a: usize, b: usize) -> bool {
-        self.0.contains(&(a.min(b), a.max(b)))
-    }
-
-    pub fn cut(&mut self, a: usize, b: usize) {
-        self.0.insert((a.min(b), a.max(b)));
-    }
-
-    /// Separates the nodes for which `side` is true from the others.
-    pub fn split(&mut self, nodes: usize, side: impl Fn(usize) -> bool) {
-        self.0.clear();
-        for a in 0..nodes {
-            self.0.extend((a + 1..nodes).filter(|b| side(a) != side(*b)).map(|b| (a, b)));
-        }
-    }
-
-    pub fn heal(&mut self) {
-        self.0.clear();
+        Self { port, ends, packets: Default::default(), is_closed: false, write: None }
     }
 }

@@ -4,13 +4,14 @@ use crate::{
     client::Client,
     laws::Laws,
     machine::{BUS_PORT, Machine, STORE_PORT, address},
-    network::{Connection, Cuts},
+    network::Connection,
     planted::PlantedBug,
     turn::Step,
 };
 use base::{Duration, Instant, Rng};
 use slots::SLOTS;
-use std::{collections::BTreeMap, hash::DefaultHasher};
+use std::hash::DefaultHasher;
+use testkit::{Cuts, EventQueue};
 
 #[derive(Clone, Copy, Debug)]
 pub enum Event {
@@ -41,8 +42,7 @@ pub struct World {
     pub slot_maps: u64,
     /// Number of the last write.
     pub last_write: u64,
-    events: BTreeMap<(Instant, u64), Event>,
-    last_event: u64,
+    events: EventQueue<Event>,
 }
 
 impl World {
@@ -67,8 +67,7 @@ impl World {
             has_ended: false,
             slot_maps: 0,
             last_write: 0,
-            events: BTreeMap::new(),
-            last_event: 0,
+            events: EventQueue::default(),
         };
         (0..world.machines.len()).for_each(|machine| world.start(machine));
         (0..clients).for_each(|client| world.set_timer(client, Duration::from_secs(2)));
@@ -78,8 +77,9 @@ impl World {
     /// Lets time pass.
     pub fn pass(&mut self, duration: Duration) {
         let end = self.now.after(duration);
-        while self.events.first_key_value().is_some_and(|((time, _), _)| *time <= end) {
-            self.step();
+        while let Some((time, event)) = self.events.pop_until(end) {
+            self.now = time;
+            self.handle(event);
         }
         self.now = end;
     }
@@ -93,9 +93,7 @@ impl World {
         }
     }
 
-    fn step(&mut self) {
-        let Some(((time, _), event)) = self.events.pop_first() else { return };
-        self.now = time;
+    fn handle(&mut self, event: Event) {
         match event {
             Event::Tick { machine, generation } => self.tick(machine, generation),
             Event::Turn { machine, generation, step } => self.turn(machine, generation, step),
@@ -105,8 +103,7 @@ impl World {
     }
 
     pub fn schedule(&mut self, time: Instant, event: Event) {
-        self.last_event += 1;
-        self.events.insert((time, self.last_event), event);
+        self.events.schedule(time, event);
     }
 
     /// A random duration up to `max`.

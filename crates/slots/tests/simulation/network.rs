@@ -1,8 +1,7 @@
-//! Simulated TCP connections: ordered, delayed, and held back during a partition.
+//! Connections between hosts.
 
-use base::{Duration, Instant};
 use slots::LinkId;
-use std::collections::{BTreeSet, VecDeque};
+use testkit::Pipe;
 
 /// One end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,42 +17,11 @@ pub struct Connection {
     pub ends: [End; 2],
     pub closed: bool,
     /// Frames on their way to each end.
-    pub frames: [VecDeque<Vec<u8>>; 2],
-    /// Earliest arrival of the next frame at each end.
-    pub arrival: [Instant; 2],
+    pub frames: [Pipe<Vec<u8>>; 2],
 }
 
 impl Connection {
     pub fn new(ends: [End; 2]) -> Self {
-        Self { ends, closed: false, frames: Default::default(), arrival: [Instant::START; 2] }
+        Self { ends, closed: false, frames: Default::default() }
     }
 }
-
-/// Pairs of hosts that cannot reach each other.
-#[derive(Default)]
-pub struct Cuts(BTreeSet<(usize, usize)>);
-
-impl Cuts {
-    pub fn between(&self, a: usize, b: usize) -> bool {
-        self.0.contains(&(a.min(b), a.max(b)))
-    }
-
-    pub fn cut(&mut self, a: usize, others: impl IntoIterator<Item = usize>) {
-        self.0.extend(others.into_iter().map(|b| (a.min(b), a.max(b))));
-    }
-
-    /// Separates the hosts for which `side` is true from the others.
-    pub fn split(&mut self, hosts: usize, side: impl Fn(usize) -> bool) {
-        self.0.clear();
-        for a in 0..hosts {
-            self.0.extend((a + 1..hosts).filter(|b| side(a) != side(*b)).map(|b| (a, b)));
-        }
-    }
-
-    pub fn heal(&mut self) {
-        self.0.clear();
-    }
-}
-
-/// Interval at which TCP repeats lost packets during a partition.
-pub const RETRANSMISSION: Duration = Duration::from_millis(200);

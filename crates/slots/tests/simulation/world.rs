@@ -2,14 +2,14 @@
 
 use crate::host::{Host, NODE_TIMEOUT};
 use crate::laws::Laws;
-use crate::network::{Connection, Cuts, End, RETRANSMISSION};
+use crate::network::{Connection, End};
 use base::{Duration, Instant, Now, Rng};
 use slots::{
     Body, Bus, Command, CommandError, Keys, LinkId, Message, Output, Publication, SlotSet, StoreId,
 };
-use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash};
 use std::net::SocketAddr;
+use testkit::{Cuts, EventQueue, RETRANSMISSION};
 
 #[derive(Clone, Copy, Debug)]
 enum Event {
@@ -27,8 +27,7 @@ pub struct World {
     pub laws: Laws,
     pub rng: Rng,
     connections: Vec<Connection>,
-    events: BTreeMap<(Instant, u64), Event>,
-    next_event: u64,
+    events: EventQueue<Event>,
     pub trace: DefaultHasher,
     /// Whether some messages are changed on their way.
     pub forge: bool,
@@ -49,8 +48,7 @@ impl World {
             laws: Laws::default(),
             rng,
             connections: Vec::new(),
-            events: BTreeMap::new(),
-            next_event: 0,
+            events: EventQueue::default(),
             trace: DefaultHasher::new(),
             forge: false,
             bytes_sent: 0,
@@ -100,11 +98,7 @@ impl World {
     /// Lets time pass.
     pub fn pass(&mut self, duration: Duration) {
         let end = self.now.after(duration);
-        while let Some(((time, _), event)) = self.events.pop_first() {
-            if time > end {
-                self.schedule_at(time, event);
-                break;
-            }
+        while let Some((time, event)) = self.events.pop_until(end) {
             self.now = time;
             self.handle(event);
         }
@@ -117,7 +111,7 @@ impl World {
         while !condition(self) {
             let waited = self.now.since(start);
             assert!(waited < limit, "not within {limit:?}: {}", self.describe());
-            let ((time, _), event) = self.events.pop_first().expect("ticks never end");
+            let (time, event) = self.events.pop().expect("ticks never end");
             self.now = time;
             self.handle(event);
         }
@@ -134,12 +128,7 @@ impl World {
     }
 
     fn schedule(&mut self, delay: Duration, event: Event) {
-        self.schedule_at(self.now.after(delay), event);
-    }
-
-    fn schedule_at(&mut self, time: Instant, event: Event) {
-        self.next_event += 1;
-        self.events.insert((time, self.next_event), event);
+        self.events.schedule(self.now.after(delay), event);
     }
 
     fn latency(&mut self) -> Duration {
@@ -156,7 +145,7 @@ impl World {
         };
         if let Some(until) = self.hosts[host].stopped_until {
             if until > self.now {
-                return self.schedule_at(until, event);
+                return self.events.schedule(until, event);
             }
             self.hosts[host].stopped_until = None;
         }
@@ -260,12 +249,9 @@ impl World {
             self.laws.check_vote(&frame, self.connections[index].ends[1 - end].host);
         }
         self.bytes_sent += frame.len();
-        let arrival = self.now.after(self.latency());
-        let connection = &mut self.connections[index];
-        connection.frames[1 - end].push_back(frame);
-        let arrival = arrival.max(connection.arrival[1 - end]);
-        connection.arrival[1 - end] = arrival;
-        self.schedule_at(arrival, Event::Deliver { connection: index, end: 1 - end });
+        let earliest = self.now.after(self.latency());
+        let arrival = self.connections[index].frames[1 - end].send(earliest, frame);
+        self.events.schedule(arrival, Event::Deliver { connection: index, end: 1 - end });
     }
 
     fn disconnect(&mut self, host: usize, link: LinkId) {
@@ -311,7 +297,7 @@ impl World {
         if self.cuts.between(receiver.host, sender.host) {
             return self.schedule(RETRANSMISSION, Event::Deliver { connection: index, end });
         }
-        let Some(mut frame) = self.connections[index].frames[end].pop_front() else { return };
+        let Some(mut frame) = self.connections[index].frames[end].receive() else { return };
         (self.now, &frame).hash(&mut self.trace);
         if self.forge {
             self.change(&mut frame);

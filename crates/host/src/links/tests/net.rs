@@ -1,4 +1,7 @@
 //! Several machines with one host each, linked by pipes that transport the frames of the hosts.
+//!
+//! Unlike in `testkit::Network`, no frame is ever in transit. A frame stays in the sender's queue until the receiver reads
+//! it, so a stalled link or a paused receiver fills that queue. The tests of backpressure depend on this.
 
 use crate::{
     AcceptError, Arrival, ClusterSettings, DiskWorker, Host, InboundId, KeyName, LinkId, Reading,

@@ -11,8 +11,9 @@ use crate::{
     rollout::Driver,
     rows,
 };
-use base::{ConnectionId, Instant, Now, RequestId, Revision, Row, Watchers};
+use base::{ConnectionId, Instant, Now, RequestId, Revision, Row};
 use md5::{Digest, Md5};
+use plane::Watchers;
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::Arc,

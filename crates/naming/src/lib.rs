@@ -108,7 +108,7 @@
 //! # Limits
 //!
 //! * Refused: more than `INSTANCES_PER_CONNECTION_MAX` instances or `SUBSCRIPTIONS_PER_CONNECTION_MAX` subscriptions of
-//!   a connection, and watches over `base::PATTERNS_PER_CONNECTION_MAX` or `base::PATTERNS_MAX`.
+//!   a connection, and watches over `plane::PATTERNS_PER_CONNECTION_MAX` or `plane::PATTERNS_MAX`.
 //! * Refused by `apply`: more than `PERSISTENT_INSTANCES_MAX`, `SERVICES_WITH_METADATA_MAX`, `OVERRIDES_MAX` or
 //!   `CLUSTERS_WITH_SETTINGS_MAX`.
 //! * Executed by this node instead of forwarded: requests while `FORWARDS_PENDING_MAX` others wait for a reply.

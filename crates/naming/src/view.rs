@@ -20,8 +20,9 @@ use crate::{
     model::share,
     service_ref::ServiceRef,
 };
-use base::{ConnectionId, HybridClock, HybridTime, Instant, Now, Watchers};
+use base::{ConnectionId, HybridClock, HybridTime, Instant, Now};
 use journal::Kind;
+use plane::Watchers;
 use std::{
     borrow::Borrow,
     collections::{BTreeMap, BTreeSet, VecDeque},

@@ -4,6 +4,10 @@
 //! carries out the outputs of every plane with the same code. Only [`Output::Effect`] differs from plane to plane.
 #![forbid(unsafe_code)]
 
+mod watchers;
+
+pub use watchers::{PATTERNS_MAX, PATTERNS_PER_CONNECTION_MAX, Watchers};
+
 use base::{ConnectionId, RequestId, Row};
 use journal::{Kind, Subject};
 use std::convert::Infallible;

@@ -1,29 +1,13 @@
 //! Subscriptions to names by pattern, for Nacos's fuzzy watches.
 
-use crate::ConnectionId;
-use alloc::collections::{BTreeMap, BTreeSet};
+use base::ConnectionId;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of patterns per connection, as in Nacos. Further ones are rejected.
 pub const PATTERNS_PER_CONNECTION_MAX: usize = 20;
 /// Maximum number of different patterns in one [`Watchers`], because each new or removed name is compared with all of
 /// them. Further ones are rejected.
 pub const PATTERNS_MAX: usize = 1_024;
-
-/// Whether a pattern matches a text. `*` matches any characters, at any position. Takes linear
-/// time.
-#[must_use]
-pub fn matches_pattern(pattern: &str, text: &str) -> bool {
-    let Some((first, rest)) = pattern.split_once('*') else { return pattern == text };
-    let Some(mut left) = text.strip_prefix(first) else { return false };
-    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
-    for piece in middle.split('*') {
-        match left.find(piece) {
-            Some(at) => left = &left[at + piece.len()..],
-            None => return false,
-        }
-    }
-    left.ends_with(last)
-}
 
 /// Patterns by connection, and connections by pattern. The maps mirror each other and contain no
 /// empty sets.
@@ -97,27 +81,7 @@ impl<P: Ord + Clone> Watchers<P> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{HybridTime, NodeId};
-
-    #[test]
-    fn star_matches_any_characters() {
-        for (pattern, text, expected) in [
-            ("*", "", true),
-            ("*", "a", true),
-            ("a", "a", true),
-            ("a", "ab", false),
-            ("a*", "ab", true),
-            ("a*", "ba", false),
-            ("*a", "ba", true),
-            ("*b*", "abc", true),
-            ("*b*", "ac", false),
-            ("ab*ba", "aba", false),
-            ("a*b*c", "aXbYc", true),
-            ("a**c", "abc", true),
-        ] {
-            assert_eq!(matches_pattern(pattern, text), expected, "{pattern} {text}");
-        }
-    }
+    use base::{HybridTime, NodeId};
 
     #[test]
     fn watch_above_limit_changes_nothing() {

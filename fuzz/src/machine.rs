@@ -216,6 +216,7 @@ fn settings() -> Settings {
         admin_password: Some(ADMINISTRATOR.to_owned()),
         listen: Vec::new(),
         disk_kept: true,
+        counted_limits: &[],
         version: "fuzz",
         limits: host::Limits::default(),
         cluster: host::ClusterSettings::alone(),

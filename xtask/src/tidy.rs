@@ -13,6 +13,7 @@ mod engines;
 mod files;
 mod language;
 mod layers;
+mod limits;
 mod lints;
 mod machine;
 mod manifest;
@@ -58,6 +59,7 @@ const CHECKS: &[Check] = &[
     engines::check,
     crate_roots::check,
     lints::check,
+    limits::check,
     size::check,
     names::check,
     language::check,

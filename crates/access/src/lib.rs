@@ -70,6 +70,7 @@ mod check;
 mod denial;
 mod edit;
 mod failures;
+pub mod limits;
 mod model;
 mod password;
 mod pattern;

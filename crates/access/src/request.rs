@@ -1,6 +1,6 @@
 //! Requests, replicated commands and replies of the access plane.
 
-use crate::{CacheUser, Namespace, Permission, Secret};
+use crate::{CacheUser, Namespace, Permission, Secret, limits};
 use serde::{Deserialize, Serialize};
 use std::{sync::Arc, time::Duration};
 
@@ -151,8 +151,8 @@ impl Reply {
     #[must_use]
     pub fn limit(&self) -> Option<base::Limit> {
         match self {
-            Self::TooManyFailures { .. } => Some(base::Limit::LoginFailures),
-            Self::Outcome(Outcome::Full { .. }) => Some(base::Limit::TableFull),
+            Self::TooManyFailures { .. } => Some(limits::LOGIN_FAILURES),
+            Self::Outcome(Outcome::Full { .. }) => Some(plane::limits::TABLE_FULL),
             Self::Outcome(
                 Outcome::Changed
                 | Outcome::Unchanged

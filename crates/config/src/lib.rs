@@ -98,6 +98,7 @@ mod content;
 mod gray;
 mod history;
 mod labels;
+pub mod limits;
 mod listeners;
 mod many;
 mod model;

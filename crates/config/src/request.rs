@@ -3,7 +3,7 @@
 use crate::{
     Audience, Author, Change, ConfigKey, Conflict, Content, Details, GrayName, GrayRule,
     HistoryRow, LabelRuleError, PastVersion, Pattern, Rollout, RolloutCommand, RolloutRefusal,
-    RolloutRequest, StampedChange, StampedContent, StampedPastVersion,
+    RolloutRequest, StampedChange, StampedContent, StampedPastVersion, limits,
 };
 use base::{Limit, Revision};
 use serde::{Deserialize, Serialize};
@@ -329,7 +329,7 @@ impl Reply {
                 Outcome::QuotaExceeded { .. }
                 | Outcome::TooManyVersions { .. }
                 | Outcome::RolloutRefused(RolloutRefusal::TooMany { .. }),
-            ) => Some(Limit::ConfigQuota),
+            ) => Some(limits::CONFIG_QUOTA),
             Self::Outcome(
                 Outcome::Published(_)
                 | Outcome::Removed { .. }
@@ -355,10 +355,10 @@ impl Refusal {
         match self {
             Self::ContentTooLarge { .. }
             | Self::ChangesTooLarge { .. }
-            | Self::TooManyChanges { .. } => Some(Limit::ConfigContent),
-            Self::DetailTooLong { .. } | Self::TooManyTags { .. } => Some(Limit::ConfigDetails),
-            Self::TooManyListeners { .. } => Some(Limit::Listeners),
-            Self::TooManyPatterns { .. } => Some(Limit::Patterns),
+            | Self::TooManyChanges { .. } => Some(limits::CONFIG_CONTENT),
+            Self::DetailTooLong { .. } | Self::TooManyTags { .. } => Some(limits::CONFIG_DETAILS),
+            Self::TooManyListeners { .. } => Some(limits::LISTENERS),
+            Self::TooManyPatterns { .. } => Some(plane::limits::PATTERNS),
             Self::NoChanges
             | Self::ChangedTwice { .. }
             | Self::ContentBlank

@@ -59,6 +59,7 @@ mod event_data;
 mod event_text;
 mod explanation;
 mod filter;
+pub mod limits;
 mod names;
 mod op;
 #[cfg(test)]

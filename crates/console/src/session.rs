@@ -195,7 +195,7 @@ impl Session {
             Err(problem) => {
                 self.note_denial(&problem, &location, &address);
                 if self.pending.len() >= CALLS_MAX {
-                    self.rejected = Some(Limit::Calls);
+                    self.rejected = Some(edge::limits::CALLS);
                 }
                 return self.refuse(views, id, &location, problem);
             }

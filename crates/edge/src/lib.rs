@@ -35,6 +35,7 @@ mod content_diff;
 mod disagreement;
 mod form;
 mod freshness;
+pub mod limits;
 mod load;
 mod names;
 mod node_read;

@@ -2,7 +2,7 @@
 
 use crate::{
     AnonymousClient, Archive, ArchiveError, Backup, BackupRefusal, CacheReply, ConnectedClient,
-    ContentDiff, Disagreement, LoadMinute, NodeResponse, Status,
+    ContentDiff, Disagreement, LoadMinute, NodeResponse, Status, limits,
 };
 use base::{Freshness, Limit, NodeId};
 use bytes::Bytes;
@@ -169,8 +169,8 @@ impl Reply {
             Self::Access(reply) => reply.limit(),
             Self::Lock(reply) => reply.limit(),
             // The host counts the requests that it rejects itself. The node rejects only writes as overloaded.
-            Self::Unavailable(Unavailable::Overloaded) => Some(Limit::WritesPending),
-            Self::Unavailable(Unavailable::TooManyQueries) => Some(Limit::Queries),
+            Self::Unavailable(Unavailable::Overloaded) => Some(limits::WRITES_PENDING),
+            Self::Unavailable(Unavailable::TooManyQueries) => Some(naming::limits::QUERIES),
             Self::Unavailable(
                 Unavailable::Starting
                 | Unavailable::NoLeader

@@ -4,8 +4,8 @@
 //! thread reads the next part of the backup whenever the client has accepted the previous part. So a backup needs memory
 //! for only a few parts, and delays no write to the Raft log.
 
-use crate::{Host, QueuedJob, mutex::lock, session::Ready};
-use base::{ConnectionId, HybridTime, Limit, Now, RequestId};
+use crate::{Host, QueuedJob, limits, mutex::lock, session::Ready};
+use base::{ConnectionId, HybridTime, Now, RequestId};
 use bytes::Bytes;
 use edge::{Backup, BackupParts, BackupRefusal, HostReply, SessionEvent};
 use std::sync::{Arc, Mutex};
@@ -71,7 +71,7 @@ impl Host {
         let running = Arc::clone(&self.backups);
         // Subtracts the two references that belong to no running backup: `self.backups` and `running`.
         if Arc::strong_count(&running) - 2 >= BACKUPS_MAX {
-            self.counters.reject(Limit::Backups);
+            self.counters.reject(limits::BACKUPS);
             let refusal = Err(BackupRefusal::TooMany(BACKUPS_MAX));
             return self.reply_to(to, id, HostReply::BackupBegun(refusal).into(), ready);
         }

@@ -20,7 +20,8 @@ const AGENT_CHARS_MAX: usize = 32;
 
 /// Live counters since the start of the host.
 pub struct HostCounters {
-    rejected: [AtomicU64; Limit::ALL.len()],
+    /// Rejections by limit. The list is short and never changes, so counting searches it without a lock.
+    rejected: Vec<(Limit, AtomicU64)>,
     denied: [AtomicU64; Denial::ALL.len()],
     /// Number of accepted requests that would have been refused if login were required.
     pub admitted: AtomicU64,
@@ -77,10 +78,10 @@ pub struct PushCounts {
     pub lost: u64,
 }
 
-impl Default for HostCounters {
-    fn default() -> Self {
+impl HostCounters {
+    pub(crate) fn new(counted_limits: &[Limit]) -> Self {
         Self {
-            rejected: std::array::from_fn(|_| AtomicU64::new(0)),
+            rejected: counted_limits.iter().map(|limit| (*limit, AtomicU64::new(0))).collect(),
             denied: std::array::from_fn(|_| AtomicU64::new(0)),
             admitted: AtomicU64::new(0),
             registry: Pushes::default(),
@@ -91,18 +92,17 @@ impl Default for HostCounters {
             links: Arc::default(),
         }
     }
-}
 
-impl HostCounters {
-    /// Counts a rejection at this limit.
+    /// Counts a rejection, if the limit is one of `Settings::counted_limits`.
     pub fn reject(&self, limit: Limit) {
-        self.rejected[limit as usize].fetch_add(1, Ordering::Relaxed);
+        if let Some((_, count)) = self.rejected.iter().find(|(counted, _)| *counted == limit) {
+            count.fetch_add(1, Ordering::Relaxed);
+        }
     }
 
-    /// Number of rejections at this limit.
-    #[must_use]
-    pub fn rejected(&self, limit: Limit) -> u64 {
-        self.rejected[limit as usize].load(Ordering::Relaxed)
+    /// Number of rejections at each limit, in the order of `Settings::counted_limits`.
+    pub fn rejections(&self) -> impl Iterator<Item = (Limit, u64)> {
+        self.rejected.iter().map(|(limit, count)| (*limit, count.load(Ordering::Relaxed)))
     }
 
     /// Number of requests that were denied for this reason.
@@ -229,6 +229,7 @@ fn bucket(us: u64) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::limits::{BACKUPS, LANE};
 
     #[test]
     fn agent_names_are_sanitized_and_limited() {
@@ -241,12 +242,19 @@ mod tests {
         }
         assert_eq!(Agent::of("").sdk, "other");
         assert_eq!(Agent::of(&"x".repeat(1_000_000)).sdk.len(), AGENT_CHARS_MAX);
-        let counters = HostCounters::default();
+        let counters = HostCounters::new(&[]);
         let came: Vec<Agent> =
             (0..200).map(|n| counters.add_client(&format!("sdk{n}:1"))).collect();
         assert_eq!(counters.agents().len(), AGENTS_MAX + 1);
         came.iter().for_each(|agent| counters.remove_client(agent));
         assert!(counters.agents().is_empty());
+    }
+
+    #[test]
+    fn rejections_are_listed_in_order_from_the_start() {
+        let counters = HostCounters::new(&[LANE, BACKUPS]);
+        counters.reject(BACKUPS);
+        assert!(counters.rejections().eq([(LANE, 0), (BACKUPS, 1)]));
     }
 
     #[test]

@@ -59,7 +59,7 @@ mod disk;
 mod drive;
 mod interceptor;
 mod lanes;
-mod limits;
+pub mod limits;
 mod links;
 mod load;
 mod mutex;

@@ -1,6 +1,7 @@
-//! Configurable limits of a host.
+//! Limits of a host: their defaults, their settings, and their labels in metrics.
 
 use crate::{BULK_BYTES_MAX, DATAGRAMS_LEN_MAX, LANE_LEN_MAX, StreamLimits, WORK_LEN_MAX};
+use base::Limit;
 
 /// Default maximum size of the cache of serialized service lists; enough for about 40 000 instances.
 pub const RENDERED_BYTES_MAX: usize = 16 << 20;
@@ -8,6 +9,21 @@ pub const RENDERED_BYTES_MAX: usize = 16 << 20;
 pub const JOURNAL_BYTES_MAX: usize = 6 << 20;
 /// Default maximum size of the log since the last checkpoint.
 pub const LOG_BYTES_MAX: usize = 64 << 20;
+
+// Limits under which the metrics count rejections.
+
+/// Bytes waiting to be sent to one client.
+pub const PUSH_BYTES: Limit = Limit::new("push_bytes");
+/// Bytes waiting to be sent to all clients.
+pub const PUSH_BYTES_ALL: Limit = Limit::new("push_bytes_all");
+/// Unprocessed requests of one priority.
+pub const LANE: Limit = Limit::new("lane");
+/// Jobs of one client address that wait for a worker thread, such as password checks.
+pub const PASSWORD_CHECKS: Limit = Limit::new("password_checks");
+/// Datagrams waiting to be sent.
+pub const DATAGRAMS: Limit = Limit::new("datagrams");
+/// Backups that a node writes at once.
+pub const BACKUPS: Limit = Limit::new("backups");
 
 /// Limits of a host and its parts, fixed at the start.
 #[derive(Clone, Debug, PartialEq, Eq)]

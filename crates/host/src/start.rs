@@ -1,7 +1,7 @@
 //! Start of a host from its disk.
 
 use crate::{
-    DiskWorker, Host, Limits, NodeCell, OpenedDisk, Timers,
+    DiskWorker, Host, HostCounters, Limits, NodeCell, OpenedDisk, Timers,
     interceptor::PassThrough,
     lanes::Lanes,
     links::Links,
@@ -32,6 +32,8 @@ pub struct Settings {
     pub naming: naming::Settings,
     /// Limits at which the host rejects requests.
     pub limits: Limits,
+    /// Limits whose rejections are counted, including those that the caller enforces.
+    pub counted_limits: &'static [base::Limit],
 }
 
 /// Addresses and keys with which nodes find each other.
@@ -137,7 +139,7 @@ impl Host {
         let connections_open: Arc<AtomicUsize> = Arc::default();
         let server = ServerFacts::new(&settings, Arc::clone(&connections_open), clock_high_water);
         let views = make_views(&settings, &mut rng, id, boot, server);
-        let (salts, counters) = (Mutex::new(rng.fork()), crate::HostCounters::default());
+        let (salts, counters) = (rng.fork().into(), HostCounters::new(settings.counted_limits));
         let links = Links::new(rng.fork(), &settings.limits, counters.links.clone(), secret);
         let host = Arc::new(Self {
             id,

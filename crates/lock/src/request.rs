@@ -188,8 +188,8 @@ impl Reply {
     #[must_use]
     pub fn limit(&self) -> Option<Limit> {
         match self {
-            Self::Outcome(Outcome::Full { .. }) => Some(Limit::TableFull),
-            Self::Refused(Refusal::TooLong { .. }) => Some(Limit::NameLength),
+            Self::Outcome(Outcome::Full { .. }) => Some(plane::limits::TABLE_FULL),
+            Self::Refused(Refusal::TooLong { .. }) => Some(plane::limits::NAME_LENGTH),
             Self::Outcome(
                 Outcome::Granted { .. }
                 | Outcome::Holds { .. }

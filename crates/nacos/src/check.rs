@@ -3,7 +3,6 @@
 //! The filter runs before authentication and before the operation. It only checks parameters that are present in the request.
 
 use crate::error::{ApiError, ErrorCode};
-use base::Limit;
 use edge::NameRule;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +17,7 @@ fn check_param(name: &str, value: &str, rule: &NameRule) -> Result<(), ApiError>
             "Param '{name}' is illegal, the param length should not exceed {}.",
             rule.chars_max
         ))
-        .at_limit(Limit::NameLength));
+        .at_limit(plane::limits::NAME_LENGTH));
     }
     if !rule.accepts_characters(value) {
         return Err(ApiError::filter(format!(
@@ -69,7 +68,7 @@ pub(crate) fn metadata(map: &BTreeMap<Arc<str>, Arc<str>>) -> Result<(), ApiErro
 pub(crate) fn metadata_too_long(chars_max: usize) -> ApiError {
     let text =
         format!("Param 'Metadata' is illegal, the param length should not exceed {chars_max}.");
-    ApiError::filter(text).at_limit(Limit::InstanceMetadata)
+    ApiError::filter(text).at_limit(naming::limits::INSTANCE_METADATA)
 }
 
 /// Checks that a weight is between 0 and 10 000. This excludes NaN and infinity, so weights can be compared and summed.

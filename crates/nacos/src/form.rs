@@ -4,12 +4,11 @@ use crate::{
     api::Api,
     check,
     error::ApiError,
-    json,
+    json, limits,
     multipart::{self, Part},
     paging::Paging,
 };
 use access::{PUBLIC_NAMESPACE, means_public};
-use base::Limit;
 use bytes::Bytes;
 use http::{HeaderMap, header::CONTENT_TYPE};
 use naming::ServiceKey;
@@ -229,7 +228,7 @@ fn add(
 
 pub(crate) fn too_many_parameters() -> ApiError {
     let text = format!("more than {PARAMETERS_MAX} parameters: send fewer in one request");
-    ApiError::plain(text).at_limit(Limit::Parameters)
+    ApiError::plain(text).at_limit(limits::PARAMETERS)
 }
 
 fn not_utf8() -> ApiError {

@@ -6,6 +6,7 @@ use crate::{
     config_ops::*,
     error::{ApiError, ErrorFormat},
     json::{self, JsonError},
+    limits,
     lock_ops::*,
     naming_ops::*,
     operation::Operation,
@@ -157,7 +158,7 @@ pub(crate) fn read<T: serde::de::DeserializeOwned>(body: &[u8]) -> Result<T, Api
 
 pub(crate) fn parse_error(error: &JsonError) -> ApiError {
     match error {
-        JsonError::TooDeep => ApiError::deserialize().at_limit(base::Limit::JsonDepth),
+        JsonError::TooDeep => ApiError::deserialize().at_limit(limits::JSON_DEPTH),
         JsonError::Malformed(_) => ApiError::deserialize(),
     }
 }

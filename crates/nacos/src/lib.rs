@@ -82,7 +82,7 @@ mod form;
 mod fuzzy_watch;
 mod grpc;
 mod json;
-mod limits;
+pub mod limits;
 mod liveness;
 mod lock_ops;
 mod lock_waits;

@@ -1,6 +1,6 @@
-//! Limits per connection that an operator can configure.
+//! Limits of this edge: their defaults, their settings per connection, and their labels in metrics.
 
-use base::Duration;
+use base::{Duration, Limit};
 
 /// Default limit of unanswered requests per connection.
 pub const CALLS_MAX: usize = 1_024;
@@ -8,6 +8,19 @@ pub const CALLS_MAX: usize = 1_024;
 pub const LISTENED_KEYS_MAX: usize = 10_000;
 /// Default limit for the hold time of a long poll.
 pub const POLL_HOLD_MAX: Duration = Duration::from_secs(120);
+
+// Limits under which the metrics count rejections.
+
+/// Bytes of a request body that contains no configs.
+pub const REQUEST_BODY: Limit = Limit::new("request_body");
+/// Bytes of a request body that contains configs.
+pub const CONFIG_BODY: Limit = Limit::new("config_body");
+/// Subscribers notified by datagrams.
+pub const UDP_SUBSCRIBERS: Limit = Limit::new("udp_subscribers");
+/// Parameters of one request.
+pub const PARAMETERS: Limit = Limit::new("parameters");
+/// Nesting depth of a JSON document.
+pub const JSON_DEPTH: Limit = Limit::new("json_depth");
 
 /// Limits of a session. Where Nacos has the same limit, its value is the default.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -14,11 +14,12 @@ use crate::{
     call::ReadOptions,
     error::{ApiError, ErrorFormat},
     form::Form,
+    limits,
     naming_ops::status_text,
     operation::Operation,
     restricted::Restricted,
 };
-use base::{Limit, LogIndex};
+use base::LogIndex;
 use bytes::Bytes;
 use edge::INDEX_HEADER;
 use http::{Method, StatusCode};
@@ -128,7 +129,7 @@ pub(crate) fn check_size(request: &http::Request<Bytes>, limits: &Limits) -> Res
         return Ok(());
     }
     let text = format!("a body of {bytes} bytes is over the limit of {bytes_max}: send less");
-    let limit = if accepts_configs(path) { Limit::ConfigBody } else { Limit::RequestBody };
+    let limit = if accepts_configs(path) { limits::CONFIG_BODY } else { limits::REQUEST_BODY };
     Err(ApiError::new(ErrorFormat::Framework, StatusCode::PAYLOAD_TOO_LARGE, 413, text)
         .at_limit(limit))
 }

@@ -16,7 +16,7 @@ use crate::{
     setup::{self, Setup},
 };
 use access::Principal;
-use base::{Consistency, Duration, Instant, Limit, LogIndex, Now, RequestId};
+use base::{Consistency, Duration, Instant, LogIndex, Now, RequestId};
 use bytes::Bytes;
 use edge::{
     CallId, ConnectedClient, HostPort, Login, NodeRead, NodeState, Notification, SessionEvent,
@@ -401,7 +401,7 @@ impl Session {
     fn begin(&mut self, now: Now, views: &impl Views, id: CallId, call: Call) {
         let mut call = Box::new(call);
         if self.calls.len() >= self.facts.limits.calls_max {
-            let fault = ApiError::from(edge::Unavailable::Overloaded).at_limit(Limit::Calls);
+            let fault = ApiError::from(edge::Unavailable::Overloaded).at_limit(edge::limits::CALLS);
             return self.refuse(now, id, &call.transport, &fault);
         }
         let next = call.begin(&mut SessionContext {

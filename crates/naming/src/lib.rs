@@ -131,7 +131,7 @@ mod digest;
 mod ephemeral;
 mod execute;
 mod health_check;
-mod limits;
+pub mod limits;
 mod model;
 mod nodes;
 mod peers;

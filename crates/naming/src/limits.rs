@@ -1,5 +1,18 @@
 //! Limits of the registry: what clients and operators can create, and how much one step processes.
 
+use base::Limit;
+
+// Limits under which the metrics count rejections.
+
+/// Requests that wait for replies of other nodes.
+pub const QUERIES: Limit = Limit::new("queries");
+/// Characters of an instance's metadata.
+pub const INSTANCE_METADATA: Limit = Limit::new("instance_metadata");
+/// Services that one connection subscribes to.
+pub const SUBSCRIPTIONS: Limit = Limit::new("subscriptions");
+/// Instances of one connection or of one request.
+pub const INSTANCES: Limit = Limit::new("instances");
+
 // Limits for clients. Further items are refused, unless noted otherwise.
 
 /// Maximum number of instances that one connection can register in all services.

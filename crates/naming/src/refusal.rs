@@ -1,6 +1,6 @@
 //! Reasons why the registry refuses a request.
 
-use crate::ServiceKey;
+use crate::{ServiceKey, limits};
 use base::{Limit, NodeId};
 use std::{fmt, sync::Arc};
 
@@ -170,14 +170,16 @@ impl Refusal {
     #[must_use]
     pub fn limit(&self) -> Option<Limit> {
         match self {
-            Self::TooLong { what: LimitedText::Metadata, .. } => Some(Limit::InstanceMetadata),
-            Self::TooLong { .. } => Some(Limit::NameLength),
-            Self::TooManyEdited { .. } => Some(Limit::Instances),
-            Self::Full { .. } => Some(Limit::TableFull),
-            Self::TooMany { what: ConnectionItem::Subscriptions, .. } => Some(Limit::Subscriptions),
-            Self::TooMany { what: ConnectionItem::Instances, .. } => Some(Limit::Instances),
-            Self::TooManyPatterns { .. } => Some(Limit::Patterns),
-            Self::Busy { .. } => Some(Limit::Queries),
+            Self::TooLong { what: LimitedText::Metadata, .. } => Some(limits::INSTANCE_METADATA),
+            Self::TooLong { .. } => Some(plane::limits::NAME_LENGTH),
+            Self::TooManyEdited { .. } => Some(limits::INSTANCES),
+            Self::Full { .. } => Some(plane::limits::TABLE_FULL),
+            Self::TooMany { what: ConnectionItem::Subscriptions, .. } => {
+                Some(limits::SUBSCRIPTIONS)
+            }
+            Self::TooMany { what: ConnectionItem::Instances, .. } => Some(limits::INSTANCES),
+            Self::TooManyPatterns { .. } => Some(plane::limits::PATTERNS),
+            Self::Busy { .. } => Some(limits::QUERIES),
             Self::UnknownClient
             | Self::NotEphemeral
             | Self::PersistentService(_)

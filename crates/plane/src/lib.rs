@@ -4,6 +4,7 @@
 //! carries out the outputs of every plane with the same code. Only [`Output::Effect`] differs from plane to plane.
 #![forbid(unsafe_code)]
 
+pub mod limits;
 mod watchers;
 
 pub use watchers::{PATTERNS_MAX, PATTERNS_PER_CONNECTION_MAX, Watchers};

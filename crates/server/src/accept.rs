@@ -1,6 +1,6 @@
 //! Limits for accepted connections, and for log lines about failed ones.
 
-use crate::Limits;
+use crate::{Limits, limits};
 use base::Limit;
 use std::{
     collections::BTreeMap,
@@ -47,7 +47,7 @@ impl ConnectionPermits {
 
     /// Takes a permit for a client address, or returns the limit that prevents it.
     pub(crate) fn acquire(&self, address: IpAddr) -> Result<ConnectionPermit, Limit> {
-        let total = self.total.clone().try_acquire_owned().map_err(|_| Limit::Connections)?;
+        let total = self.total.clone().try_acquire_owned().map_err(|_| limits::CONNECTIONS)?;
         let counts = self.counts.clone();
         let mut permit = ConnectionPermit { _permit: total, address: None, counts };
         if self.per_address_max > 0 {
@@ -55,7 +55,7 @@ impl ConnectionPermits {
             let mut counts = lock(&self.counts);
             let count = counts.entry(address).or_default();
             if *count >= self.per_address_max {
-                return Err(Limit::ConnectionsPerAddress);
+                return Err(limits::CONNECTIONS_PER_ADDRESS);
             }
             *count += 1;
             permit.address = Some(address);

@@ -21,6 +21,7 @@ mod bind;
 mod clock;
 mod health_checks;
 mod http;
+pub mod limits;
 mod load_report;
 mod log;
 mod machine_load;

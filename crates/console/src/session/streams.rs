@@ -1,7 +1,7 @@
 //! Start, updates and end of the streams of a session.
 
 use crate::{
-    Output, auth,
+    Output, auth, limits,
     problem::Problem,
     session::{Call, PendingReply, STREAMS_MAX, Session},
     stream::{self, ServerEvent, Stream, Watch},
@@ -19,7 +19,7 @@ impl Session {
         let problem = if self.draining {
             Some(Problem::unavailable(Unavailable::Stopping))
         } else if self.streams.len() >= STREAMS_MAX {
-            self.rejected = Some(base::Limit::EventStreams);
+            self.rejected = Some(limits::EVENT_STREAMS);
             Some(Problem::limit(
                 "the connection has too many streams",
                 format!("a connection can have {STREAMS_MAX}"),

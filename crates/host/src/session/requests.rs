@@ -5,7 +5,7 @@ use super::{
     slot::{AnySlot, HostedSession, SessionState, Slot},
 };
 use crate::{
-    Host, Work,
+    Host, Work, limits,
     mutex::lock,
     work::{Task, WorkOwner},
 };
@@ -67,7 +67,7 @@ impl Host {
         let owner = WorkOwner::Session { session: slot.id(), id };
         let source = slot.connection().facts.source();
         if self.push_work(Some(source), Work { owner, task }).is_err() {
-            self.overloaded(slot, id, Limit::PasswordChecks);
+            self.overloaded(slot, id, limits::PASSWORD_CHECKS);
         }
     }
 
@@ -79,7 +79,7 @@ impl Host {
         }
         let input = Input::Request { from: slot.id(), id, request };
         if lock(&self.lanes).push(input).is_err() {
-            self.overloaded(slot, id, Limit::Lane);
+            self.overloaded(slot, id, limits::LANE);
         }
     }
 

@@ -5,8 +5,8 @@ use super::{
     slot::AnySlot,
     streams::{Backlog, Chunk, StreamId},
 };
-use crate::{Host, mutex::lock};
-use base::{Instant, Limit, Now};
+use crate::{Host, limits, mutex::lock};
+use base::{Instant, Now};
 use std::sync::{Arc, atomic::Ordering};
 
 impl Host {
@@ -47,9 +47,9 @@ impl Host {
         for (backlog, connection) in self.backlogs() {
             let patience_ends = backlog.over_since.map(|since| since.after(limits.patience));
             let limit = if patience_ends.is_some_and(|at| at <= now.instant) {
-                Limit::PushBytes
+                limits::PUSH_BYTES
             } else if self.streams_bytes.load(Ordering::Relaxed) > limits.all_bytes_max {
-                Limit::PushBytesAll
+                limits::PUSH_BYTES_ALL
             } else {
                 next_check = next_check.into_iter().chain(patience_ends).min();
                 continue;

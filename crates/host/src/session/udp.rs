@@ -1,6 +1,6 @@
 //! Pushes by UDP. One `UdpSession` serves all UDP subscribers of the node.
 
-use crate::{Host, Limits, mutex::lock};
+use crate::{Host, Limits, limits, mutex::lock};
 use base::{Instant, Limit, Now};
 use bytes::Bytes;
 use edge::{Reply, Request, Unavailable};
@@ -44,7 +44,7 @@ impl Udp {
     fn send(&self, datagram: Datagram) -> Result<(), Limit> {
         let mut outbox = lock(&self.outbox);
         if outbox.len() >= self.datagrams_len_max {
-            return Err(Limit::Datagrams);
+            return Err(limits::DATAGRAMS);
         }
         outbox.push_back(datagram);
         Ok(())
@@ -123,7 +123,7 @@ impl Host {
                 let request = Request::Naming(request);
                 let input = Input::Request { from: connection, id, request };
                 if lock(&self.lanes).push(input).is_err() {
-                    self.counters.reject(Limit::Lane);
+                    self.counters.reject(limits::LANE);
                     let answer = Reply::Unavailable(Unavailable::Overloaded);
                     self.udp.post(UdpInput::Answer { connection, id, answer });
                 }
@@ -160,7 +160,7 @@ mod tests {
         let udp = Udp::new(&Limits { datagrams_len_max: 2, ..Limits::default() });
         let datagram = || Datagram { to: ([10, 0, 0, 1], 7).into(), bytes: Bytes::new() };
         let sent = [datagram(), datagram(), datagram()].map(|datagram| udp.send(datagram));
-        assert_eq!(sent, [Ok(()), Ok(()), Err(Limit::Datagrams)]);
+        assert_eq!(sent, [Ok(()), Ok(()), Err(limits::DATAGRAMS)]);
         assert!(lock(&udp.outbox).pop_front().is_some());
         assert_eq!(udp.send(datagram()), Ok(()));
     }

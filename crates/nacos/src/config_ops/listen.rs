@@ -12,7 +12,7 @@ use crate::{
     response::Response,
 };
 use access::Action;
-use base::{Consistency, Limit};
+use base::Consistency;
 use config::{ConfigKey, Refusal, Reply, Request};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
@@ -69,7 +69,7 @@ impl BatchListen {
 }
 
 pub(super) fn too_many(limit: usize) -> ApiError {
-    config_error(&Refusal::TooManyListeners { limit }).at_limit(Limit::Listeners)
+    config_error(&Refusal::TooManyListeners { limit }).at_limit(config::limits::LISTENERS)
 }
 
 /// Tenant as it appears in notifications to the client. Both a blank and an absent tenant become the empty string.

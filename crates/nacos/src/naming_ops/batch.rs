@@ -36,7 +36,7 @@ impl RegisterBatch {
             return Err(ApiError::plain(format!(
                 "more than {BATCH_INSTANCES_MAX} instances in one request: use several services"
             ))
-            .at_limit(base::Limit::Instances));
+            .at_limit(naming::limits::INSTANCES));
         }
         let instances: Vec<Instance> =
             instances.into_iter().map(InstanceFields::read).collect::<Result<_, _>>()?;

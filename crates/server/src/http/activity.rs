@@ -106,9 +106,9 @@ impl RequestTable {
     fn check(&self, limits: &Limits, now: Instant) -> Decision {
         if self.requests.is_empty() {
             let (timeout, limit) = if self.last_number == 0 {
-                (limits.head_timeout, Limit::HeadTimeout)
+                (limits.head_timeout, crate::limits::HEAD_TIMEOUT)
             } else {
-                (limits.idle_timeout, Limit::IdleTimeout)
+                (limits.idle_timeout, crate::limits::IDLE_TIMEOUT)
             };
             let deadline = self.idle_since + timeout;
             return if deadline <= now {
@@ -119,7 +119,7 @@ impl RequestTable {
         }
         let oldest_response = self.requests.iter().filter_map(|(_, since)| *since).min();
         match oldest_response.map(|since| since + limits.answer_timeout) {
-            Some(deadline) if deadline <= now => Decision::Close(Limit::AnswerTimeout),
+            Some(deadline) if deadline <= now => Decision::Close(crate::limits::ANSWER_TIMEOUT),
             Some(deadline) => Decision::CheckAgain(deadline.min(now + limits.idle_timeout)),
             None => Decision::CheckAgain(now + limits.idle_timeout.min(limits.answer_timeout)),
         }
@@ -129,9 +129,9 @@ impl RequestTable {
 /// Reason for closing a connection, written to the journal.
 fn reason(limit: Limit) -> &'static str {
     match limit {
-        Limit::HeadTimeout => "no request",
-        Limit::IdleTimeout => "idle",
-        Limit::AnswerTimeout => "reads no responses",
+        crate::limits::HEAD_TIMEOUT => "no request",
+        crate::limits::IDLE_TIMEOUT => "idle",
+        crate::limits::ANSWER_TIMEOUT => "reads no responses",
         other => other.label(),
     }
 }

@@ -23,7 +23,6 @@ use crate::{
         reload::Reload,
     },
 };
-use base::Limit;
 use edge::{CallId, Login};
 use host::{Arrival, Host, Sending, TransportId};
 use http::{HeaderMap, Request, Response};
@@ -187,7 +186,7 @@ impl HttpConnection {
 
     fn close_if_abusive(&self) {
         if self.activity.is_abusive(&self.shared.limits) {
-            self.shared.host.counters.reject(Limit::AbandonedRequests);
+            self.shared.host.counters.reject(crate::limits::ABANDONED_REQUESTS);
             self.close.notify_one();
         }
     }

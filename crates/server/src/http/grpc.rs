@@ -9,7 +9,7 @@ use super::{
     request_body::{BodyError, RequestBody},
     response_body::{ResponseBody, StreamBody},
 };
-use base::Limit;
+use crate::limits;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use host::{Arrival, Sending, StreamId};
 use http::{
@@ -229,7 +229,7 @@ impl MessageReader {
             u32::from_be_bytes([self.buffer[1], self.buffer[2], self.buffer[3], self.buffer[4]])
                 as usize;
         if length > self.message_bytes_max {
-            return Err(self.request_body.reject(Limit::GrpcMessage, BodyError::TooLarge).into());
+            return Err(self.request_body.reject(limits::GRPC_MESSAGE, BodyError::TooLarge).into());
         }
         if self.buffer.len() < PREFIX_BYTES + length {
             return Ok(None);

@@ -3,10 +3,10 @@
 use super::connection::{self, SharedState};
 use crate::{
     accept::{ACCEPT_BACKOFF, ConnectionPermits, FailureLog},
+    limits,
     phase::Phase,
     spawn::spawn_in,
 };
-use base::Limit;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{
     net::{TcpListener, TcpStream},
@@ -97,7 +97,7 @@ impl HttpListener {
                             reject(&socket);
                             // Pauses only for the total limit. A client that reaches the limit per address must not delay other
                             // clients.
-                            (limit == Limit::Connections).then_some(REJECTION_BACKOFF)
+                            (limit == limits::CONNECTIONS).then_some(REJECTION_BACKOFF)
                         }
                     },
                     Err(error) => {

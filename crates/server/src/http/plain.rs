@@ -57,7 +57,7 @@ fn without_body(response: Response<ResponseBody>) -> Response<ResponseBody> {
 fn check_head(connection: &HttpConnection, request: &Request<Incoming>) -> Result<(), Rejection> {
     let head_bytes_max = connection.shared.limits.header_bytes_max as usize;
     if header_bytes(request) > head_bytes_max {
-        connection.shared.host.counters.reject(Limit::HeaderSize);
+        connection.shared.host.counters.reject(crate::limits::HEADER_SIZE);
         return Err(Rejection::of_head(head_bytes_max));
     }
     if connection.needs_tls() && !PROBES.contains(&request.uri().path()) {
@@ -155,9 +155,13 @@ async fn respond(
 /// allows the size of a config plus a margin. The config plane checks the size of the config itself.
 pub(crate) fn body_limit(limits: &Limits, path: &str) -> (usize, Limit) {
     if !nacos::serves(path) {
-        return (limits.config_body_bytes_max + CONFIG_MARGIN_BYTES, Limit::ConfigBody);
+        return (limits.config_body_bytes_max + CONFIG_MARGIN_BYTES, nacos::limits::CONFIG_BODY);
     }
-    let limit = if nacos::accepts_configs(path) { Limit::ConfigBody } else { Limit::RequestBody };
+    let limit = if nacos::accepts_configs(path) {
+        nacos::limits::CONFIG_BODY
+    } else {
+        nacos::limits::REQUEST_BODY
+    };
     (limits.for_nacos().of_body(path), limit)
 }
 

@@ -41,7 +41,7 @@ impl Rejection {
         let (status, code, why, next) = match error {
             BodyError::TooLarge => {
                 let next = match limit {
-                    Limit::ConfigBody => {
+                    nacos::limits::CONFIG_BODY => {
                         "split the config, or raise `--limits-config-body` and `--limits-config-content` of the server \
                          (up to 10MiB for a config)"
                     }
@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn rejection_under_v1_is_problem_report() {
-        let of_body = |error| Rejection::of_body(error, 5_000, Limit::ConfigBody);
+        let of_body = |error| Rejection::of_body(error, 5_000, nacos::limits::CONFIG_BODY);
         for (rejection, status) in [
             (of_body(BodyError::TooLarge), 413),
             (of_body(BodyError::TooSlow), 408),
@@ -146,8 +146,8 @@ mod tests {
     #[test]
     fn rejection_of_large_body_names_limit_and_setting() {
         for (limit, setting) in [
-            (Limit::ConfigBody, "`--limits-config-body`"),
-            (Limit::RequestBody, "`--limits-request-body`"),
+            (nacos::limits::CONFIG_BODY, "`--limits-config-body`"),
+            (nacos::limits::REQUEST_BODY, "`--limits-request-body`"),
         ] {
             let rejection = Rejection::of_body(BodyError::TooLarge, 5_000, limit);
             let (kind, text) = respond(&rejection, "/nacos/v1/cs/configs");

@@ -97,7 +97,7 @@ impl BodyUsage {
             None => Ok(chunk.await),
             Some(deadline) => tokio::time::timeout_at(deadline, chunk)
                 .await
-                .map_err(|_| self.reject(Limit::BodyTimeout, BodyError::TooSlow)),
+                .map_err(|_| self.reject(crate::limits::BODY_TIMEOUT, BodyError::TooSlow)),
         }
     }
 
@@ -110,11 +110,11 @@ impl BodyUsage {
     /// Counts a received chunk against both budgets, and extends the timeout.
     pub(crate) fn reserve(&mut self, bytes: usize) -> Result<(), BodyError> {
         if !self.connection_budget.reserve(bytes, self.limits.connection_body_bytes_max) {
-            return Err(self.reject(Limit::ConnectionBodies, BodyError::OverBudget));
+            return Err(self.reject(crate::limits::CONNECTION_BODIES, BodyError::OverBudget));
         }
         if !self.total_budget.reserve(bytes, self.limits.body_bytes_max) {
             self.connection_budget.release(bytes);
-            return Err(self.reject(Limit::Bodies, BodyError::OverBudget));
+            return Err(self.reject(crate::limits::BODIES, BodyError::OverBudget));
         }
         self.reserved_bytes += bytes;
         let extension =

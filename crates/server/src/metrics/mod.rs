@@ -7,6 +7,7 @@
 
 mod authorization;
 mod cache;
+mod counted_limits;
 mod legacy;
 mod page;
 mod peers;
@@ -19,8 +20,8 @@ use crate::http::{
 };
 use access::{Denial, DeniedRequest};
 pub(crate) use authorization::MetricsAccess;
-use base::Limit;
 use bytes::Bytes;
+pub(crate) use counted_limits::COUNTED_LIMITS;
 use host::{Gauges, Host};
 use http::{HeaderValue, Method, Request, Response, StatusCode, header};
 use hyper::body::Incoming;
@@ -268,9 +269,10 @@ fn write_journal(page: &mut Page, gauges: &Gauges) {
 
 fn write_rejections(page: &mut Page, gauges: &Gauges, host: &Host) {
     let rejected = page.counter("trine_rejected", "Rejections, by limit: see docs/limits.md");
-    for limit in Limit::ALL {
-        let by_datagram = if *limit == Limit::UdpSubscribers { gauges.udp_refused } else { 0 };
-        rejected.add(&[("limit", limit.label())], host.counters.rejected(*limit) + by_datagram);
+    for (limit, count) in host.counters.rejections() {
+        let by_datagram =
+            if limit == nacos::limits::UDP_SUBSCRIBERS { gauges.udp_refused } else { 0 };
+        rejected.add(&[("limit", limit.label())], count + by_datagram);
     }
     let denied = page.counter("trine_auth_failures", "Denied requests and logins, by reason");
     for denial in Denial::ALL {

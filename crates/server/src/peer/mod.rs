@@ -42,8 +42,7 @@ mod proof;
 mod socket;
 mod tls;
 
-use crate::{Limits, clock::Clock, settings::cluster::placeholder_secret};
-use base::Limit;
+use crate::{Limits, clock::Clock, limits, settings::cluster::placeholder_secret};
 use cluster::{LinkRefusal, Secret};
 use hello::NONCE_BYTES;
 use host::{Host, KeyName};
@@ -94,10 +93,10 @@ impl PeerContext {
     /// Counts the error in the metrics if a limit or a timeout has ended the connection.
     fn count_rejection(&self, error: &PeerError) {
         let limit = match error {
-            PeerError::Displaced => Limit::PeerHandshakes,
-            PeerError::Timeout(_) => Limit::PeerHandshakeTimeout,
-            PeerError::FrameSize { .. } => Limit::PeerFrame,
-            PeerError::Stalled(_) => Limit::PeerStall,
+            PeerError::Displaced => limits::PEER_HANDSHAKES,
+            PeerError::Timeout(_) => limits::PEER_HANDSHAKE_TIMEOUT,
+            PeerError::FrameSize { .. } => limits::PEER_FRAME,
+            PeerError::Stalled(_) => limits::PEER_STALL,
             _ => return,
         };
         self.host.counters.reject(limit);

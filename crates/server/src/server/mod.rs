@@ -226,6 +226,7 @@ fn host_settings(
         cluster,
         naming: settings.limits.for_naming(),
         limits: settings.limits.for_host(),
+        counted_limits: metrics::COUNTED_LIMITS,
     }
 }
 

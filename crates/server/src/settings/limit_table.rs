@@ -47,7 +47,7 @@ const HOUR: u64 = 3_600 * SECOND;
 
 macro_rules! row {
     ($name:literal $field:ident $kind:ident $min:literal * $min_unit:expr, $max:literal * $max_unit:expr;
-     $description:literal; $effect:literal; [$($limit:ident),*]; $test:literal) => {
+     $description:literal; $effect:literal; [$($limit:path),*]; $test:literal) => {
         LimitSetting {
             name: $name,
             kind: Kind::$kind,
@@ -55,7 +55,7 @@ macro_rules! row {
             max: $max * $max_unit,
             description: $description,
             effect: $effect,
-            counted_as: &[$(Limit::$limit),*],
+            counted_as: &[$($limit),*],
             test: $test,
             get: |limits| row!(get $kind, limits.$field),
             set: |limits, value| row!(set $kind, limits.$field, value),
@@ -71,49 +71,49 @@ macro_rules! row {
 const LIMIT_SETTINGS: &[LimitSetting] = &[
     row!("connections" connections_max Count 1 * 1, 10_000_000 * 1;
         "Client connections of all ports";
-        "503, closed; accepting pauses"; [Connections];
+        "503, closed; accepting pauses"; [crate::limits::CONNECTIONS];
         "surplus_connections_get_503"),
     row!("connections-per-address" connections_per_address_max Count 0 * 1, 10_000_000 * 1;
         "Connections of one client address; 0 means unlimited";
-        "503, closed"; [ConnectionsPerAddress];
+        "503, closed"; [crate::limits::CONNECTIONS_PER_ADDRESS];
         "connections_per_address_are_limited"),
     row!("head-timeout" head_timeout Time 100 * 1, 1 * HOUR;
         "Time to send the head of the first request, from the start of the connection, including the TLS handshake";
-        "closed"; [HeadTimeout];
+        "closed"; [crate::limits::HEAD_TIMEOUT];
         "half_open_connections_do_not_affect_other_clients"),
     row!("header-size" header_bytes_max Size 8 * KIB, 1 * MIB;
         "Size of the request line and of all header lines. A long query to the Nacos API over HTTP/1 counts as a body instead";
-        "414 (not counted) or 431, closed"; [HeaderSize]; "oversized_request_head_gets_431_or_414"),
+        "414 (not counted) or 431, closed"; [crate::limits::HEADER_SIZE]; "oversized_request_head_gets_431_or_414"),
     row!("request-body" request_body_bytes_max Size 1 * KIB, 64 * MIB;
         "Size of a body without configs, including a query longer than `header_size`";
-        "413, at once if the length is announced"; [RequestBody]; "oversized_body_gets_413"),
+        "413, at once if the length is announced"; [nacos::limits::REQUEST_BODY]; "oversized_body_gets_413"),
     row!("config-body" config_body_bytes_max Size 1 * KIB, 64 * MIB;
         "Size of a body with configs, including a query longer than `header_size`";
-        "413, at once if the length is announced"; [ConfigBody]; "oversized_body_gets_413"),
+        "413, at once if the length is announced"; [nacos::limits::CONFIG_BODY]; "oversized_body_gets_413"),
     row!("grpc-message" grpc_message_bytes_max Size 1 * KIB, 64 * MIB;
         "Size of a gRPC message from a client";
-        "`RESOURCE_EXHAUSTED`"; [GrpcMessage]; "invalid_grpc_frame_ends_only_its_call"),
+        "`RESOURCE_EXHAUSTED`"; [crate::limits::GRPC_MESSAGE]; "invalid_grpc_frame_ends_only_its_call"),
     row!("body-timeout" body_timeout Time 100 * 1, 1 * HOUR;
         "Time to send a body. Data that arrives at `body_rate` extends it";
-        "408 or `DEADLINE_EXCEEDED`"; [BodyTimeout]; "slow_body_gets_408"),
+        "408 or `DEADLINE_EXCEEDED`"; [crate::limits::BODY_TIMEOUT]; "slow_body_gets_408"),
     row!("body-rate" body_rate_min Size 1 * 1, 1 * GIB;
         "Bytes per second that extend `body_timeout`";
-        "see `body_timeout`"; [BodyTimeout]; "slow_body_gets_408"),
+        "see `body_timeout`"; [crate::limits::BODY_TIMEOUT]; "slow_body_gets_408"),
     row!("connection-bodies" connection_body_bytes_max Size 1 * KIB, 4 * GIB;
         "Size of the bodies that one connection sends at once";
-        "503 or `RESOURCE_EXHAUSTED`"; [ConnectionBodies]; "incomplete_messages_share_budget_of_connection"),
+        "503 or `RESOURCE_EXHAUSTED`"; [crate::limits::CONNECTION_BODIES]; "incomplete_messages_share_budget_of_connection"),
     row!("bodies" body_bytes_max Size 1 * KIB, 64 * GIB;
         "Size of the bodies that all connections send at once";
-        "503 or `RESOURCE_EXHAUSTED`"; [Bodies]; "bodies_over_total_budget_get_503"),
+        "503 or `RESOURCE_EXHAUSTED`"; [crate::limits::BODIES]; "bodies_over_total_budget_get_503"),
     row!("linger-timeout" linger_timeout Time 0 * 1, 1 * HOUR;
         "Time to read and discard the rest of a rejected body";
         "closed"; []; "oversized_body_gets_413"),
     row!("answer-timeout" answer_timeout Time 100 * 1, 24 * HOUR;
         "Time for a client to read a response";
-        "closed"; [AnswerTimeout]; "client_that_reads_no_response_is_disconnected"),
+        "closed"; [crate::limits::ANSWER_TIMEOUT]; "client_that_reads_no_response_is_disconnected"),
     row!("idle-timeout" idle_timeout Time 100 * 1, 24 * HOUR;
         "Time without a request in progress";
-        "closed"; [IdleTimeout]; "idle_connection_is_closed"),
+        "closed"; [crate::limits::IDLE_TIMEOUT]; "idle_connection_is_closed"),
     row!("close-timeout" close_timeout Time 0 * 1, 1 * HOUR;
         "Time to send the remaining data of a connection that the server closes";
         "the rest is lost"; []; "client_that_reads_no_response_is_disconnected"),
@@ -128,73 +128,73 @@ const LIMIT_SETTINGS: &[LimitSetting] = &[
         "`GOAWAY`"; []; "many_http2_stream_errors_end_connection"),
     row!("abandoned-requests" abandoned_max Count 1 * 1, 1_000_000 * 1;
         "Requests that a client abandons, if it abandons more than one in three";
-        "closed"; [AbandonedRequests]; "many_abandoned_requests_end_connection"),
+        "closed"; [crate::limits::ABANDONED_REQUESTS]; "many_abandoned_requests_end_connection"),
     row!("calls" calls_max Count 1 * 1, 1_000_000 * 1;
         "Requests of one connection without a response";
-        "503, or 500 with code 503 over gRPC"; [Calls]; "surplus_calls_of_connection_get_503"),
+        "503, or 500 with code 503 over gRPC"; [edge::limits::CALLS]; "surplus_calls_of_connection_get_503"),
     row!("push-size" stream_bytes_max Size 1 * KIB, 1 * GIB;
         "Size of the pushes, events and downloads that one client has not read";
-        "closed after `push_patience`"; [PushBytes]; "client_that_reads_no_pushes_is_disconnected"),
+        "closed after `push_patience`"; [host::limits::PUSH_BYTES]; "client_that_reads_no_pushes_is_disconnected"),
     row!("push-size-all" all_streams_bytes_max Size 1 * KIB, 64 * GIB;
         "Size of the pushes, events, downloads and long responses that all clients have not read";
-        "the slowest clients are disconnected"; [PushBytesAll]; "unread_data_of_all_clients_is_limited"),
+        "the slowest clients are disconnected"; [host::limits::PUSH_BYTES_ALL]; "unread_data_of_all_clients_is_limited"),
     row!("push-patience" stream_patience Time 0 * 1, 1 * HOUR;
         "Time in which a client over `push_size` must read as much as that";
-        "closed"; [PushBytes]; "client_that_reads_no_events_is_disconnected"),
+        "closed"; [host::limits::PUSH_BYTES]; "client_that_reads_no_events_is_disconnected"),
     row!("lane" lane_len_max Count 1 * 1, 100_000_000 * 1;
         "Inputs of one priority that wait for the node";
-        "503, or 500 with code 503 over gRPC"; [Lane]; "urgent_inputs_precede_requests_of_a_full_lane"),
+        "503, or 500 with code 503 over gRPC"; [host::limits::LANE]; "urgent_inputs_precede_requests_of_a_full_lane"),
     row!("writes-pending" writes_pending_max Count 1 * 1, 100_000_000 * 1;
         "Writes without an outcome";
-        "503, or 500 with code 503 over gRPC"; [WritesPending]; "sent_proposals_are_limited"),
+        "503, or 500 with code 503 over gRPC"; [edge::limits::WRITES_PENDING]; "sent_proposals_are_limited"),
     row!("password-checks" password_checks_max Count 1 * 1, 1_000_000 * 1;
         "Passwords of one client address that wait for verification";
-        "503"; [PasswordChecks]; "login_flood_delays_no_other_address"),
+        "503"; [host::limits::PASSWORD_CHECKS]; "login_flood_delays_no_other_address"),
     row!("login-failures" login_failures_max Count 1 * 1, 1_000_000 * 1;
         "Failed logins per minute, by user and address. Each further one doubles the delay";
-        "403 in the Nacos API, 429 under `/v1`"; [LoginFailures]; "default_passwords_are_refused_and_throttled"),
+        "403 in the Nacos API, 429 under `/v1`"; [access::limits::LOGIN_FAILURES]; "default_passwords_are_refused_and_throttled"),
     row!("datagrams" datagrams_max Count 1 * 1, 10_000_000 * 1;
         "UDP pushes that wait to be sent";
-        "dropped; the client gets the change with its next poll"; [Datagrams]; "datagrams_over_the_limit_are_dropped"),
+        "dropped; the client gets the change with its next poll"; [host::limits::DATAGRAMS]; "datagrams_over_the_limit_are_dropped"),
     row!("udp-subscribers" udp_subscribers_max Count 0 * 1, 10_000_000 * 1;
         "Clients that receive pushes by UDP";
-        "no push; the client gets changes with its next poll"; [UdpSubscribers]; "udp_subscribers_and_subscriptions_are_limited"),
+        "no push; the client gets changes with its next poll"; [nacos::limits::UDP_SUBSCRIBERS]; "udp_subscribers_and_subscriptions_are_limited"),
     row!("config-content" config_content_bytes_max Size 1 * 1, 10 * MIB;
         "Size of a config";
-        "413, nothing is stored"; [ConfigContent]; "oversized_config_is_refused_over_http_and_grpc"),
+        "413, nothing is stored"; [config::limits::CONFIG_CONTENT]; "oversized_config_is_refused_over_http_and_grpc"),
     row!("instance-metadata" metadata_chars_max Count 0 * 1, 65_536 * 1;
         "Length of the metadata of an instance, in characters";
-        "400 with the message of Nacos"; [InstanceMetadata]; "oversized_instance_metadata_is_refused"),
+        "400 with the message of Nacos"; [naming::limits::INSTANCE_METADATA]; "oversized_instance_metadata_is_refused"),
     row!("listeners" listeners_max Count 1 * 1, 10_000 * 1;
         "Configs that one connection or one poll listens to";
-        "400"; [Listeners]; "surplus_config_listeners_are_refused"),
+        "400"; [config::limits::LISTENERS]; "surplus_config_listeners_are_refused"),
     row!("long-poll" long_poll_timeout Time 100 * 1, 1 * HOUR;
         "Maximum time of a long poll";
         "200, nothing changed"; []; "long_poll_ends_at_limit"),
     row!("subscriptions" subscriptions_max Count 1 * 1, 1_000_000 * 1;
         "Services that one connection subscribes to";
-        "500 with code 400 over gRPC"; [Subscriptions]; "surplus_instances_and_subscriptions_are_refused"),
+        "500 with code 400 over gRPC"; [naming::limits::SUBSCRIPTIONS]; "surplus_instances_and_subscriptions_are_refused"),
     row!("instances" instances_max Count 1 * 1, 1_000_000 * 1;
         "Instances that one connection registers";
-        "500 with code 400 over gRPC"; [Instances]; "surplus_instances_and_subscriptions_are_refused"),
+        "500 with code 400 over gRPC"; [naming::limits::INSTANCES]; "surplus_instances_and_subscriptions_are_refused"),
     row!("journal-size" journal_bytes_max Size 16 * KIB, 64 * GIB;
         "Size of the journal for `trine explain`";
         "the oldest events are dropped"; []; "journal_drops_oldest_events_at_limit"),
     row!("log-size" log_bytes_max Size 64 * MIB, 64 * GIB;
         "Size of the log since the last checkpoint";
-        "503 until the checkpoint is done"; [WritesPending]; "full_log_refuses_proposals_until_checkpoint"),
+        "503 until the checkpoint is done"; [edge::limits::WRITES_PENDING]; "full_log_refuses_proposals_until_checkpoint"),
     row!("rendered-size" rendered_bytes_max Size 0 * 1, 64 * GIB;
         "Size of the cache of serialized service lists";
         "unused lists are dropped"; []; "list_is_rendered_once_per_version"),
     row!("peer-handshakes" peer_handshakes_max Count 1 * 1, 100_000 * 1;
         "Unauthenticated connections on the peer port";
-        "the oldest is closed"; [PeerHandshakes]; "surplus_peer_handshakes_close_oldest"),
+        "the oldest is closed"; [crate::limits::PEER_HANDSHAKES]; "surplus_peer_handshakes_close_oldest"),
     row!("peer-handshake-timeout" peer_handshake_timeout Time 100 * 1, 1 * HOUR;
         "Time for the handshake between two nodes";
-        "closed"; [PeerHandshakeTimeout]; "silent_peer_connection_times_out"),
+        "closed"; [crate::limits::PEER_HANDSHAKE_TIMEOUT]; "silent_peer_connection_times_out"),
     row!("peer-stall-timeout" peer_stall_timeout Time 100 * 1, 1 * HOUR;
         "Time for which another node may read nothing";
-        "the link is closed and opened again"; [PeerStall]; "peer_that_reads_nothing_is_disconnected"),
+        "the link is closed and opened again"; [crate::limits::PEER_STALL]; "peer_that_reads_nothing_is_disconnected"),
 ];
 
 /// Names of the flag, the variable and the key of a row. They are created once, because clap needs static strings.

@@ -58,7 +58,7 @@ async fn oversized_body_is_refused_before_it_is_read() {
         assert_eq!(answer_while_sending(socket, piece).await, 413);
     }
     assert_eq!(target.config("big").await.status, 404);
-    assert!(target.rejected(base::Limit::ConfigBody).await >= 8);
+    assert!(target.rejected(nacos::limits::CONFIG_BODY).await >= 8);
     target.check_and_stop().await;
 }
 
@@ -85,7 +85,7 @@ async fn slow_body_gets_408() {
         assert_eq!(read_reply(&mut socket).await.expect("an answer").status, 408);
     }
     assert_eq!(target.config("big").await.status, 404);
-    assert!(target.rejected(base::Limit::BodyTimeout).await >= 2);
+    assert!(target.rejected(server::limits::BODY_TIMEOUT).await >= 2);
     target.check_and_stop().await;
 }
 
@@ -120,7 +120,7 @@ async fn bodies_over_total_budget_get_503() {
     second.write_all(announced.as_bytes()).await.expect("sent");
     assert_eq!(answer_while_sending(second, vec![b'a'; 1 << 16]).await, 503);
     drop(first);
-    assert!(target.rejected(base::Limit::Bodies).await >= 1);
+    assert!(target.rejected(server::limits::BODIES).await >= 1);
     target.check_and_stop().await;
 }
 
@@ -144,7 +144,7 @@ async fn client_that_reads_no_response_is_disconnected() {
     target.until_connections(0).await;
     assert!(read_to_end(&mut socket).await.len() < 9 << 20, "it was cut off");
     // Either timeout can close the connection. The idle timeout applies if the rest of the response fits into socket buffers.
-    let unread = target.rejected(base::Limit::AnswerTimeout).await;
-    assert!(unread + target.rejected(base::Limit::IdleTimeout).await >= 1);
+    let unread = target.rejected(server::limits::ANSWER_TIMEOUT).await;
+    assert!(unread + target.rejected(server::limits::IDLE_TIMEOUT).await >= 1);
     target.check_and_stop().await;
 }

@@ -125,6 +125,6 @@ async fn surplus_connections_get_503() {
     assert_eq!(target.running.connections_open(), 20);
     drop(held);
     target.until_connections(0).await;
-    assert!(target.rejected(base::Limit::Connections).await >= 10);
+    assert!(target.rejected(server::limits::CONNECTIONS).await >= 10);
     target.check_and_stop().await;
 }

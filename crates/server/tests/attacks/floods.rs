@@ -92,7 +92,7 @@ async fn many_abandoned_requests_end_connection() {
     assert!(stream > 200, "a client may give up some requests: {stream}");
     assert!(stream < 20_000, "and not any number: {stream}");
     drop(socket);
-    assert!(target.rejected(base::Limit::AbandonedRequests).await >= 1);
+    assert!(target.rejected(server::limits::ABANDONED_REQUESTS).await >= 1);
     target.check_and_stop().await;
 }
 
@@ -238,6 +238,6 @@ async fn http2_preface_without_request_times_out() {
     let mut socket = connect(target.grpc).await;
     socket.write_all(PREFACE).await.expect("sent");
     read_to_end(&mut socket).await;
-    assert!(target.rejected(base::Limit::HeadTimeout).await >= 1);
+    assert!(target.rejected(server::limits::HEAD_TIMEOUT).await >= 1);
     target.check_and_stop().await;
 }

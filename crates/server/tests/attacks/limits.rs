@@ -5,7 +5,6 @@ use crate::{
     raw_client::{ask_with, connect, read_reply, read_to_end, request},
     setup::{SHORT, Target, soon},
 };
-use base::Limit;
 use serde_json::json;
 use server::Limits;
 use std::time::Duration;
@@ -31,7 +30,7 @@ async fn connections_per_address_are_limited() {
     assert!(answer.starts_with(b"HTTP/1.1 503 "), "{}", String::from_utf8_lossy(&answer));
     // Clients of other addresses can still connect.
     target.check_normal_client().await;
-    assert_eq!(target.rejected(Limit::ConnectionsPerAddress).await, 1);
+    assert_eq!(target.rejected(server::limits::CONNECTIONS_PER_ADDRESS).await, 1);
     drop(held);
     target.check_and_stop().await;
 }
@@ -52,8 +51,8 @@ async fn oversized_body_gets_413() {
     let form = format!("group=g&dataId=no&content={padding}{padding}");
     assert_eq!(target.normal("POST", "/nacos/v1/cs/configs", &form).await.status, 413);
     assert_eq!(target.config("no").await.status, 404);
-    assert_eq!(target.rejected(Limit::RequestBody).await, 1);
-    assert_eq!(target.rejected(Limit::ConfigBody).await, 1);
+    assert_eq!(target.rejected(nacos::limits::REQUEST_BODY).await, 1);
+    assert_eq!(target.rejected(nacos::limits::CONFIG_BODY).await, 1);
     target.check_and_stop().await;
 }
 
@@ -72,7 +71,7 @@ async fn oversized_config_is_refused_over_http_and_grpc() {
     let answer = client.ask("ConfigPublishRequest", publish).await.json();
     assert_eq!(answer["success"], false, "{answer}");
     assert_eq!(target.config("no").await.status, 404);
-    assert_eq!(target.rejected(Limit::ConfigContent).await, 2);
+    assert_eq!(target.rejected(config::limits::CONFIG_CONTENT).await, 2);
     drop((stream, client));
     target.check_and_stop().await;
 }
@@ -94,7 +93,7 @@ async fn oversized_instance_metadata_is_refused() {
         "type": "batchRegisterInstance", "instances": [instance]});
     let answer = client.ask("BatchInstanceRequest", batch).await.json();
     assert_eq!(answer["errorCode"], 400, "{answer}");
-    assert_eq!(target.rejected(Limit::InstanceMetadata).await, 2);
+    assert_eq!(target.rejected(naming::limits::INSTANCE_METADATA).await, 2);
     drop((stream, client));
     target.check_and_stop().await;
 }
@@ -122,7 +121,7 @@ async fn surplus_config_listeners_are_refused() {
     assert_eq!(answer["errorCode"], 400, "{answer}");
     let answer = client.ask("ConfigBatchListenRequest", listen(2)).await.json();
     assert_eq!(answer["resultCode"], 200, "{answer}");
-    assert_eq!(target.rejected(Limit::Listeners).await, 3);
+    assert_eq!(target.rejected(config::limits::LISTENERS).await, 3);
     drop((stream, client));
     target.check_and_stop().await;
 }
@@ -144,8 +143,8 @@ async fn surplus_instances_and_subscriptions_are_refused() {
         let answer = client.ask("InstanceRequest", request).await.json();
         assert_eq!(answer["success"], wanted, "{answer}");
     }
-    assert_eq!(target.rejected(Limit::Subscriptions).await, 1);
-    assert_eq!(target.rejected(Limit::Instances).await, 1);
+    assert_eq!(target.rejected(naming::limits::SUBSCRIPTIONS).await, 1);
+    assert_eq!(target.rejected(naming::limits::INSTANCES).await, 1);
     drop((stream, client));
     target.check_and_stop().await;
 }
@@ -183,7 +182,7 @@ async fn surplus_calls_of_connection_get_503() {
     let (third, sent) = poll().await;
     let third = soon("an answer", third).await.expect("an answer");
     assert_eq!(third.status(), 503);
-    assert_eq!(target.rejected(Limit::Calls).await, 1);
+    assert_eq!(target.rejected(edge::limits::CALLS).await, 1);
     target.check_normal_client().await;
     drop((held, third, sent, client));
     target.check_and_stop().await;
@@ -201,7 +200,8 @@ async fn fixed_limits_are_counted() {
     let deep = format!("{{\"requestId\":\"1\",\"x\":{}{}}}", "[".repeat(65), "]".repeat(65));
     let deep = message("ServiceListRequest", &deep, &target.token);
     assert_eq!(client.raw(UNARY, deep).await.json()["success"], false);
-    for limit in [Limit::NameLength, Limit::Parameters, Limit::JsonDepth] {
+    for limit in [plane::limits::NAME_LENGTH, nacos::limits::PARAMETERS, nacos::limits::JSON_DEPTH]
+    {
         assert_eq!(target.rejected(limit).await, 1, "{limit:?}");
     }
     drop((stream, client));

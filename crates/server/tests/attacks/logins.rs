@@ -64,7 +64,7 @@ async fn default_passwords_are_refused_and_throttled() {
         assert_eq!(reply.status, 403);
     }
     assert!(throttled > 0, "further guesses are delayed");
-    assert!(target.rejected(base::Limit::LoginFailures).await >= 1);
+    assert!(target.rejected(access::limits::LOGIN_FAILURES).await >= 1);
     target.check_and_stop().await;
 }
 
@@ -177,7 +177,7 @@ async fn login_flood_delays_no_other_address() {
     assert!(answered < 32, "{answered} of 64 had their turn before the other address");
     // Queued logins are dropped with their connections, so the next one does not wait for them.
     drop((flood, socket));
-    assert!(target.rejected(base::Limit::PasswordChecks).await >= 1);
+    assert!(target.rejected(host::limits::PASSWORD_CHECKS).await >= 1);
     target.check_and_stop().await;
 }
 

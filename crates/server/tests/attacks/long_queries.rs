@@ -73,7 +73,7 @@ async fn long_query_has_the_limits_of_a_body() {
         }
     }
     assert_eq!(target.config("x").await.text().len(), 150 << 10);
-    assert_eq!(target.rejected(base::Limit::ConfigBody).await, 6);
+    assert_eq!(target.rejected(nacos::limits::CONFIG_BODY).await, 6);
     target.check_and_stop().await;
 }
 

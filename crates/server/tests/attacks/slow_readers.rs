@@ -171,7 +171,7 @@ async fn client_that_reads_no_pushes_is_disconnected() {
     change(&target, &services[0], 2).await;
     soon("the list", read_until(&mut stream, &services[..1], 1_002)).await;
     drop((head, sender, held, slow.send, stream, reader, owners, owner));
-    assert!(target.rejected(base::Limit::PushBytes).await >= 1);
+    assert!(target.rejected(host::limits::PUSH_BYTES).await >= 1);
     target.check_and_stop().await;
 }
 
@@ -213,7 +213,7 @@ async fn client_that_reads_no_events_is_disconnected() {
     let target = Target::with_limits(limits).await;
     target.publish("large", &"x".repeat(LARGE_BYTES)).await;
     let slow = request_large(&target, FOLLOW_LARGE).await;
-    let closed = async { while target.rejected(base::Limit::PushBytes).await == 0 {} };
+    let closed = async { while target.rejected(host::limits::PUSH_BYTES).await == 0 {} };
     soon("it is closed", closed).await;
     target.until_connections(0).await;
     drop(slow);
@@ -239,7 +239,7 @@ async fn check_unread_data(path: &str) {
     for _ in 0..10 {
         slow.push(request_large(&target, path).await);
     }
-    let limited = async { while target.rejected(base::Limit::PushBytesAll).await < 3 {} };
+    let limited = async { while target.rejected(host::limits::PUSH_BYTES_ALL).await < 3 {} };
     soon("the slowest are closed", limited).await;
     let within_limit = async { while unread_bytes(&target).await > all_streams_bytes_max {} };
     soon("the rest is within the limit", within_limit).await;

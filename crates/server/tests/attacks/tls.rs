@@ -4,7 +4,6 @@ use crate::{
     raw_client::{ask, connect, read_to_end, request},
     setup::{PASSWORD, SHORT, Target, soon},
 };
-use base::Limit;
 use rcgen::{CertificateParams, KeyPair};
 use server::{Limits, Plaintext, Settings, TlsSettings};
 use std::{fs, net::SocketAddr, path::PathBuf, time::Duration};
@@ -84,7 +83,7 @@ async fn invalid_tls_handshakes_are_closed() {
     for socket in &mut silent {
         assert_eq!(read_to_end(socket).await, b"");
     }
-    assert_eq!(target.rejected(Limit::HeadTimeout).await, 6);
+    assert_eq!(target.rejected(server::limits::HEAD_TIMEOUT).await, 6);
     target.check_and_stop().await;
 }
 

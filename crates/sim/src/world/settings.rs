@@ -42,6 +42,7 @@ pub fn host_settings() -> Settings {
     Settings {
         bcrypt_cost: 4,
         disk_kept: true,
+        counted_limits: &[],
         auth: false,
         admin_password: Some("simulated".to_owned()),
         listen: Vec::new(),

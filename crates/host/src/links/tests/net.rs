@@ -63,6 +63,7 @@ fn settings(machine: usize, count: usize, log_bytes_max: usize) -> Settings {
     Settings {
         bcrypt_cost: 4,
         disk_kept: true,
+        counted_limits: &[],
         auth: false,
         admin_password: Some("simulated".to_owned()),
         listen: Vec::new(),

@@ -1,4 +1,5 @@
 use super::*;
+use crate::metrics::COUNTED_LIMITS;
 use std::{collections::BTreeSet, fs, path::Path};
 
 /// Start and end of the table in `docs/limits.md`.
@@ -63,7 +64,7 @@ fn counted_limits_are_documented() {
     let set: BTreeSet<&str> =
         LIMIT_SETTINGS.iter().flat_map(|row| row.counted_as).map(|limit| limit.label()).collect();
     let document = fs::read_to_string(document()).expect("the document");
-    for limit in Limit::ALL.iter().filter(|limit| !set.contains(limit.label())) {
+    for limit in COUNTED_LIMITS.iter().filter(|limit| !set.contains(limit.label())) {
         assert!(document.contains(&format!("`{}`", limit.label())), "{limit:?} is not mentioned");
     }
 }

@@ -1,0 +1,10 @@
+//! Limits that several planes enforce. The metrics count rejections under their labels.
+
+use base::Limit;
+
+/// Patterns that one connection watches, or distinct patterns that all connections watch together.
+pub const PATTERNS: Limit = Limit::new("patterns");
+/// Length of a name.
+pub const NAME_LENGTH: Limit = Limit::new("name_length");
+/// Rows of a replicated table, or waiting lock requests.
+pub const TABLE_FULL: Limit = Limit::new("table_full");

@@ -78,5 +78,5 @@ pub use password_check::{PasswordCheck, PasswordVerdict};
 pub use reply::{HostReply, Reloaded, Reply, Unavailable};
 pub use request::{HostRequest, Request, RequestKind};
 pub use session::{Notification, Session, SessionEvent};
-pub use status::{Counters, ListenAddress, ServerInfo, Status};
+pub use status::{Counters, ListenAddress, ListenerKind, ServerInfo, Status};
 pub use views::{Format, NodeState, Page, ReadinessCheck, Views};

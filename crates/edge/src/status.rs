@@ -136,8 +136,46 @@ pub struct ServerInfo {
 /// An address on which a server listens.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListenAddress {
-    /// Name of the listener: `api`, `grpc`, `peer`, `metrics`, `console`, `dns` or `redis`.
-    pub name: &'static str,
+    /// Purpose of the listener.
+    pub kind: ListenerKind,
     /// The bound address.
     pub address: SocketAddr,
+}
+
+/// Purpose of a port of a server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ListenerKind {
+    /// HTTP APIs of Nacos and Trine.
+    Api,
+    /// gRPC API of Nacos.
+    Grpc,
+    /// Connections from other nodes.
+    Peer,
+    /// A separate port for `/metrics`.
+    Metrics,
+    /// The web console of Nacos.
+    Console,
+    /// Queries of DNS resolvers.
+    Dns,
+    /// Redis clients of one store.
+    Redis,
+    /// Cluster bus of one store.
+    Bus,
+}
+
+impl ListenerKind {
+    /// Name in the status. Except for the bus, the flag `--listen-NAME` sets the address.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Api => "api",
+            Self::Grpc => "grpc",
+            Self::Peer => "peer",
+            Self::Metrics => "metrics",
+            Self::Console => "console",
+            Self::Dns => "dns",
+            Self::Redis => "redis",
+            Self::Bus => "bus",
+        }
+    }
 }

@@ -12,6 +12,7 @@ use crate::{
     udp::Udp,
 };
 use cluster::{Address, Secret};
+use edge::ListenerKind;
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
     time::Duration,
@@ -49,9 +50,10 @@ pub struct BoundServer {
 pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
     let (api, grpc) = open_http_listeners(&settings).await?;
     let metrics =
-        open(settings.listen.metrics, "listen-metrics").await?.map(HttpListener::for_metrics);
-    let console =
-        open(settings.listen.console, "listen-console").await?.map(HttpListener::for_nacos_console);
+        open(settings.listen.metrics, ListenerKind::Metrics).await?.map(HttpListener::for_metrics);
+    let console = open(settings.listen.console, ListenerKind::Console)
+        .await?
+        .map(HttpListener::for_nacos_console);
     let udp = match &api {
         Some(api) => Some(open_udp(api.address).await?),
         None => None,
@@ -61,7 +63,7 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
         Some(address) if settings.cluster.is_configured() || address.port() == 0 => {
             Some(TcpListener::bind(address).await.map_err(|source| StartError::Listen {
                 address,
-                setting: "listen-peer",
+                kind: ListenerKind::Peer,
                 source,
             })?)
         }
@@ -83,7 +85,7 @@ fn open_cache(settings: &CacheSettings) -> Result<Vec<CacheListener>, StartError
     let Some(first) = first else { return Ok(Vec::new()) };
     let stores = StoreNumber::all(settings.stores);
     match stores.map(|store| open_store(settings, first, store)).collect() {
-        Err(StartError::Listen { address, setting: "listen-redis", source })
+        Err(StartError::Listen { address, kind: ListenerKind::Redis, source })
             if settings.is_optional =>
         {
             tracing::warn!(%address, error = %source, "no cache: its port cannot be opened");
@@ -102,7 +104,7 @@ fn open_store(
     address.set_port(store.port(first.port()));
     let listener = CacheListener::bind(address).map_err(|source| StartError::Listen {
         address,
-        setting: "listen-redis",
+        kind: ListenerKind::Redis,
         source,
     })?;
     if settings.cluster != CacheCluster::Manual {
@@ -110,7 +112,7 @@ fn open_store(
     }
     address.set_port(store.port(settings.bus.port));
     let listener = listener.with_bus(address.port());
-    listener.map_err(|source| StartError::Listen { address, setting: "cache.bus_port", source })
+    listener.map_err(|source| StartError::Listen { address, kind: ListenerKind::Bus, source })
 }
 
 /// Opens the listeners of servers that bootstrap a cluster together. They receive a new common secret and each other's
@@ -149,15 +151,17 @@ impl BoundServer {
 
     /// Listen addresses for the status.
     pub(crate) fn listen_addresses(&self) -> Vec<edge::ListenAddress> {
-        let api = self.api.as_ref().map(|listener| ("api", listener.address));
-        let grpc = self.grpc.as_ref().map(|listener| ("grpc", listener.address));
-        let peer = self.peer().map(|address| ("peer", address));
-        let metrics = self.metrics.as_ref().map(|listener| ("metrics", listener.address));
-        let dns = self.dns.as_ref().map(|server| ("dns", server.address));
-        let cache = self.cache.iter().map(|listener| ("redis", listener.address));
-        let console = self.console.as_ref().map(|listener| ("console", listener.address));
+        let api = self.api.as_ref().map(|listener| (ListenerKind::Api, listener.address));
+        let grpc = self.grpc.as_ref().map(|listener| (ListenerKind::Grpc, listener.address));
+        let peer = self.peer().map(|address| (ListenerKind::Peer, address));
+        let metrics =
+            self.metrics.as_ref().map(|listener| (ListenerKind::Metrics, listener.address));
+        let dns = self.dns.as_ref().map(|server| (ListenerKind::Dns, server.address));
+        let cache = self.cache.iter().map(|listener| (ListenerKind::Redis, listener.address));
+        let console =
+            self.console.as_ref().map(|listener| (ListenerKind::Console, listener.address));
         let open = [api, grpc, peer, metrics, console, dns].into_iter().flatten().chain(cache);
-        open.map(|(name, address)| edge::ListenAddress { name, address }).collect()
+        open.map(|(kind, address)| edge::ListenAddress { kind, address }).collect()
     }
 
     pub(crate) fn tls(&self) -> Result<Tls, StartError> {
@@ -257,33 +261,37 @@ async fn open_http_listeners(
         let (api, grpc) = bind_port_pair(api).await?;
         return Ok((Some(api), Some(grpc)));
     }
-    Ok((open(listen.api, "listen-api").await?, open(listen.grpc, "listen-grpc").await?))
+    Ok((open(listen.api, ListenerKind::Api).await?, open(listen.grpc, ListenerKind::Grpc).await?))
 }
 
 async fn open(
     address: Option<SocketAddr>,
-    setting: &'static str,
+    kind: ListenerKind,
 ) -> Result<Option<HttpListener>, StartError> {
     match address {
         None => Ok(None),
         Some(address) => HttpListener::bind(address)
             .await
             .map(Some)
-            .map_err(|source| StartError::Listen { address, setting, source }),
+            .map_err(|source| StartError::Listen { address, kind, source }),
     }
 }
 
 async fn open_dns(settings: &Settings) -> Result<Option<NameServer>, StartError> {
     let Some(address) = settings.listen.dns else { return Ok(None) };
     let server = NameServer::bind(address, settings.dns.clone()).await;
-    server.map(Some).map_err(|source| StartError::Listen { address, setting: "listen-dns", source })
+    server.map(Some).map_err(|source| StartError::Listen {
+        address,
+        kind: ListenerKind::Dns,
+        source,
+    })
 }
 
 async fn open_udp(api: SocketAddr) -> Result<Udp, StartError> {
     let address = SocketAddr::new(api.ip(), 0);
     Udp::bind(address.ip()).await.map_err(|source| StartError::Listen {
         address,
-        setting: "listen-api",
+        kind: ListenerKind::Api,
         source,
     })
 }
@@ -293,7 +301,7 @@ async fn bind_port_pair(address: SocketAddr) -> Result<(HttpListener, HttpListen
     for _ in 0..PORT_PAIR_TRIES {
         let api = HttpListener::bind(address).await.map_err(|source| StartError::Listen {
             address,
-            setting: "listen-api",
+            kind: ListenerKind::Api,
             source,
         })?;
         let Some(port) = api.address.port().checked_add(1000) else { continue };

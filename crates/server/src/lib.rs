@@ -50,6 +50,7 @@ pub use self::tls::{
     acceptor::{Plaintext, TlsSettings},
 };
 pub use bind::{BoundServer, bind, bind_cluster};
+pub use edge::ListenerKind;
 pub use nacos_console::NacosConsoleError;
 pub use peer::PeerCertificates;
 pub use server::{RunningServer, SettingsSource, StartError, new_password, start};

@@ -1,7 +1,7 @@
 //! Status of a node.
 
 use super::Cluster;
-use edge::{NodeState, Views};
+use edge::{ListenerKind, NodeState, Views};
 #[cfg(test)]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -90,7 +90,7 @@ impl Status {
         let cluster = views.cluster();
         // The port for Redis clients is closed while another node runs the cache.
         let has_cache = cluster.as_ref().is_some_and(|view| view.cache == Some(status.node));
-        let is_open = |at: &&edge::ListenAddress| at.name != "redis" || has_cache;
+        let is_open = |at: &&edge::ListenAddress| at.kind != ListenerKind::Redis || has_cache;
         Self {
             node: status.node.to_string(),
             state: state_name(views.state()).to_owned(),
@@ -115,7 +115,7 @@ impl Status {
                 .listen
                 .iter()
                 .filter(is_open)
-                .map(|at| (at.name.to_owned(), at.address.to_string()))
+                .map(|at| (at.kind.name().to_owned(), at.address.to_string()))
                 .collect(),
             disk: Disk { kept: server.disk_kept, low: status.disk_full },
             auth: server.auth,

@@ -7,7 +7,9 @@ use base::{
 };
 use bytes::Bytes;
 use config::{ConfigKey, Details, Entry, HistoryRow, Operation};
-use edge::{Format, ListenAddress, NodeState, Page, ReadinessCheck, ServerInfo, Views};
+use edge::{
+    Format, ListenAddress, ListenerKind, NodeState, Page, ReadinessCheck, ServerInfo, Views,
+};
 use journal::{Cause, Event, EventId, Kind, Subject};
 use naming::{ClusterNames, Instance, ServiceKey, ServiceView};
 use std::{
@@ -344,7 +346,10 @@ impl Views for Fake {
             configs: 4,
             connections: 3,
             memory_bytes: Some(25_165_824),
-            listen: vec![ListenAddress { name: "api", address: ([127, 0, 0, 1], 8848).into() }],
+            listen: vec![ListenAddress {
+                kind: ListenerKind::Api,
+                address: ([127, 0, 0, 1], 8848).into(),
+            }],
             disk_kept: true,
             restarted: false,
             auth: true,

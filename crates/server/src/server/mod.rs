@@ -50,8 +50,8 @@ pub enum StartError {
     Listen {
         /// Address of the listener.
         address: SocketAddr,
-        /// Name of the setting for this address.
-        setting: &'static str,
+        /// Purpose of the listener.
+        kind: edge::ListenerKind,
         /// Error of the operating system.
         source: std::io::Error,
     },

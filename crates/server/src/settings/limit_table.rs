@@ -25,6 +25,8 @@ struct LimitSetting {
     kind: Kind,
     min: u64,
     max: u64,
+    /// Whether the default follows from the system's limit of open files.
+    default_follows_open_files: bool,
     /// Description of the limited quantity.
     description: &'static str,
     /// Effect of reaching the limit.
@@ -53,6 +55,7 @@ macro_rules! row {
             kind: Kind::$kind,
             min: $min * $min_unit,
             max: $max * $max_unit,
+            default_follows_open_files: false,
             description: $description,
             effect: $effect,
             counted_as: &[$($limit),*],
@@ -69,10 +72,13 @@ macro_rules! row {
 }
 
 const LIMIT_SETTINGS: &[LimitSetting] = &[
-    row!("connections" connections_max Count 1 * 1, 10_000_000 * 1;
-        "Client connections of all ports";
-        "503, closed; accepting pauses"; [crate::limits::CONNECTIONS];
-        "surplus_connections_get_503"),
+    LimitSetting {
+        default_follows_open_files: true,
+        ..row!("connections" connections_max Count 1 * 1, 10_000_000 * 1;
+            "Client connections of all ports";
+            "503, closed; accepting pauses"; [crate::limits::CONNECTIONS];
+            "surplus_connections_get_503")
+    },
     row!("connections-per-address" connections_per_address_max Count 0 * 1, 10_000_000 * 1;
         "Connections of one client address; 0 means unlimited";
         "503, closed"; [crate::limits::CONNECTIONS_PER_ADDRESS];
@@ -396,7 +402,7 @@ impl LimitSetting {
     }
 
     fn default(&self, limits: &Limits) -> String {
-        if self.name == "connections" {
+        if self.default_follows_open_files {
             return format!("open files - {DESCRIPTORS_RESERVED}");
         }
         self.kind.format((self.get)(limits))

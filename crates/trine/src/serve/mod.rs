@@ -5,7 +5,10 @@ mod dev;
 mod logs;
 mod signals;
 
-use server::{Auth, Flags, Listen, LogLevel, RunningServer, Settings, SettingsSource, StartError};
+use server::{
+    Auth, Flags, Listen, ListenerKind, LogLevel, RunningServer, Settings, SettingsSource,
+    StartError,
+};
 use std::{
     collections::BTreeMap, convert::Infallible, path::PathBuf, process::ExitCode, time::Duration,
 };
@@ -187,15 +190,16 @@ fn exit_at_once() -> ! {
 fn with_advice(error: &StartError) -> String {
     let advice = match error {
         // SDKs connect to the API port + 1000, so `--listen-grpc` alone would not help them.
-        StartError::Listen { setting: "listen-grpc", .. } => {
+        StartError::Listen { kind: ListenerKind::Grpc, .. } => {
             "is another server running? choose another port with --listen-api: the gRPC port is 1000 above it"
         }
-        StartError::Listen { setting: "cache.bus_port", .. } => {
+        StartError::Listen { kind: ListenerKind::Bus, .. } => {
             "is another server running? choose another port with --listen-redis, or set bus_port in [cache]"
         }
-        StartError::Listen { setting, .. } => {
+        StartError::Listen { kind, .. } => {
             return format!(
-                "{error}\n  next      is another server running? choose another address with --{setting}"
+                "{error}\n  next      is another server running? choose another address with --listen-{}",
+                kind.name()
             );
         }
         StartError::PeerTls(_) => "check --peer-tls-cert, --peer-tls-key and --peer-tls-ca",

@@ -97,4 +97,4 @@ pub use password::{
 pub use pattern::matches as matches_pattern;
 pub use request::{Change, Command, LoginAttempt, Outcome, PasswordDigest, Reply, Request};
 pub use surface::{Applied, Input, Output};
-pub use token::{CLOCK_SKEW_MAX, TOKEN_BYTES_MAX, TOKEN_TTL, TokenError};
+pub use token::{TOKEN_BYTES_MAX, TOKEN_CLOCK_SKEW_MAX, TOKEN_TTL, TokenError};

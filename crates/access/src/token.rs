@@ -10,8 +10,8 @@ use sha2::Sha256;
 /// Lifetime of a token, as SDKs expect it (5 hours).
 pub const TOKEN_TTL: Duration = Duration::from_secs(18_000);
 /// Maximum difference between the clocks of the issuing node and this one. A token is refused if its remaining lifetime
-/// exceeds `TOKEN_TTL + CLOCK_SKEW_MAX`.
-pub const CLOCK_SKEW_MAX: Duration = Duration::from_secs(300);
+/// exceeds `TOKEN_TTL + TOKEN_CLOCK_SKEW_MAX`.
+pub const TOKEN_CLOCK_SKEW_MAX: Duration = Duration::from_secs(300);
 pub const TOKEN_BYTES_MAX: usize = 4096;
 
 /// Header of issued tokens, as in Nacos.
@@ -91,7 +91,7 @@ impl View {
         if exp <= now {
             return Err(TokenError::Expired);
         }
-        if exp - now > (TOKEN_TTL + CLOCK_SKEW_MAX).as_secs() {
+        if exp - now > (TOKEN_TTL + TOKEN_CLOCK_SKEW_MAX).as_secs() {
             return Err(TokenError::LivesTooLong);
         }
         let (name, _) = self.users.get_key_value(sub.as_str()).ok_or(TokenError::UnknownUser)?;

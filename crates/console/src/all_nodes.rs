@@ -9,7 +9,7 @@ use crate::{
 };
 use access::Principal;
 use base::{LogIndex, NodeId};
-use edge::{NodeRead, NodeResponse, Requester};
+use edge::{NodeRead, NodeResponse, QuotaOwner};
 use serde::{Serialize, de::DeserializeOwned};
 use std::{fmt, marker::PhantomData, sync::Arc};
 
@@ -41,7 +41,9 @@ impl<T> fmt::Debug for AllNodes<T> {
 impl<T: Merge> Operation for AllNodes<T> {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         match reply {
-            None => Ok(Next::Request(request(cx.principal, cx.requester(), Arc::clone(&self.uri)))),
+            None => {
+                Ok(Next::Request(request(cx.principal, cx.quota_owner(), Arc::clone(&self.uri))))
+            }
             Some(edge::Reply::Responses { responses, silent }) => {
                 Ok(match merge::<T>(cx.facts.connection.node, responses, silent) {
                     Ok(merged) => HttpResponse::json(&merged),
@@ -54,7 +56,7 @@ impl<T: Merge> Operation for AllNodes<T> {
 }
 
 /// Request that forwards a read to all nodes. `merge` handles the reply.
-pub(crate) fn request(principal: &Principal, by: Requester, uri: Arc<str>) -> edge::Request {
+pub(crate) fn request(principal: &Principal, by: QuotaOwner, uri: Arc<str>) -> edge::Request {
     let read = NodeRead { uri, principal: principal.clone(), seen: LogIndex(0) };
     edge::Request::Read { by, from: None, read }
 }

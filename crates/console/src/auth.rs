@@ -1,6 +1,6 @@
 //! Authentication and authorization.
 
-use crate::{Facts, operation::Right, problem::Problem, route::TokenRule};
+use crate::{ConsoleFacts, operation::Right, problem::Problem, route::TokenRule};
 use access::{Action, Denial, Principal};
 use base::Now;
 use edge::{Login, Views};
@@ -28,7 +28,7 @@ fn token(headers: &HeaderMap) -> Result<Option<Arc<str>>, Problem> {
 /// Returns the token of a request, and the client that it identifies.
 pub(crate) fn identify(
     now: Now,
-    facts: &Facts,
+    facts: &ConsoleFacts,
     views: &dyn Views,
     rule: TokenRule,
     headers: &HeaderMap,
@@ -47,7 +47,7 @@ pub(crate) fn identify(
 /// Returns the user of a token.
 pub(crate) fn authenticate(
     now: Now,
-    facts: &Facts,
+    facts: &ConsoleFacts,
     views: &dyn Views,
     token: Option<&str>,
 ) -> Result<Principal, Problem> {

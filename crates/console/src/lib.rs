@@ -81,7 +81,7 @@ pub use dates::{ago, rfc3339};
 pub use op::openapi_get::OPENAPI;
 pub use route::http_api;
 pub use session::{CALLS_MAX, STREAMS_MAX, Session};
-pub use surface::{Facts, Input, Output};
+pub use surface::{ConsoleFacts, Input, Output};
 
 /// Whether a request to this path belongs to this edge.
 #[must_use]

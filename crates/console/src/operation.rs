@@ -1,11 +1,11 @@
 //! Common parts of all operations. An operation first parses its HTTP request into a `Plan`. When it runs, it may send
 //! requests to the node, and continues with each reply.
 
-use crate::{Facts, params::Params, problem::Problem, stream::Watch};
+use crate::{ConsoleFacts, params::Params, problem::Problem, stream::Watch};
 use access::{Action, Principal, Resource};
 use base::{Consistency, Freshness, Now};
 use bytes::Bytes;
-use edge::{CallId, Requester, Views};
+use edge::{CallId, QuotaOwner, Views};
 use http::HeaderMap;
 use serde::{Serialize, de::DeserializeOwned};
 use std::{fmt::Debug, sync::Arc};
@@ -101,7 +101,7 @@ impl Plan {
 /// Data that an operation may read.
 pub(crate) struct Context<'a> {
     pub(crate) now: Now,
-    pub(crate) facts: &'a Facts,
+    pub(crate) facts: &'a ConsoleFacts,
     /// IP address of the client, without a port.
     pub(crate) address: &'a Arc<str>,
     pub(crate) views: &'a dyn Views,
@@ -111,8 +111,8 @@ pub(crate) struct Context<'a> {
 }
 
 impl Context<'_> {
-    pub(crate) fn requester(&self) -> Requester {
-        Requester::new(self.principal, self.address)
+    pub(crate) fn quota_owner(&self) -> QuotaOwner {
+        QuotaOwner::new(self.principal, self.address)
     }
 
     pub(crate) fn author(&self) -> config::Author {

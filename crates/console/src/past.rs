@@ -9,11 +9,11 @@ use std::sync::Arc;
 /// Length of a period whose start was not requested.
 pub(crate) const PERIOD_MS_DEFAULT: u64 = 60 * 60 * 1_000;
 /// A requested time may be in the future by this much, because the clocks of clients differ.
-const CLOCK_SKEW_MAX_MS: u64 = 60_000;
+const CLIENT_CLOCK_SKEW_MAX_MS: u64 = 60_000;
 
 /// Checks the value of a parameter for a past time. A time slightly in the future means now.
 pub(crate) fn past_time(now_ms: u64, name: &str, time_ms: u64) -> Result<u64, Problem> {
-    if time_ms <= now_ms + CLOCK_SKEW_MAX_MS {
+    if time_ms <= now_ms + CLIENT_CLOCK_SKEW_MAX_MS {
         return Ok(time_ms.min(now_ms));
     }
     Err(Problem::invalid(

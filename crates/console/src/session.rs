@@ -5,7 +5,7 @@ mod streams;
 mod tasks;
 
 use crate::{
-    Facts, Input, Output, auth,
+    ConsoleFacts, Input, Output, auth,
     op::node_read::ReadElsewhere,
     operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right},
     params::Params,
@@ -17,7 +17,7 @@ use access::{DeniedRequest, Principal};
 use base::{Consistency, Freshness, Instant, Limit, LogIndex, Now, RequestId};
 use bytes::Bytes;
 use edge::{
-    CallId, INDEX_HEADER, NodeRead, NodeState, Notification, SessionEvent, Unavailable, Views,
+    CallId, INDEX_HEADER, NodePhase, NodeRead, Notification, SessionEvent, Unavailable, Views,
 };
 use http::{HeaderMap, Request, Response, header};
 use naming::ServiceKey;
@@ -34,7 +34,7 @@ pub const STREAMS_MAX: usize = 64;
 /// State of one connection to the HTTP API.
 #[derive(Debug)]
 pub struct Session {
-    pub(crate) facts: Facts,
+    pub(crate) facts: ConsoleFacts,
     last_id: RequestId,
     /// Whether the connection is registered at the node.
     opened: bool,
@@ -106,7 +106,7 @@ pub(crate) struct Call {
 impl Session {
     /// Creates a session for a new connection.
     #[must_use]
-    pub fn new(facts: Facts) -> Self {
+    pub fn new(facts: ConsoleFacts) -> Self {
         Self {
             facts,
             last_id: RequestId(0),
@@ -273,7 +273,7 @@ impl Session {
     }
 
     fn check_capacity(&self, views: &dyn Views) -> Result<(), Unavailable> {
-        if views.state() == NodeState::Starting {
+        if views.state() == NodePhase::Starting {
             return Err(Unavailable::Starting);
         }
         if self.pending.len() >= CALLS_MAX {

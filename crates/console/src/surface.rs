@@ -8,7 +8,7 @@ use std::net::{IpAddr, SocketAddr};
 
 /// Facts about the connection of a session.
 #[derive(Clone, Debug)]
-pub struct Facts {
+pub struct ConsoleFacts {
     /// Id of the connection. It contains the id of this node.
     pub connection: base::ConnectionId,
     /// Address of the client, or of a proxy.

@@ -10,14 +10,14 @@ pub struct CallId(pub u64);
 
 /// Sender of requests that share a limit: a user, or an address without a user.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Requester {
+pub enum QuotaOwner {
     /// Name of the user.
     User(Arc<str>),
     /// IP address of the client, without a port.
     Address(Arc<str>),
 }
 
-impl Requester {
+impl QuotaOwner {
     /// The sender of a request with this principal from this IP address.
     #[must_use]
     pub fn new(principal: &Principal, address: &Arc<str>) -> Self {

@@ -56,7 +56,7 @@ pub use cache::{
     CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus, HotCacheKey, KeyOrSlot,
     KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreState, WriteObstacle,
 };
-pub use client::{CallId, ConnectedClient, HostPort, Login, MoveClients, Requester};
+pub use client::{CallId, ConnectedClient, HostPort, Login, MoveClients, QuotaOwner};
 pub use config_archive::{
     ArchiveFile, ArchiveFormat, ArchivedConfigs, EXPORT_BYTES_MAX, EXPORT_CONFIGS_MAX, ExportError,
     InvalidMetadata, Unrecognized, archived_configs, config_files,
@@ -79,4 +79,4 @@ pub use reply::{HostReply, Reloaded, Reply, Unavailable};
 pub use request::{HostRequest, Request, RequestKind};
 pub use session::{Notification, Session, SessionEvent};
 pub use status::{Counters, ListenAddress, ListenerKind, ServerInfo, Status};
-pub use views::{Format, NodeState, Page, ReadinessCheck, Views};
+pub use views::{Format, NodePhase, Page, ReadinessCheck, Views};

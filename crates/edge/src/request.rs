@@ -1,6 +1,6 @@
 //! Requests of sessions.
 
-use crate::{Backup, CacheRequest, ContentPair, MoveClients, NodeRead, Password, Requester};
+use crate::{Backup, CacheRequest, ContentPair, MoveClients, NodeRead, Password, QuotaOwner};
 use base::{ConnectionId, Consistency, HybridTime, NodeId};
 use bytes::Bytes;
 use std::{collections::BTreeSet, sync::Arc};
@@ -23,7 +23,7 @@ pub enum Request {
     /// The newest events about a subject in the journals of all nodes.
     Explain {
         /// Sender of the request.
-        by: Requester,
+        by: QuotaOwner,
         /// Subject of the events. For an instance, the events of its service and the ends of its connections are
         /// included.
         subject: journal::Subject,
@@ -42,7 +42,7 @@ pub enum Request {
     /// Passes a read to one or all nodes, which answer from their own state.
     Read {
         /// Sender of the request.
-        by: Requester,
+        by: QuotaOwner,
         /// The answering node. `None` for all nodes, including this one.
         from: Option<NodeId>,
         /// The read itself.
@@ -53,12 +53,12 @@ pub enum Request {
     /// The number of clients of each node.
     CountClients {
         /// Sender of the request.
-        by: Requester,
+        by: QuotaOwner,
     },
     /// Asks clients of some nodes to connect to others.
     Rebalance {
         /// Sender of the request.
-        by: Requester,
+        by: QuotaOwner,
         /// Number of clients that move from one node to another.
         moves: Vec<cluster::ClientMove>,
     },

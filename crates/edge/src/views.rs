@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 /// Readiness of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NodeState {
+pub enum NodePhase {
     /// The node does not serve clients yet. Sessions answer "not ready", never "not found".
     Starting,
     /// The node serves clients.
@@ -58,7 +58,7 @@ pub struct Page<T> {
 /// list can therefore be from different moments.
 pub trait Views {
     /// Whether the node serves clients.
-    fn state(&self) -> NodeState;
+    fn state(&self) -> NodePhase;
     /// Whether the replicated state has been up to date at least once since the start. Until then, a config that is
     /// missing here may exist on other nodes, so a session must not answer that it does not exist.
     fn is_caught_up(&self) -> bool;

@@ -15,7 +15,7 @@ use base::{Consistency, Duration, Freshness, HybridTime, LogIndex, NodeId, Now};
 use bytes::Bytes;
 use cluster::{Formation, Role, Stranger};
 use config::{ConfigKey, Entry, Grays};
-use edge::{Format, NodeState, Page, ReadinessCheck, ServerInfo, Views};
+use edge::{Format, NodePhase, Page, ReadinessCheck, ServerInfo, Views};
 use naming::{ClusterNames, ServiceKey, ServiceView, Switches};
 use node::{ReadStatus, ViewUpdate};
 use past_lists::PastLists;
@@ -295,13 +295,13 @@ fn has_vote(view: &cluster::View) -> bool {
 }
 
 impl Views for ViewStore {
-    fn state(&self) -> NodeState {
+    fn state(&self) -> NodePhase {
         if self.draining.load(Ordering::Relaxed) {
-            NodeState::Draining
+            NodePhase::Draining
         } else if self.read_status().ready {
-            NodeState::Ready
+            NodePhase::Ready
         } else {
-            NodeState::Starting
+            NodePhase::Starting
         }
     }
 

@@ -52,7 +52,7 @@ pub(crate) fn request(
     let query = Serializer::new(String::new()).extend_pairs(parameters).finish();
     let uri = format!("{path}?{query}").into();
     let read = NodeRead { uri, principal: context.principal.clone(), seen: LogIndex(0) };
-    Step::Request(edge::Request::Read { by: context.requester(), from, read })
+    Step::Request(edge::Request::Read { by: context.quota_owner(), from, read })
 }
 
 /// Data of a node's response; `None` if the node has sent an error.

@@ -1,7 +1,7 @@
 //! One request from its arrival to its response: authentication, freshness, authorization, execution.
 
 use crate::{
-    AdmittedRequest, DeniedInstance, Facts,
+    AdmittedRequest, DeniedInstance, NacosFacts,
     client::Client,
     credential::Credential,
     error::{ApiError, ErrorFormat},
@@ -13,7 +13,7 @@ use crate::{
 use access::{Action, Denial, DeniedRequest, Principal, Resource};
 use base::{Consistency, Freshness, Instant, LogIndex, Now};
 use edge::{
-    CallId, Login, NODE_RESPONSE_BYTES_MAX, NodeState, PasswordCheck, PasswordVerdict, Views,
+    CallId, Login, NODE_RESPONSE_BYTES_MAX, NodePhase, PasswordCheck, PasswordVerdict, Views,
 };
 use http::StatusCode;
 use std::{net::IpAddr, sync::Arc};
@@ -74,7 +74,7 @@ enum CallState {
 pub(crate) struct SessionContext<'a> {
     pub(crate) views: &'a dyn Views,
     pub(crate) now: Now,
-    pub(crate) facts: &'a Facts,
+    pub(crate) facts: &'a NacosFacts,
     pub(crate) call: CallId,
     pub(crate) client: &'a mut Client,
 }
@@ -120,7 +120,7 @@ impl Call {
     }
 
     /// Address of the client if this call is a running long poll; otherwise `None`.
-    pub(crate) fn polling_client(&self, facts: &Facts) -> Option<IpAddr> {
+    pub(crate) fn polling_client(&self, facts: &NacosFacts) -> Option<IpAddr> {
         self.accepts_config_changes().then(|| client_ip(facts, self.forwarded))
     }
 
@@ -133,7 +133,7 @@ impl Call {
         if self.requirement == Requirement::None {
             return self.run(session);
         }
-        if session.views.state() == NodeState::Starting {
+        if session.views.state() == NodePhase::Starting {
             return Step::Fail(ApiError::starting());
         }
         match (&self.requirement, session.facts.login) {
@@ -281,7 +281,7 @@ impl Call {
     }
 
     /// Describes a denied request for the log.
-    pub(crate) fn denied_request(&self, facts: &Facts, why: Denial) -> DeniedRequest {
+    pub(crate) fn denied_request(&self, facts: &NacosFacts, why: Denial) -> DeniedRequest {
         let user = match (&self.operation, &self.credential) {
             (Operation::LogIn(login), _) => login.user(),
             (_, Credential::Password { user, .. }) => user.as_str(),
@@ -396,6 +396,6 @@ fn is_for_registry(resources: &[Resource]) -> bool {
 }
 
 /// Address of the client: the address that a proxy reported, or else the remote end of the connection.
-pub(crate) fn client_ip(facts: &Facts, forwarded: Option<IpAddr>) -> IpAddr {
+pub(crate) fn client_ip(facts: &NacosFacts, forwarded: Option<IpAddr>) -> IpAddr {
     forwarded.unwrap_or(facts.remote.ip()).to_canonical()
 }

@@ -115,7 +115,7 @@ pub use routes::{
     BODY_BYTES_MAX, CONFIG_BODY_BYTES_MAX, accepts_configs, has_side_effects, http_api, serves,
 };
 pub use session::{SETUP_WAIT, Session};
-pub use surface::{Facts, Input, Output};
+pub use surface::{Input, NacosFacts, Output};
 pub use udp::{
     DATAGRAM_BYTES_MAX, SUBSCRIBERS_MAX, SUBSCRIPTIONS_PER_SUBSCRIBER_MAX, UdpInput, UdpOutput,
     UdpSession, UdpSubscription,

@@ -2,7 +2,7 @@
 //! when a reply arrives.
 
 use crate::{
-    Facts,
+    NacosFacts,
     access_ops::*,
     ai_ops::*,
     call::client_ip,
@@ -18,7 +18,7 @@ use crate::{
 use access::{Action, Principal, Resource};
 use base::{Consistency, Instant, Now};
 use config::{Audience, ConfigKey};
-use edge::{CallId, Requester, Views};
+use edge::{CallId, QuotaOwner, Views};
 use std::{net::IpAddr, sync::Arc};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,7 +52,7 @@ impl Requirement {
 pub(crate) struct Context<'a> {
     pub(crate) views: &'a dyn Views,
     pub(crate) now: Now,
-    pub(crate) facts: &'a Facts,
+    pub(crate) facts: &'a NacosFacts,
     pub(crate) transport: &'a Transport,
     pub(crate) call: CallId,
     pub(crate) principal: &'a Principal,
@@ -70,8 +70,8 @@ impl Context<'_> {
         client_ip(self.facts, self.forwarded)
     }
 
-    pub(crate) fn requester(&self) -> Requester {
-        Requester::new(self.principal, &self.address().into())
+    pub(crate) fn quota_owner(&self) -> QuotaOwner {
+        QuotaOwner::new(self.principal, &self.address().into())
     }
 
     /// Address of the client, without its port.

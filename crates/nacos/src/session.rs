@@ -1,7 +1,7 @@
 //! One client connection: creates a `Call` for each request, sends pushes on the stream, and detects silent clients.
 
 use crate::{
-    Facts, Input, Metric, Output, Payload, PushKind,
+    Input, Metric, NacosFacts, Output, Payload, PushKind,
     call::{Call, ReadOptions, SessionContext},
     client::Client,
     credential::Credential,
@@ -19,7 +19,7 @@ use access::Principal;
 use base::{Consistency, Duration, Instant, LogIndex, Now, RequestId};
 use bytes::Bytes;
 use edge::{
-    CallId, ConnectedClient, HostPort, Login, NodeRead, NodeState, Notification, SessionEvent,
+    CallId, ConnectedClient, HostPort, Login, NodePhase, NodeRead, Notification, SessionEvent,
     Views,
 };
 use std::{
@@ -43,7 +43,7 @@ struct Early {
 
 #[derive(Debug)]
 pub struct Session {
-    facts: Facts,
+    facts: NacosFacts,
     /// Connection id that SDKs see.
     name: String,
     /// Wall time at which the connection was accepted.
@@ -67,7 +67,7 @@ pub struct Session {
 
 impl Session {
     #[must_use]
-    pub fn new(now: Now, facts: Facts) -> Self {
+    pub fn new(now: Now, facts: NacosFacts) -> Self {
         let (ip, port) = (facts.remote.ip().to_canonical(), facts.remote.port());
         Self {
             name: format!("{}_{ip}_{port}", now.unix_ms),
@@ -307,10 +307,10 @@ impl Session {
             let rendered = match views.state() {
                 // A draining node also answers with the "starting" error (code 300), because this code makes the SDK try
                 // another node or retry later.
-                NodeState::Starting | NodeState::Draining => {
+                NodePhase::Starting | NodePhase::Draining => {
                     transport.error_response(&ApiError::starting(), now.unix_ms)
                 }
-                NodeState::Ready => setup::server_check(&transport, &self.name),
+                NodePhase::Ready => setup::server_check(&transport, &self.name),
             };
             return self.send(call, rendered);
         }

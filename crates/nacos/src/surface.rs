@@ -12,7 +12,7 @@ use std::{
 
 /// Properties of a connection, fixed when its session begins.
 #[derive(Clone, Debug)]
-pub struct Facts {
+pub struct NacosFacts {
     pub connection: base::ConnectionId,
     pub remote: SocketAddr,
     /// Local address of the connection. SDKs see it as the server's address.

@@ -48,7 +48,7 @@ use base::{Consistency, Duration, Freshness, HybridTime, LogIndex, NodeId, Now, 
 use bytes::Bytes;
 use config::{ConfigKey, Entry};
 use edge::{
-    Archive, CallId, ConnectedClient, Format, HostPort, Login, NodeState, Notification, Page,
+    Archive, CallId, ConnectedClient, Format, HostPort, Login, NodePhase, Notification, Page,
     ReadinessCheck, ServerInfo, Session as _, SessionEvent, Unavailable, Views, pack,
 };
 use harness::*;
@@ -62,8 +62,8 @@ struct TestSession {
     calls: u64,
 }
 
-fn facts(login: Login) -> Facts {
-    Facts {
+fn facts(login: Login) -> NacosFacts {
+    NacosFacts {
         connection: base::ConnectionId { node: NodeId(1), boot: HybridTime(0), counter: 4 },
         remote: "10.0.0.9:5000".parse().unwrap(),
         local: "10.0.0.1:8848".parse().unwrap(),
@@ -172,11 +172,11 @@ impl TestSession {
                 self.views.state = match rest {
                     "behind" => {
                         self.views.caught_up = false;
-                        NodeState::Ready
+                        NodePhase::Ready
                     }
-                    "starting" => NodeState::Starting,
-                    "ready" => NodeState::Ready,
-                    _ => NodeState::Draining,
+                    "starting" => NodePhase::Starting,
+                    "ready" => NodePhase::Ready,
+                    _ => NodePhase::Draining,
                 }
             }
             "user" => {

@@ -8,7 +8,7 @@ use crate::{Node, Output, PeerPayload, rollouts::Observation};
 use base::{ConnectionId, Duration, Instant, NodeId, RequestId};
 use cluster::{ClientCount, ClientMove, State};
 use config::ConfigKey;
-use edge::{NodeRead, NodeResponse, Reply, Requester, Unavailable};
+use edge::{NodeRead, NodeResponse, QuotaOwner, Reply, Unavailable};
 use journal::{Event, Subject};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -111,12 +111,12 @@ struct PendingQuery {
 }
 
 /// Connection, id and sender of a client's request.
-type ClientRequest = (ConnectionId, RequestId, Requester);
+type ClientRequest = (ConnectionId, RequestId, QuotaOwner);
 
 /// Receiver of the merged reply.
 #[derive(Debug)]
 enum QueryOrigin {
-    Client { to: ConnectionId, request: RequestId, kind: QueryKind, by: Requester },
+    Client { to: ConnectionId, request: RequestId, kind: QueryKind, by: QuotaOwner },
     Rollout(Observation),
 }
 
@@ -135,7 +135,7 @@ impl Queries {
     }
 
     /// Whether another request of this sender may wait.
-    fn has_room(&self, by: &Requester) -> bool {
+    fn has_room(&self, by: &QuotaOwner) -> bool {
         let (mut all, mut own) = (0, 0);
         for pending in self.pending.values() {
             if let QueryOrigin::Client { by: other, .. } = &pending.origin {
@@ -405,7 +405,7 @@ mod tests {
 
     /// Lets a client send requests until one is refused. Returns the number of accepted ones.
     fn fill(queries: &mut Queries, principal: &Principal, address: &str) -> usize {
-        let by = Requester::new(principal, &address.into());
+        let by = QuotaOwner::new(principal, &address.into());
         let mut accepted = 0;
         while queries.has_room(&by) {
             queries.last += 1;

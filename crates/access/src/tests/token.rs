@@ -1,7 +1,9 @@
 //! Tests of the token validation.
 
 use super::{apply, company, hash, view};
-use crate::{CLOCK_SKEW_MAX, Change, Principal, TOKEN_BYTES_MAX, TOKEN_TTL, TokenError, View};
+use crate::{
+    Change, Principal, TOKEN_BYTES_MAX, TOKEN_CLOCK_SKEW_MAX, TOKEN_TTL, TokenError, View,
+};
 use base::Duration;
 use base64::{
     Engine,
@@ -44,7 +46,7 @@ fn issued_token_is_valid_until_expiry_or_user_removal() {
     assert_eq!(view(&access).authenticate(&token, end_ms - 1), dev);
     assert_eq!(view(&access).authenticate(&token, end_ms), Err(TokenError::Expired));
     // The clock of this node is behind that of the issuing node.
-    let skew_ms = CLOCK_SKEW_MAX.as_millis() as u64;
+    let skew_ms = TOKEN_CLOCK_SKEW_MAX.as_millis() as u64;
     assert_eq!(view(&access).authenticate(&token, NOW_MS - skew_ms), dev);
     let early = NOW_MS - skew_ms - 1000;
     assert_eq!(view(&access).authenticate(&token, early), Err(TokenError::LivesTooLong));
@@ -153,7 +155,7 @@ fn token_with_wrong_signature_is_refused() {
 #[test]
 fn token_with_invalid_expiry_is_refused() {
     let access = company();
-    let max = (TOKEN_TTL + CLOCK_SKEW_MAX).as_secs();
+    let max = (TOKEN_TTL + TOKEN_CLOCK_SKEW_MAX).as_secs();
     for (exp, error) in [
         ("0".to_string(), TokenError::Expired),
         (format!("{}", NOW - 1), TokenError::Expired),

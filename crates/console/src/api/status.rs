@@ -1,7 +1,7 @@
 //! Status of a node.
 
 use super::Cluster;
-use edge::{ListenerKind, NodeState, Views};
+use edge::{ListenerKind, NodePhase, Views};
 #[cfg(test)]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -76,11 +76,11 @@ pub struct Disk {
 }
 
 /// Node state in the form of the API.
-pub(crate) fn state_name(state: NodeState) -> &'static str {
+pub(crate) fn state_name(state: NodePhase) -> &'static str {
     match state {
-        NodeState::Starting => "starting",
-        NodeState::Ready => "ready",
-        NodeState::Draining => "draining",
+        NodePhase::Starting => "starting",
+        NodePhase::Ready => "ready",
+        NodePhase::Draining => "draining",
     }
 }
 

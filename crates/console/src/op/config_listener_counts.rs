@@ -151,7 +151,7 @@ impl ListenerCounter {
         let names = self.remaining.drain(first..).map(|key| key.to_string());
         let names = names.collect::<Vec<_>>().join(",");
         let uri = format!("/v1/config-listeners?configs={names}").into();
-        Some(Next::Request(all_nodes::request(cx.principal, cx.requester(), uri)))
+        Some(Next::Request(all_nodes::request(cx.principal, cx.quota_owner(), uri)))
     }
 
     /// Listeners of a config.

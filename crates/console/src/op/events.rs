@@ -19,7 +19,7 @@ use crate::{
 use access::{Action, Principal, Resource};
 use base::{Duration, NodeId, Now};
 use bytes::BytesMut;
-use edge::{Requester, Views};
+use edge::{QuotaOwner, Views};
 use std::collections::BTreeSet;
 use topic::Topic;
 
@@ -62,7 +62,7 @@ impl Operation for FollowTopics {
         Ok(Next::Watch(Watch::Task(RunningTask::new(TopicsTask {
             node: cx.facts.connection.node,
             principal: cx.principal.clone(),
-            requester: cx.requester(),
+            quota_owner: cx.quota_owner(),
             topics: std::mem::take(&mut self.topics),
             current: 0,
         }))))
@@ -74,7 +74,7 @@ impl Operation for FollowTopics {
 struct TopicsTask {
     node: NodeId,
     principal: Principal,
-    requester: Requester,
+    quota_owner: QuotaOwner,
     topics: Vec<Topic>,
     /// Index of the next topic to read, or of the one that waits for a reply.
     current: usize,
@@ -85,7 +85,7 @@ struct Reader<'a> {
     now: Now,
     node: NodeId,
     principal: &'a Principal,
-    requester: &'a Requester,
+    quota_owner: &'a QuotaOwner,
     views: &'a dyn Views,
 }
 
@@ -107,8 +107,8 @@ impl Task for TopicsTask {
         if reply.is_none() && self.current >= self.topics.len() {
             self.current = 0;
         }
-        let (principal, requester) = (&self.principal, &self.requester);
-        let reader = Reader { now, node: self.node, principal, requester, views };
+        let (principal, quota_owner) = (&self.principal, &self.quota_owner);
+        let reader = Reader { now, node: self.node, principal, quota_owner, views };
         while let Some(topic) = self.topics.get_mut(self.current) {
             if reply.is_none() && !events.is_empty() && topic.needs_request() {
                 return Await::Sent;

@@ -83,7 +83,7 @@ impl Events {
     ) -> Result<Next, Problem> {
         let until_ms = at_ms.map(|at_ms| past_time(cx.now.unix_ms, "at", at_ms)).transpose()?;
         let (subject, limit) = (subject.clone(), EVENTS_MAX);
-        let by = cx.requester();
+        let by = cx.quota_owner();
         Ok(Next::Request(edge::Request::Explain { by, subject, limit, until_ms }))
     }
 

@@ -84,7 +84,7 @@ impl Operation for ExplainInstance {
                 self.events = Some(Events::new(cx, self.at_ms, (events, dropped, silent)));
                 match self.state_uri.clone() {
                     Some(uri) => {
-                        Ok(Next::Request(all_nodes::request(cx.principal, cx.requester(), uri)))
+                        Ok(Next::Request(all_nodes::request(cx.principal, cx.quota_owner(), uri)))
                     }
                     None => self.explain(cx, None),
                 }
@@ -95,7 +95,7 @@ impl Operation for ExplainInstance {
                     Some(_) => edge::Request::Agreement,
                     None => all_nodes::request(
                         cx.principal,
-                        cx.requester(),
+                        cx.quota_owner(),
                         Arc::clone(&self.subscribers_uri),
                     ),
                 }))

@@ -5,7 +5,7 @@ use crate::{
     operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right},
     problem::Problem,
 };
-use edge::{NodeState, ReadinessCheck};
+use edge::{NodePhase, ReadinessCheck};
 #[cfg(test)]
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -80,10 +80,10 @@ impl Operation for Ready {
         let failed = checks.iter().find(|check| !check.passed);
         let reason = failed.map(|check| check.detail.clone());
         let (status, state) = match (cx.views.state(), &reason) {
-            (NodeState::Ready, None) => (200, NodeState::Ready),
-            (NodeState::Draining, _) => (503, NodeState::Draining),
+            (NodePhase::Ready, None) => (200, NodePhase::Ready),
+            (NodePhase::Draining, _) => (503, NodePhase::Draining),
             // The node may already serve clients while some checks still fail. Then it is not reported as ready.
-            (NodeState::Ready | NodeState::Starting, _) => (503, NodeState::Starting),
+            (NodePhase::Ready | NodePhase::Starting, _) => (503, NodePhase::Starting),
         };
         let checks = self.verbose.then_some(checks);
         let health = Health { state: state_name(state), reason, checks };

@@ -19,7 +19,7 @@ use crate::{
 use access::{Action, Principal};
 use base::{Duration, Instant, NodeId, Now};
 use bytes::BytesMut;
-use edge::{Requester, Views};
+use edge::{QuotaOwner, Views};
 use naming::Edit;
 use std::sync::Arc;
 
@@ -106,7 +106,7 @@ impl Operation for DrainInstance {
             node: cx.facts.connection.node,
             uri: Arc::clone(&self.uri),
             principal: cx.principal.clone(),
-            requester: cx.requester(),
+            quota_owner: cx.quota_owner(),
             settle: self.settle,
             deadline: cx.now.instant.after(self.timeout),
             settled_at: None,
@@ -122,7 +122,7 @@ struct DrainTask {
     node: NodeId,
     uri: Arc<str>,
     principal: Principal,
-    requester: Requester,
+    quota_owner: QuotaOwner,
     settle: Duration,
     /// Latest time for the confirmations.
     deadline: Instant,
@@ -144,7 +144,7 @@ impl Task for DrainTask {
         let newest = match reply {
             None => {
                 let uri = Arc::clone(&self.uri);
-                let by = self.requester.clone();
+                let by = self.quota_owner.clone();
                 return Await::Reply(Box::new(all_nodes::request(&self.principal, by, uri)));
             }
             Some(edge::Reply::Responses { responses, silent }) => {

@@ -30,7 +30,7 @@ impl Operation for MemberList {
             Some(edge::Reply::Status(status)) => {
                 self.status = Some(status);
                 if self.clients {
-                    return Ok(Next::Request(edge::Request::CountClients { by: cx.requester() }));
+                    return Ok(Next::Request(edge::Request::CountClients { by: cx.quota_owner() }));
                 }
                 Vec::new()
             }

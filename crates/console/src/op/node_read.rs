@@ -28,7 +28,7 @@ impl Operation for ReadElsewhere {
                         "`trine cluster members` lists all members",
                     ));
                 }
-                let (by, from, read) = (cx.requester(), Some(node), self.read.clone());
+                let (by, from, read) = (cx.quota_owner(), Some(node), self.read.clone());
                 Ok(Next::Request(edge::Request::Read { by, from, read }))
             }
             Some(edge::Reply::Responses { mut responses, silent: _ }) => match responses.pop() {

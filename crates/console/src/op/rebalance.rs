@@ -47,7 +47,7 @@ struct MovePlan {
 impl Operation for RebalanceClients {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         match (reply, self.plan.take()) {
-            (None, _) => Ok(Next::Request(edge::Request::CountClients { by: cx.requester() })),
+            (None, _) => Ok(Next::Request(edge::Request::CountClients { by: cx.quota_owner() })),
             (Some(edge::Reply::ClientCounts { counts, silent }), None) => {
                 let moves = cluster::plan_rebalance(&counts, self.tolerance);
                 if moves.is_empty() || self.dry_run {
@@ -55,7 +55,7 @@ impl Operation for RebalanceClients {
                         &counts, &moves, 0, &silent,
                     )));
                 }
-                let by = cx.requester();
+                let by = cx.quota_owner();
                 let request = edge::Request::Rebalance { by, moves: moves.clone() };
                 self.plan = Some(MovePlan { counts, moves, silent });
                 Ok(Next::Request(request))

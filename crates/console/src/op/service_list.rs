@@ -219,7 +219,7 @@ impl Operation for ListServices {
             return Ok(Next::Request(edge::Request::Naming(request)));
         }
         let uri = subscriber_counts::uri(&services).into();
-        Ok(Next::Request(all_nodes::request(cx.principal, cx.requester(), uri)))
+        Ok(Next::Request(all_nodes::request(cx.principal, cx.quota_owner(), uri)))
     }
 }
 

@@ -8,7 +8,7 @@ use base::{
 use bytes::Bytes;
 use config::{ConfigKey, Details, Entry, HistoryRow, Operation};
 use edge::{
-    Format, ListenAddress, ListenerKind, NodeState, Page, ReadinessCheck, ServerInfo, Views,
+    Format, ListenAddress, ListenerKind, NodePhase, Page, ReadinessCheck, ServerInfo, Views,
 };
 use journal::{Cause, Event, EventId, Kind, Subject};
 use naming::{ClusterNames, Instance, ServiceKey, ServiceView};
@@ -21,7 +21,7 @@ pub(super) const CONNECTION: ConnectionId =
     ConnectionId { node: NodeId(1), boot: HybridTime(0xb007), counter: 7 };
 
 pub(super) struct Fake {
-    pub(super) state: NodeState,
+    pub(super) state: NodePhase,
     pub(super) service: Option<Arc<ServiceView>>,
     /// The same service at a past time.
     pub(super) past_service: Option<Arc<ServiceView>>,
@@ -59,7 +59,7 @@ impl Fake {
             namespaces: BTreeMap::new(),
         };
         Self {
-            state: NodeState::Ready,
+            state: NodePhase::Ready,
             service: None,
             past_service: None,
             lock: None,
@@ -324,7 +324,7 @@ impl edge::BackupParts for Parts {
 }
 
 impl Views for Fake {
-    fn state(&self) -> NodeState {
+    fn state(&self) -> NodePhase {
         self.state
     }
 
@@ -333,7 +333,7 @@ impl Views for Fake {
     }
 
     fn readiness(&self) -> Vec<ReadinessCheck> {
-        let read = self.state != NodeState::Starting;
+        let read = self.state != NodePhase::Starting;
         let detail = if read { "read" } else { "still being read" };
         vec![
             ReadinessCheck { name: "disk", passed: true, detail: "has room".to_owned() },

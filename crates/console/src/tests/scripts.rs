@@ -1,11 +1,11 @@
 //! Runs the scripts in `tests/scripts` against one session.
 
 use super::fake::{self, CONNECTION, Fake, key};
-use crate::{Facts, Input, Output, Session, api};
+use crate::{ConsoleFacts, Input, Output, Session, api};
 use access::View;
 use base::{Consistency, Duration, Freshness, LogIndex, NodeId, Now, RequestId, Revision, Term};
 use bytes::Bytes;
-use edge::{CallId, Login, NodeState, Notification, Session as _, SessionEvent, Unavailable};
+use edge::{CallId, Login, NodePhase, Notification, Session as _, SessionEvent, Unavailable};
 use std::{fmt::Write, sync::Arc};
 use testkit::{Subject, Wait};
 
@@ -22,7 +22,7 @@ pub(super) struct Conversation {
 impl Conversation {
     pub(super) fn new(login: Login) -> Self {
         let remote = ([10, 0, 0, 9], 4711).into();
-        let facts = Facts { connection: CONNECTION, remote, login, password_chars_min: 8 };
+        let facts = ConsoleFacts { connection: CONNECTION, remote, login, password_chars_min: 8 };
         let now = Now { unix_ms: 1_795_232_695_824, ..Now::START };
         Self {
             session: Session::new(facts),
@@ -554,11 +554,11 @@ pub(super) fn call_id(text: &str) -> CallId {
     CallId(text.parse().expect("the number of a call"))
 }
 
-fn state(word: &str) -> NodeState {
+fn state(word: &str) -> NodePhase {
     match word {
-        "starting" => NodeState::Starting,
-        "ready" => NodeState::Ready,
-        "draining" => NodeState::Draining,
+        "starting" => NodePhase::Starting,
+        "ready" => NodePhase::Ready,
+        "draining" => NodePhase::Draining,
         other => panic!("unknown state {other}"),
     }
 }

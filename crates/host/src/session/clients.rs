@@ -10,7 +10,7 @@ use super::slot::{AnySlot, Ready, Slot};
 use crate::{Host, mutex::lock};
 use base::{ConnectionId, Duration, NodeId, Now, RequestId};
 use cluster::{ClientCount, ClientMove, MachineLoad, State};
-use edge::{ConnectedClient, HostPort, HostReply, MoveClients, NodeState, Views};
+use edge::{ConnectedClient, HostPort, HostReply, MoveClients, NodePhase, Views};
 use nacos::Session;
 use node::{ClientsQuery, Input, QueryId, QueryReply};
 use std::{
@@ -189,7 +189,7 @@ impl Host {
             streams: count(clients.len()),
             http_clients: count(self.http_clients_count()),
             subscriptions: 0, // the node sets it
-            serves: self.views.state() == NodeState::Ready,
+            serves: self.views.state() == NodePhase::Ready,
             busy: *lock(&self.clients.machine_load),
         }
     }

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{Host, mutex::lock};
 use base::{ConnectionId, Now};
-use console::{Facts, Output, Session};
+use console::{ConsoleFacts, Output, Session};
 use edge::{Session as _, SessionEvent};
 use node::Input;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ impl HostedSession for Session {
 
     fn begin(host: &Host, connection: &Connection, id: ConnectionId) -> Self {
         let facts = connection.facts;
-        Self::new(Facts {
+        Self::new(ConsoleFacts {
             connection: id,
             remote: facts.remote,
             login: facts.login,

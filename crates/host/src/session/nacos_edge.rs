@@ -8,7 +8,7 @@ use super::{
 use crate::{Agent, Host, mutex::lock};
 use base::{ConnectionId, Now};
 use edge::{ConnectedClient, Session as _};
-use nacos::{Facts, Metric, Output, Session};
+use nacos::{Metric, NacosFacts, Output, Session};
 use node::Input;
 use std::sync::{Arc, atomic::Ordering};
 
@@ -27,7 +27,7 @@ impl HostedSession for Session {
         let facts = connection.facts;
         Self::new(
             facts.accepted,
-            Facts {
+            NacosFacts {
                 connection: id,
                 remote: facts.remote,
                 local: facts.local,

@@ -7,7 +7,7 @@ use crate::{
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
     response::Response,
 };
-use edge::{NodeState, Views};
+use edge::{NodePhase, Views};
 use naming::{Reply, Request};
 use serde::Serialize;
 
@@ -28,9 +28,9 @@ fn status(views: &dyn Views) -> &'static str {
         return status_text(status);
     }
     match views.state() {
-        NodeState::Starting => "STARTING",
-        NodeState::Ready => "UP",
-        NodeState::Draining => "DOWN",
+        NodePhase::Starting => "STARTING",
+        NodePhase::Ready => "UP",
+        NodePhase::Draining => "DOWN",
     }
 }
 

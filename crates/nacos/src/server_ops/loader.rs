@@ -98,7 +98,7 @@ impl Operate for Loader {
                 Step::Request(edge::HostRequest::Clients { limit: CLIENTS_MAX }.into())
             }
             Self::Cluster | Self::Balance { .. } => {
-                Step::Request(edge::Request::CountClients { by: context.requester() })
+                Step::Request(edge::Request::CountClients { by: context.quota_owner() })
             }
             Self::Reload(clients) => Step::Request(edge::HostRequest::Move(clients.clone()).into()),
         }
@@ -123,7 +123,7 @@ impl Operate for Loader {
                 match cluster::plan_rebalance(&counts, *tolerance) {
                     moves if moves.is_empty() => rebalance_response(context, silent),
                     moves => {
-                        let by = context.requester();
+                        let by = context.quota_owner();
                         Step::Request(edge::Request::Rebalance { by, moves })
                     }
                 }

@@ -3,7 +3,7 @@
 use crate::operation::Context;
 use base::NodeId;
 use cluster::State;
-use edge::{HostPort, NodeState, Views};
+use edge::{HostPort, NodePhase, Views};
 
 pub(crate) struct Member {
     /// Address at which clients reach the member, if it is known.
@@ -52,11 +52,11 @@ impl Member {
 }
 
 /// Nacos's name for the state of this node.
-pub(crate) fn this_node_state(state: NodeState) -> &'static str {
+pub(crate) fn this_node_state(state: NodePhase) -> &'static str {
     match state {
-        NodeState::Starting => "STARTING",
-        NodeState::Ready => "UP",
-        NodeState::Draining => "DOWN",
+        NodePhase::Starting => "STARTING",
+        NodePhase::Ready => "UP",
+        NodePhase::Draining => "DOWN",
     }
 }
 

@@ -99,7 +99,7 @@ impl Registry {
         let session = self.sessions.entry(client).or_insert_with(|| {
             let (machine, port) = (client % SAME_MACHINE, 5000 + client / SAME_MACHINE);
             let remote = format!("10.0.0.{machine}:{port}").parse().unwrap();
-            let facts = Facts { connection: connection(client), remote, ..facts(Login::Open) };
+            let facts = NacosFacts { connection: connection(client), remote, ..facts(Login::Open) };
             Session::new(self.now, facts)
         });
         session.step(self.now, &self.views, input.into());

@@ -14,7 +14,7 @@ use base::{
     RequestId, Rng,
 };
 use cluster::{ClientCount, Protocols};
-use edge::{Reply, Request, Requester};
+use edge::{QuotaOwner, Reply, Request};
 use std::collections::{BTreeMap, BTreeSet};
 use std::{fmt::Write as _, sync::Arc};
 use testkit::{Network, Tables, Wait};
@@ -22,8 +22,8 @@ use testkit::{Network, Tables, Wait};
 const LATENCY: Duration = Duration::from_millis(1);
 
 /// Sender of the requests of these tests.
-fn client() -> Requester {
-    Requester::Address("10.0.0.9".into())
+fn client() -> QuotaOwner {
+    QuotaOwner::Address("10.0.0.9".into())
 }
 
 /// Disk whose writes are durable immediately.

@@ -9,7 +9,7 @@ use alloc::string::String;
 use base::Duration;
 
 /// Maximum clock skew between two stores. Reported times that are further in the future are ignored.
-const CLOCK_SKEW_MAX_MS: u64 = 500;
+const STORE_CLOCK_SKEW_MAX_MS: u64 = 500;
 
 impl Bus {
     pub(super) fn receive_gossip(&mut self, sender: StoreId, gossip: &Gossip) {
@@ -63,7 +63,7 @@ impl Bus {
         let received = now.checked_sub(age.as_nanos() as u64).map(base::Instant::from_nanos);
         let member = &mut self.members[entry.id];
         let healthy = member.ping_sent.is_none() && member.failure_reports.is_empty();
-        let plausible = received_ms <= self.now.unix_ms + CLOCK_SKEW_MAX_MS;
+        let plausible = received_ms <= self.now.unix_ms + STORE_CLOCK_SKEW_MAX_MS;
         if healthy && plausible && received > member.pong_received {
             member.pong_received = received;
         }

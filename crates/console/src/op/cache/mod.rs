@@ -154,7 +154,7 @@ fn ask_stores(request: CacheRequest) -> Next {
 }
 
 pub(super) fn ask_all_nodes(cx: &Context<'_>, uri: Arc<str>) -> Next {
-    Next::Request(all_nodes::request(cx.principal, cx.requester(), uri))
+    Next::Request(all_nodes::request(cx.principal, cx.quota_owner(), uri))
 }
 
 fn read_at(cx: &Context<'_>, node: NodeId, uri: Arc<str>) -> ReadElsewhere {

@@ -116,7 +116,7 @@ impl Topic {
 
     /// Request for the newest state. `None` if this node publishes it.
     pub(super) fn request(&mut self, reader: &Reader<'_>) -> Option<edge::Request> {
-        let by = || reader.requester.clone();
+        let by = || reader.quota_owner.clone();
         let all_nodes = |uri: &str| all_nodes::request(reader.principal, by(), uri.into());
         match &mut self.state {
             State::Published(_) | State::Services(_) => None,

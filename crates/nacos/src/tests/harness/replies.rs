@@ -34,7 +34,7 @@ fn instance_address(text: &str) -> ::naming::InstanceAddress {
 }
 
 fn connected_client(name: &str) -> ConnectedClient {
-    let Facts { connection, remote, local, .. } = facts(Login::Open);
+    let NacosFacts { connection, remote, local, .. } = facts(Login::Open);
     let (agent, since_ms) = ("Nacos-Java-Client:v2.5.1".into(), BEGIN.unix_ms);
     ConnectedClient {
         connection,

@@ -3,7 +3,7 @@
 use crate::tests::*;
 
 pub(in crate::tests) struct TestViews {
-    pub(in crate::tests) state: NodeState,
+    pub(in crate::tests) state: NodePhase,
     pub(in crate::tests) caught_up: bool,
     pub(in crate::tests) services: BTreeMap<ServiceKey, Arc<ServiceView>>,
     pub(in crate::tests) configs: BTreeMap<ConfigKey, Arc<Entry>>,
@@ -21,7 +21,7 @@ pub(in crate::tests) struct TestViews {
 impl TestViews {
     pub(in crate::tests) fn new() -> Self {
         Self {
-            state: NodeState::Ready,
+            state: NodePhase::Ready,
             caught_up: true,
             services: BTreeMap::new(),
             configs: BTreeMap::new(),
@@ -64,7 +64,7 @@ pub(in crate::tests) fn freshness(level: Consistency) -> Freshness {
 }
 
 impl Views for TestViews {
-    fn state(&self) -> NodeState {
+    fn state(&self) -> NodePhase {
         self.state
     }
     fn is_caught_up(&self) -> bool {
@@ -72,11 +72,11 @@ impl Views for TestViews {
     }
     fn readiness(&self) -> Vec<ReadinessCheck> {
         let detail = match self.state {
-            NodeState::Starting => "the node is starting",
-            NodeState::Ready => "ready",
-            NodeState::Draining => "the node is stopping",
+            NodePhase::Starting => "the node is starting",
+            NodePhase::Ready => "ready",
+            NodePhase::Draining => "the node is stopping",
         };
-        let passed = self.state == NodeState::Ready;
+        let passed = self.state == NodePhase::Ready;
         vec![ReadinessCheck { name: "state", passed, detail: detail.to_owned() }]
     }
     fn server(&self) -> ServerInfo {

@@ -89,7 +89,7 @@ impl Access {
             },
             Request::Attempted { attempt, right } => {
                 self.attempted(now, &attempt, right);
-                Reply::Noted
+                Reply::Recorded
             }
         };
         self.outputs.push_back(Output::Reply { to, id, reply });

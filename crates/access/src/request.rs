@@ -142,7 +142,7 @@ pub enum Reply {
         retry_after: Duration,
     },
     /// Answer to `Attempted`.
-    Noted,
+    Recorded,
     /// The change is malformed, with an explanation.
     Refused(String),
 }
@@ -163,7 +163,7 @@ impl Reply {
             )
             | Self::Proceed
             | Self::KnownWrong
-            | Self::Noted
+            | Self::Recorded
             | Self::Refused(_) => None,
         }
     }

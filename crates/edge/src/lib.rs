@@ -74,7 +74,7 @@ pub use load::{Load, LoadMinute};
 pub use names::{NameRule, is_invisible};
 pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse};
 pub use password::Password;
-pub use password_check::{PasswordCheck, PasswordVerdict};
+pub use password_check::{PasswordCheck, PasswordStep};
 pub use reply::{HostReply, Reloaded, Reply, Unavailable};
 pub use request::{HostRequest, Request, RequestKind};
 pub use session::{Notification, Session, SessionEvent};

@@ -23,7 +23,7 @@ pub struct PasswordCheck {
 
 /// The next step of a [`PasswordCheck`].
 #[derive(Debug)]
-pub enum PasswordVerdict {
+pub enum PasswordStep {
     /// Send this request and continue with its reply.
     Ask(Request),
     /// The password belongs to this user.
@@ -54,15 +54,15 @@ impl PasswordCheck {
 
     /// Returns the first step.
     #[must_use]
-    pub fn begin(&self, views: &dyn Views) -> PasswordVerdict {
+    pub fn begin(&self, views: &dyn Views) -> PasswordStep {
         if views.is_verified(&self.attempt.password) {
-            return self.verdict(true);
+            return self.last_step(true);
         }
-        PasswordVerdict::Ask(Request::Access(access::Request::Attempt(self.attempt.clone())))
+        PasswordStep::Ask(Request::Access(access::Request::Attempt(self.attempt.clone())))
     }
 
     /// Continues with the reply to the last request.
-    pub fn resume(&mut self, views: &dyn Views, reply: Reply) -> PasswordVerdict {
+    pub fn resume(&mut self, views: &dyn Views, reply: Reply) -> PasswordStep {
         match (self.matches, reply) {
             // The user was removed or got a new password during the check, so the result is about a former hash.
             (Some(_), _) if self.is_outdated(views) => {
@@ -71,23 +71,23 @@ impl PasswordCheck {
                 self.begin(views)
             }
             // The result is valid even if it could not be recorded.
-            (Some(matches), _) => self.verdict(matches),
+            (Some(matches), _) => self.last_step(matches),
             (None, Reply::Access(access::Reply::Proceed)) => {
                 let hash = views.access().password_hash(&self.attempt.user).map(Into::into);
                 let password = self.password.clone();
-                PasswordVerdict::Ask(HostRequest::Verify { password, hash }.into())
+                PasswordStep::Ask(HostRequest::Verify { password, hash }.into())
             }
-            (None, Reply::Access(access::Reply::KnownWrong)) => PasswordVerdict::Wrong,
+            (None, Reply::Access(access::Reply::KnownWrong)) => PasswordStep::Wrong,
             (None, Reply::Access(access::Reply::TooManyFailures { retry_after })) => {
-                PasswordVerdict::TooManyFailures { retry_after }
+                PasswordStep::TooManyFailures { retry_after }
             }
             (None, Reply::Host(HostReply::Verified(matches))) => {
                 self.matches = Some(matches);
                 let attempt = self.attempt.clone();
                 let attempted = access::Request::Attempted { attempt, right: matches };
-                PasswordVerdict::Ask(Request::Access(attempted))
+                PasswordStep::Ask(Request::Access(attempted))
             }
-            (None, reply) => PasswordVerdict::Failed(reply),
+            (None, reply) => PasswordStep::Failed(reply),
         }
     }
 
@@ -100,11 +100,7 @@ impl PasswordCheck {
         self.digest(views) != self.attempt.password
     }
 
-    fn verdict(&self, matches: bool) -> PasswordVerdict {
-        if matches {
-            PasswordVerdict::Right(self.attempt.user.clone())
-        } else {
-            PasswordVerdict::Wrong
-        }
+    fn last_step(&self, matches: bool) -> PasswordStep {
+        if matches { PasswordStep::Right(self.attempt.user.clone()) } else { PasswordStep::Wrong }
     }
 }

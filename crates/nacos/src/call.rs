@@ -12,9 +12,7 @@ use crate::{
 };
 use access::{Action, Denial, DeniedRequest, Principal, Resource};
 use base::{Consistency, Freshness, Instant, LogIndex, Now};
-use edge::{
-    CallId, Login, NODE_RESPONSE_BYTES_MAX, NodePhase, PasswordCheck, PasswordVerdict, Views,
-};
+use edge::{CallId, Login, NODE_RESPONSE_BYTES_MAX, NodePhase, PasswordCheck, PasswordStep, Views};
 use http::StatusCode;
 use std::{net::IpAddr, sync::Arc};
 
@@ -196,8 +194,8 @@ impl Call {
             }
             (CallState::CheckingPassword, Event::Reply(reply)) => {
                 let check = self.check.as_mut().expect("this state begins with a check");
-                let verdict = check.resume(session.views, reply);
-                self.continue_after_check(session, verdict)
+                let step = check.resume(session.views, reply);
+                self.continue_after_check(session, step)
             }
             (CallState::AwaitingFreshness, Event::Reply(edge::Reply::Fresh(freshness))) => {
                 self.authorize(session, freshness)
@@ -233,8 +231,8 @@ impl Call {
                 let address = client_ip(session.facts, self.forwarded).to_string();
                 match PasswordCheck::new(session.views, address.into(), user, password) {
                     Some(check) => {
-                        let verdict = self.check.insert(check).begin(session.views);
-                        self.continue_after_check(session, verdict)
+                        let step = self.check.insert(check).begin(session.views);
+                        self.continue_after_check(session, step)
                     }
                     None => Step::Fail(wrong_password()),
                 }
@@ -245,14 +243,14 @@ impl Call {
     fn continue_after_check(
         &mut self,
         session: &mut SessionContext<'_>,
-        verdict: PasswordVerdict,
+        step: PasswordStep,
     ) -> Step {
-        match verdict {
-            PasswordVerdict::Ask(request) => {
+        match step {
+            PasswordStep::Ask(request) => {
                 self.state = CallState::CheckingPassword;
                 Step::Request(request)
             }
-            PasswordVerdict::Right(user) => {
+            PasswordStep::Right(user) => {
                 self.principal = Principal::User(user);
                 self.ensure_freshness(session)
             }

@@ -56,12 +56,12 @@ pub struct Session {
     /// have only one call.
     calls: BTreeMap<CallId, Box<Call>>,
     /// Unanswered requests to the node, with the call that sent them; `None` if no call waits for the reply.
-    asked: BTreeMap<RequestId, Option<CallId>>,
-    newest_ask: RequestId,
+    pending_requests: BTreeMap<RequestId, Option<CallId>>,
+    last_request: RequestId,
     /// Requests received after the stream was opened and before its setup, oldest first.
     early: Vec<Early>,
     outputs: VecDeque<Output>,
-    noted: Vec<Metric>,
+    metrics: Vec<Metric>,
     closed: bool,
 }
 
@@ -77,11 +77,11 @@ impl Session {
             client: Client::default(),
             liveness: Liveness::new(now.instant),
             calls: BTreeMap::new(),
-            asked: BTreeMap::new(),
-            newest_ask: RequestId(0),
+            pending_requests: BTreeMap::new(),
+            last_request: RequestId(0),
             early: Vec::new(),
             outputs: VecDeque::new(),
-            noted: Vec::new(),
+            metrics: Vec::new(),
             closed: false,
         }
     }
@@ -174,8 +174,8 @@ impl edge::Session for Session {
 
 impl Session {
     /// Removes and returns the `Metric` events recorded so far. Call this after each step.
-    pub fn noted(&mut self) -> impl Iterator<Item = Metric> + '_ {
-        self.noted.drain(..)
+    pub fn drain_metrics(&mut self) -> impl Iterator<Item = Metric> + '_ {
+        self.metrics.drain(..)
     }
 
     /// Number of unconfirmed pushes and notifications on the stream.
@@ -348,13 +348,13 @@ impl Session {
             // Any payload that carries the id of a server request counts as its confirmation, because some SDKs answer with
             // the wrong message type.
             if let Some(waited) = self.client.listening.acknowledge(now.instant, request) {
-                self.noted.push(Metric::Acknowledged { plane: PushKind::Config, waited });
+                self.metrics.push(Metric::Acknowledged { plane: PushKind::Config, waited });
             }
             self.client.watched_services.acknowledge(request);
             self.client.watched_configs.acknowledge(request);
             let acknowledged = self.client.subscriptions.acknowledge(now.instant, request);
             if let Some((output, waited)) = acknowledged {
-                self.noted.push(Metric::Acknowledged { plane: PushKind::Registry, waited });
+                self.metrics.push(Metric::Acknowledged { plane: PushKind::Registry, waited });
                 self.outputs.push_back(output);
             }
         }
@@ -381,7 +381,7 @@ impl Session {
     }
 
     fn send_lock_requests(&mut self) {
-        while let Some(request) = self.client.lock_waits.next_request(self.newest_ask.next()) {
+        while let Some(request) = self.client.lock_waits.next_request(self.last_request.next()) {
             self.ask(None, edge::Request::Lock(request));
         }
     }
@@ -438,7 +438,7 @@ impl Session {
         mut call: Box<Call>,
         next: Step,
     ) {
-        self.noted.extend(call.admitted.take().map(Metric::Admitted));
+        self.metrics.extend(call.admitted.take().map(Metric::Admitted));
         if let Some(subscription) = self.client.udp.take() {
             self.outputs.push_back(Output::SubscribeUdp(subscription));
         }
@@ -466,12 +466,12 @@ impl Session {
                 rendered
             }
             Step::Fail(fault) => {
-                self.noted.extend(fault.limit.map(Metric::Rejected));
+                self.metrics.extend(fault.limit.map(Metric::Rejected));
                 let denied = fault.denial.map(|why| Metric::Denied {
                     request: call.denied_request(&self.facts, why),
                     instances: call.registered_instances(),
                 });
-                self.noted.extend(denied);
+                self.metrics.extend(denied);
                 call.transport.error_response(&fault, now.unix_ms)
             }
         };
@@ -500,13 +500,13 @@ impl Session {
     }
 
     fn ask(&mut self, call: Option<CallId>, ask: edge::Request) {
-        self.newest_ask = self.newest_ask.next();
-        self.asked.insert(self.newest_ask, call);
-        self.outputs.push_back(Output::Request { id: self.newest_ask, request: ask });
+        self.last_request = self.last_request.next();
+        self.pending_requests.insert(self.last_request, call);
+        self.outputs.push_back(Output::Request { id: self.last_request, request: ask });
     }
 
     fn reply(&mut self, now: Now, views: &impl Views, id: RequestId, reply: edge::Reply) {
-        match self.asked.remove(&id) {
+        match self.pending_requests.remove(&id) {
             Some(Some(call)) => self.resume(now, views, call, Event::Reply(reply)),
             Some(None) => self.client.lock_waits.record_reply(now.instant, id, &reply),
             None => {}
@@ -520,7 +520,7 @@ impl Session {
     }
 
     fn refuse(&mut self, now: Now, call: CallId, transport: &Transport, fault: &ApiError) {
-        self.noted.extend(fault.limit.map(Metric::Rejected));
+        self.metrics.extend(fault.limit.map(Metric::Rejected));
         self.send(call, transport.error_response(fault, now.unix_ms));
     }
 
@@ -614,7 +614,7 @@ impl Session {
                 (PushKind::Config, &mut listening.lost_count),
             ] {
                 for _ in 0..std::mem::take(lost) {
-                    self.noted.push(Metric::Unacknowledged(plane));
+                    self.metrics.push(Metric::Unacknowledged(plane));
                 }
             }
         }

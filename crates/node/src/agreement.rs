@@ -36,7 +36,7 @@ pub(crate) struct Agreements {
 #[derive(Debug)]
 struct PeerAgreement {
     /// Time of the last match.
-    agreed: Now,
+    last_match: Now,
     ended: VecDeque<Disagreement>,
     /// Whether the node has stopped in an orderly way since the last match.
     has_stopped: bool,
@@ -64,10 +64,10 @@ impl Agreements {
         agreed_at: Instant,
         started_ms: impl Fn() -> Option<u64>,
     ) {
-        let agreed = back(now, now.instant.since(agreed_at));
+        let last_match = back(now, now.instant.since(agreed_at));
         if !self.peers.contains_key(&peer) {
-            let agreed = self.due(now, started_ms());
-            let history = PeerAgreement { agreed, ended: VecDeque::new(), has_stopped: false };
+            let last_match = self.due(now, started_ms());
+            let history = PeerAgreement { last_match, ended: VecDeque::new(), has_stopped: false };
             self.peers.insert(peer, history);
         }
         let has_stopped = self.peers.get(&peer).is_some_and(|peer| peer.has_stopped);
@@ -75,12 +75,12 @@ impl Agreements {
         let due = self.due(now, started_ms);
         let peer = self.peers.get_mut(&peer).expect("inserted above");
         // A stopped node lists no instances, so the time until its next start is no disagreement.
-        if started_ms.is_some_and(|started_ms| started_ms > peer.agreed.unix_ms) {
+        if started_ms.is_some_and(|started_ms| started_ms > peer.last_match.unix_ms) {
             peer.has_stopped = false;
-            peer.agreed = due;
+            peer.last_match = due;
         }
-        if agreed_at.since(peer.agreed.instant) >= DISAGREEMENT_MIN {
-            let (from_ms, to_ms) = (peer.agreed.unix_ms, Some(agreed.unix_ms));
+        if agreed_at.since(peer.last_match.instant) >= DISAGREEMENT_MIN {
+            let (from_ms, to_ms) = (peer.last_match.unix_ms, Some(last_match.unix_ms));
             peer.ended.push_back(Disagreement { from_ms, to_ms });
             let oldest_ms = back(now, DISAGREEMENT_KEPT).unix_ms;
             while peer.ended.len() > DISAGREEMENTS_MAX
@@ -89,8 +89,8 @@ impl Agreements {
                 peer.ended.pop_front();
             }
         }
-        if agreed_at > peer.agreed.instant {
-            peer.agreed = agreed;
+        if agreed_at > peer.last_match.instant {
+            peer.last_match = last_match;
         }
     }
 
@@ -111,11 +111,12 @@ impl Agreements {
         let mut found = BTreeMap::new();
         for Member { node: member, started_ms, is_stopped } in members {
             let history = histories.remove(&member);
-            let agreed = history.as_ref().map(|history| history.agreed);
-            let agreed = agreed.unwrap_or_else(|| self.due(now, started_ms));
+            let last_match = history.as_ref().map(|history| history.last_match);
+            let last_match = last_match.unwrap_or_else(|| self.due(now, started_ms));
             let ended = history.iter().flat_map(|history| history.ended.iter().copied());
-            let lasts = !is_stopped && now.instant.since(agreed.instant) >= DISAGREEMENT_MIN;
-            let current = lasts.then_some(Disagreement { from_ms: agreed.unix_ms, to_ms: None });
+            let lasts = !is_stopped && now.instant.since(last_match.instant) >= DISAGREEMENT_MIN;
+            let current =
+                lasts.then_some(Disagreement { from_ms: last_match.unix_ms, to_ms: None });
             found.insert(member, ended.chain(current).collect());
             self.peers.extend(history.map(|history| (member, history)));
         }

@@ -121,7 +121,7 @@ impl Area {
             Location::Memory => Ok(Self::Memory(Arc::default())),
             Location::Simulated(disk) => match disk.open() {
                 Some(generation) => Ok(Self::Simulated(Arc::new(SimArea { disk, generation }))),
-                None => Err(Error::InUse { place: "the simulated disk".into() }),
+                None => Err(Error::InUse { location: "the simulated disk".into() }),
             },
         }
     }
@@ -216,7 +216,7 @@ impl Directory {
         match lock.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {
-                return Err(Error::InUse { place: path.display().to_string() });
+                return Err(Error::InUse { location: path.display().to_string() });
             }
             Err(TryLockError::Error(error)) => return Err(fail(error)),
         }

@@ -46,11 +46,11 @@ pub enum Error {
     ///
     /// The node must stop. Each node needs a data directory of its own.
     #[error(
-        "{place} is already in use by another node; give each node a data directory of its own"
+        "{location} is already in use by another node; give each node a data directory of its own"
     )]
     InUse {
         /// The data directory in use.
-        place: String,
+        location: String,
     },
     /// The data directory was created by a restore that did not finish.
     ///

@@ -21,10 +21,10 @@ fn counts(streams: &[u32]) -> Vec<ClientCount> {
     streams.iter().enumerate().map(|(node, streams)| count(node, *streams)).collect()
 }
 
-fn told(moves: &[ClientMove]) -> String {
-    let told =
+fn describe(moves: &[ClientMove]) -> String {
+    let texts =
         moves.iter().map(|ClientMove { from, to, clients }| format!("{clients} {from}>{to}"));
-    told.collect::<Vec<_>>().join(", ")
+    texts.collect::<Vec<_>>().join(", ")
 }
 
 #[test]
@@ -42,10 +42,10 @@ fn overloaded_node_hands_clients_to_least_loaded() {
         (&[2, 0, 0], "1 n1>n2"),
         (&[1, 0, 0], ""),
     ] {
-        assert_eq!(told(&plan_rebalance(&counts(streams), TOLERANCE)), wanted, "{streams:?}");
+        assert_eq!(describe(&plan_rebalance(&counts(streams), TOLERANCE)), wanted, "{streams:?}");
     }
-    assert_eq!(told(&plan_rebalance(&counts(&[12, 10, 8]), 250)), "");
-    assert_eq!(told(&plan_rebalance(&counts(&[12, 10, 8]), 0)), "2 n1>n3");
+    assert_eq!(describe(&plan_rebalance(&counts(&[12, 10, 8]), 250)), "");
+    assert_eq!(describe(&plan_rebalance(&counts(&[12, 10, 8]), 0)), "2 n1>n3");
 }
 
 /// The clients of a stopping node reconnect by themselves, and the plan moves no clients to it.
@@ -53,9 +53,9 @@ fn overloaded_node_hands_clients_to_least_loaded() {
 fn stopping_node_is_left_out_of_rebalance() {
     let mut all = counts(&[20, 0, 100]);
     all[2].serves = false;
-    assert_eq!(told(&plan_rebalance(&all, TOLERANCE)), "10 n1>n2");
+    assert_eq!(describe(&plan_rebalance(&all, TOLERANCE)), "10 n1>n2");
     all[1].serves = false;
-    assert_eq!(told(&plan_rebalance(&all, TOLERANCE)), "");
+    assert_eq!(describe(&plan_rebalance(&all, TOLERANCE)), "");
 }
 
 proptest! {

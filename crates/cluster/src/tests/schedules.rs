@@ -187,7 +187,7 @@ impl Schedule {
     }
 
     /// Clusters that exist on disk now.
-    fn standing(&self) -> BTreeSet<ClusterId> {
+    fn clusters_on_disk(&self) -> BTreeSet<ClusterId> {
         let formed = self.nodes.iter().filter_map(|node| match &node.disk {
             Formation::Formed { cluster, .. } => Some(*cluster),
             Formation::Fresh | Formation::Adopted { .. } | Formation::Joining { .. } => None,
@@ -215,7 +215,8 @@ fn run(nodes: usize, expect: u32, wipes: bool) -> usize {
         let mut schedule = Schedule::new(seed, nodes, expect);
         for _ in 0..600 {
             schedule.step(wipes);
-            let clusters = if wipes { schedule.standing() } else { schedule.formed.clone() };
+            let clusters =
+                if wipes { schedule.clusters_on_disk() } else { schedule.formed.clone() };
             assert!(
                 clusters.len() <= 1,
                 "seed {seed}: {clusters:?}\n{}",

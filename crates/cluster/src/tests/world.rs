@@ -42,7 +42,7 @@ pub(crate) struct World {
     dial_at: Instant,
     last_id: u64,
     lives: u64,
-    asked: u64,
+    requests_sent: u64,
     pub(crate) transcript: String,
 }
 
@@ -66,7 +66,7 @@ impl World {
             dial_at: now.instant,
             last_id: 0,
             lives: 0,
-            asked: 0,
+            requests_sent: 0,
             transcript: String::new(),
         }
     }
@@ -335,9 +335,9 @@ impl World {
     }
 
     pub(crate) fn ask(&mut self, name: &str, request: Request) {
-        self.asked += 1;
+        self.requests_sent += 1;
         let from = ConnectionId { node: NodeId(1), boot: HybridTime(1), counter: 1 };
-        let id = RequestId(self.asked);
+        let id = RequestId(self.requests_sent);
         self.step(name, Input::Request { from, id, request });
     }
 

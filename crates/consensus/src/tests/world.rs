@@ -52,7 +52,7 @@ pub struct World {
     pub trace: Vec<String>,
     pub outputs: Vec<(u64, Output)>,
     /// Data applied at each index, identical on all nodes.
-    pub agreed: BTreeMap<u64, Vec<u8>>,
+    pub first_applied: BTreeMap<u64, Vec<u8>>,
     pub log_bytes_max: usize,
     /// Vote of each node by term, across restarts.
     votes: BTreeMap<(u64, u64), u64>,
@@ -80,7 +80,7 @@ impl World {
             disk_due: BTreeMap::new(),
             trace: Vec::new(),
             outputs: Vec::new(),
-            agreed: BTreeMap::new(),
+            first_applied: BTreeMap::new(),
             log_bytes_max: 64 << 20,
             votes: BTreeMap::new(),
             leaders: BTreeMap::new(),
@@ -224,8 +224,8 @@ impl World {
                 if !self.copies.is_empty() {
                     return;
                 }
-                let agreed = self.agreed.entry(index.0).or_insert_with(|| data.clone());
-                assert_eq!(*agreed, data, "two nodes applied different data at {index}");
+                let first = self.first_applied.entry(index.0).or_insert_with(|| data.clone());
+                assert_eq!(*first, data, "two nodes applied different data at {index}");
             }
             Output::Advance { index, term: _ } => node.applied = index.0,
             Output::Restore { index } => {

@@ -10,7 +10,7 @@ use crate::{
 };
 use access::{Denial, TOKEN_TTL};
 use base::Duration;
-use edge::{Password, PasswordCheck, PasswordVerdict};
+use edge::{Password, PasswordCheck, PasswordStep};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -36,18 +36,18 @@ impl Operation for Login {
                 let check = PasswordCheck::new(cx.views, address, &self.user, &self.password.0);
                 match check {
                     Some(check) => self.check.insert(check).begin(cx.views),
-                    None => PasswordVerdict::Wrong,
+                    None => PasswordStep::Wrong,
                 }
             }
         };
         match result {
-            PasswordVerdict::Ask(request) => Ok(Next::Request(request)),
-            PasswordVerdict::Right(user) => token(cx, user),
-            PasswordVerdict::Wrong => Err(self.wrong_password()),
-            PasswordVerdict::TooManyFailures { retry_after } => {
+            PasswordStep::Ask(request) => Ok(Next::Request(request)),
+            PasswordStep::Right(user) => token(cx, user),
+            PasswordStep::Wrong => Err(self.wrong_password()),
+            PasswordStep::TooManyFailures { retry_after } => {
                 Err(too_many_failures(&self.user, retry_after))
             }
-            PasswordVerdict::Failed(reply) => unexpected_reply(&Some(reply)),
+            PasswordStep::Failed(reply) => unexpected_reply(&Some(reply)),
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::{
     problem::Problem,
 };
 use access::{Change, Denial, Principal};
-use edge::{HostReply, Password, PasswordCheck, PasswordVerdict, Reply};
+use edge::{HostReply, Password, PasswordCheck, PasswordStep, Reply};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -42,11 +42,11 @@ impl Operation for PasswordPut {
                 // Reports an unsuitable new password before the old one is checked.
                 hash(cx, &self.new)?;
                 let address = Arc::clone(cx.address);
-                let verdict = match PasswordCheck::new(cx.views, address, name, &self.old.0) {
+                let step = match PasswordCheck::new(cx.views, address, name, &self.old.0) {
                     Some(check) => self.check.insert(check).begin(cx.views),
-                    None => PasswordVerdict::Wrong,
+                    None => PasswordStep::Wrong,
                 };
-                self.after_check(cx, name, verdict)
+                self.after_check(cx, name, step)
             }
             Some(Reply::Host(HostReply::Hashed(password_hash))) => {
                 Ok(request(Change::SetPassword { name: Arc::clone(name), password_hash }))
@@ -56,8 +56,8 @@ impl Operation for PasswordPut {
             }
             Some(reply) => {
                 let check = self.check.as_mut().expect("only the check sends other requests");
-                let verdict = check.resume(cx.views, reply);
-                self.after_check(cx, name, verdict)
+                let step = check.resume(cx.views, reply);
+                self.after_check(cx, name, step)
             }
         }
     }
@@ -68,13 +68,13 @@ impl PasswordPut {
         &self,
         cx: &Context<'_>,
         name: &Arc<str>,
-        verdict: PasswordVerdict,
+        step: PasswordStep,
     ) -> Result<Next, Problem> {
-        match verdict {
-            PasswordVerdict::Ask(request) => Ok(Next::Request(request)),
-            PasswordVerdict::Right(_) => hash(cx, &self.new),
+        match step {
+            PasswordStep::Ask(request) => Ok(Next::Request(request)),
+            PasswordStep::Right(_) => hash(cx, &self.new),
             // The status is not 401, because clients would take that for an expired token.
-            PasswordVerdict::Wrong => Err(Problem::new(
+            PasswordStep::Wrong => Err(Problem::new(
                 403,
                 "wrong-password",
                 "the password was not changed",
@@ -82,10 +82,10 @@ impl PasswordPut {
                 "passwords are case-sensitive; an administrator can set a new one",
             )
             .denied(Denial::WrongPassword, Arc::clone(name))),
-            PasswordVerdict::TooManyFailures { retry_after } => {
+            PasswordStep::TooManyFailures { retry_after } => {
                 Err(too_many_failures(name, retry_after))
             }
-            PasswordVerdict::Failed(reply) => unexpected_reply(&Some(reply)),
+            PasswordStep::Failed(reply) => unexpected_reply(&Some(reply)),
         }
     }
 }

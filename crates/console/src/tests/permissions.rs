@@ -35,7 +35,7 @@ fn success(request: &Request) -> &'static str {
         }
         Request::Config(_) => "published",
         Request::Access(access::Request::Attempt(_)) => "proceed",
-        Request::Access(access::Request::Attempted { .. }) => "noted",
+        Request::Access(access::Request::Attempted { .. }) => "attempt-recorded",
         Request::Access(access::Request::Change(_)) => "changed",
         Request::Cluster(cluster::Request::MakeToken { .. }) => "token",
         Request::Cluster(cluster::Request::TransferLeader(_)) => "leads",

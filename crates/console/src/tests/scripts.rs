@@ -246,7 +246,7 @@ impl Conversation {
             "no role" => access_answer(access::Outcome::Unknown("role")),
             "last administrator" => access_answer(access::Outcome::LastAdministrator),
             "bad name" => edge::Reply::Access(access::Reply::Refused("user name \"a b\"".into())),
-            "noted" => edge::Reply::Access(access::Reply::Noted),
+            "attempt-recorded" => edge::Reply::Access(access::Reply::Recorded),
             "changed" => edge::Reply::Access(access::Reply::Outcome(access::Outcome::Changed)),
             "response n2" => responses(&[(2, "{}")], &[]),
             "no response" => responses(&[], &[2]),

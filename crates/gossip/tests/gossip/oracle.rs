@@ -50,7 +50,7 @@ struct Others {
     down: Vec<(Instant, usize)>,
 }
 
-fn place(index: usize) -> SocketAddrV4 {
+fn socket_address(index: usize) -> SocketAddrV4 {
     SocketAddrV4::new(Ipv4Addr::new(10, 20, 0, index as u8 + 1), 7848)
 }
 
@@ -63,7 +63,7 @@ impl Others {
         let peers = (0..count)
             .map(|index| {
                 let chance = Chance(rng.fork());
-                Some(Foca::new(place(index), Config::new_lan(size), chance, PostcardCodec))
+                Some(Foca::new(socket_address(index), Config::new_lan(size), chance, PostcardCodec))
             })
             .collect();
         let mut others = Self {
@@ -76,7 +76,8 @@ impl Others {
         for index in 0..count {
             // Starts the nodes at different moments of one period, so that they do not probe together.
             others.now = others.now.after(Duration::from_millis(1000 / count as u64));
-            let members = (0..count).filter(|other| *other != index).map(place).map(Member::alive);
+            let members =
+                (0..count).filter(|other| *other != index).map(socket_address).map(Member::alive);
             others.with(index, |peer, runtime| peer.apply_many(members, false, runtime));
         }
         others

@@ -42,7 +42,7 @@ impl HostedSession for Session {
     }
 
     fn carry_out(host: &Host, now: Now, slot: &Slot<Self>, state: &mut SessionState<Self>) {
-        for metric in state.session.noted() {
+        for metric in state.session.drain_metrics() {
             match metric {
                 Metric::Rejected(limit) => host.counters.reject(limit),
                 Metric::Denied { request, instances } => {

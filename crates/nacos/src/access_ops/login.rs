@@ -9,7 +9,7 @@ use crate::{
     response::{self, Response},
 };
 use base::Duration;
-use edge::{Login, Password, PasswordCheck, PasswordVerdict};
+use edge::{Login, Password, PasswordCheck, PasswordStep};
 use serde::Serialize;
 
 pub(crate) const TOKEN_TTL: Duration = Duration::from_secs(18_000);
@@ -34,10 +34,10 @@ impl LogIn {
         &self.user
     }
 
-    fn continue_after_check(&self, context: &Context<'_>, verdict: PasswordVerdict) -> Step {
-        match verdict {
-            PasswordVerdict::Ask(request) => Step::Request(request),
-            PasswordVerdict::Right(_) => {
+    fn continue_after_check(&self, context: &Context<'_>, step: PasswordStep) -> Step {
+        match step {
+            PasswordStep::Ask(request) => Step::Request(request),
+            PasswordStep::Right(_) => {
                 let access = context.views.access();
                 match access.issue(&self.user, context.now.unix_ms, TOKEN_TTL) {
                     Some(token) => self.token_response(&token, access.is_administrator(&self.user)),
@@ -46,9 +46,7 @@ impl LogIn {
                     }
                 }
             }
-            PasswordVerdict::Failed(reply) => {
-                Step::Fail(login_error(PasswordVerdict::Failed(reply)))
-            }
+            PasswordStep::Failed(reply) => Step::Fail(login_error(PasswordStep::Failed(reply))),
             // If no login is required, everyone has all rights, so a wrong password is accepted as well.
             _ if context.facts.login == Login::Open => self.token_response(NO_TOKEN_NEEDED, true),
             // Returns a placeholder token, because some SDKs do not start without a token. A client that later uses this token is
@@ -89,17 +87,17 @@ impl Operate for LogIn {
     fn run(&mut self, context: &mut Context<'_>) -> Step {
         let address = context.address().into();
         let check = PasswordCheck::new(context.views, address, &self.user, &self.password.0);
-        let verdict = match check {
+        let step = match check {
             Some(check) => self.check.insert(check).begin(context.views),
-            None => PasswordVerdict::Wrong,
+            None => PasswordStep::Wrong,
         };
-        self.continue_after_check(context, verdict)
+        self.continue_after_check(context, step)
     }
 
     fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
         let Event::Reply(reply) = event else { return fail(event) };
         let check = self.check.as_mut().expect("only the check sends requests");
-        let verdict = check.resume(context.views, reply);
-        self.continue_after_check(context, verdict)
+        let step = check.resume(context.views, reply);
+        self.continue_after_check(context, step)
     }
 }

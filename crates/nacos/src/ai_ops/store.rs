@@ -32,8 +32,8 @@ pub(super) fn authorize(
     action: Action,
     resource: &Resource,
 ) -> Result<(), ApiError> {
-    let verdict = context.views.access().allows(context.principal, action, resource);
-    verdict.map_err(|_| ApiError::forbidden("authorization failed!"))
+    let allowed = context.views.access().allows(context.principal, action, resource);
+    allowed.map_err(|_| ApiError::forbidden("authorization failed!"))
 }
 
 /// Checks that the caller may read a config, and reads it.

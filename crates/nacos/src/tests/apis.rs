@@ -335,7 +335,8 @@ fn warned_client_can_only_do_what_sdks_do() {
         let is_refused =
             answer.contains("authorization failed!") || answer.contains("user not found!");
         assert_eq!(!is_refused, is_allowed, "{} {}: {answer}", line.verb, line.target);
-        let reported = test.session.noted().filter(|noted| matches!(noted, Metric::Admitted(_)));
+        let reported =
+            test.session.drain_metrics().filter(|metric| matches!(metric, Metric::Admitted(_)));
         assert_eq!(reported.count(), usize::from(is_reported), "{} {}", line.verb, line.target);
     }
 }
@@ -370,7 +371,8 @@ fn request_as(test: &mut TestSession, line: &Line, user: &str) -> String {
         return answer;
     }
     // The request has no token, so the session checks the user name and password from `SAMPLE`. This check fails.
-    let answer = run_script(test, "answer q1 proceed\nanswer q2 verified no\nanswer q3 noted");
+    let answer =
+        run_script(test, "answer q1 proceed\nanswer q2 verified no\nanswer q3 attempt-recorded");
     answer.lines().last().unwrap().to_owned()
 }
 

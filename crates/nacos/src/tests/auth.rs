@@ -13,11 +13,11 @@ fn failed_login_does_not_reveal_users() {
         http POST /nacos/v1/auth/users/login?username=nacos | password=wrong
         answer q1 proceed
         answer q2 verified no
-        answer q3 noted
+        answer q3 attempt-recorded
         http POST /nacos/v1/auth/login?username=nobody&password=x
         answer q4 proceed
         answer q5 verified no
-        answer q6 noted
+        answer q6 attempt-recorded
         http POST /nacos/v3/auth/user/login | username=nacos&password=x
         answer q7 wait
         http POST /nacos/v1/auth/login | username=nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnn&password=x
@@ -94,7 +94,7 @@ fn login_without_auth_accepts_any_password() {
         http POST /nacos/v1/auth/login?username=who&password=x
         answer q1 proceed
         answer q2 verified no
-        answer q3 noted
+        answer q3 attempt-recorded
         user nacos ROLE_ADMIN
         remember nacos pw
         http POST /nacos/v1/auth/login?username=nacos&password=pw

@@ -80,12 +80,12 @@ fn new_user_can_log_in_immediately() {
         http POST /nacos/v1/auth/login | username=u2&password=password2
         answer q1 proceed
         answer q2 verified no
-        answer q3 noted
+        answer q3 attempt-recorded
         user u2 r2
         http POST /nacos/v1/auth/login | username=u2&password=password2
         answer q4 proceed
         answer q5 verified yes
-        answer q6 noted
+        answer q6 attempt-recorded
         ",
     );
     assert!(transcript.contains("http 1 403 "), "{transcript}");
@@ -201,7 +201,7 @@ fn login_ignores_token_of_another_user() {
         let transcript = run_script(
             &mut other,
             &format!(
-                "user nacos ROLE_ADMIN\nuser u2 r2\nhttp POST {path}?accessToken={token} | username=u2&password=wrong\nanswer q1 proceed\nanswer q2 verified no\nanswer q3 noted"
+                "user nacos ROLE_ADMIN\nuser u2 r2\nhttp POST {path}?accessToken={token} | username=u2&password=wrong\nanswer q1 proceed\nanswer q2 verified no\nanswer q3 attempt-recorded"
             ),
         );
         assert!(transcript.contains(r#"LoginAttempt { user: "u2""#), "{transcript}");

@@ -195,7 +195,7 @@ fn actions() -> impl Strategy<Value = Action> {
         "fresh",
         "proceed",
         "wait",
-        "noted",
+        "attempt-recorded",
         "changed",
         "exists",
         "verified yes",

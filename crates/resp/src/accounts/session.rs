@@ -6,7 +6,7 @@ use super::{
 };
 use base::{Instant, Now, RequestId};
 use cache::ClientId;
-use edge::{PasswordCheck, PasswordVerdict, Request, SessionEvent, Unavailable, Views};
+use edge::{PasswordCheck, PasswordStep, Request, SessionEvent, Unavailable, Views};
 use std::{collections::VecDeque, sync::Arc};
 
 /// Input of an [`AccountSession`].
@@ -104,23 +104,21 @@ impl AccountSession {
     }
 }
 
-fn login_step(views: &impl Views, verdict: PasswordVerdict) -> Step {
-    Step::Finish(match verdict {
-        PasswordVerdict::Ask(request) => return Step::send(request),
-        PasswordVerdict::Right(user) => {
+fn login_step(views: &impl Views, step: PasswordStep) -> Step {
+    Step::Finish(match step {
+        PasswordStep::Ask(request) => return Step::send(request),
+        PasswordStep::Right(user) => {
             AccountReply::Right { user, revision: views.access().revision }
         }
-        PasswordVerdict::Wrong => AccountReply::Wrong,
-        PasswordVerdict::TooManyFailures { retry_after } => AccountReply::Failed(format!(
+        PasswordStep::Wrong => AccountReply::Wrong,
+        PasswordStep::TooManyFailures { retry_after } => AccountReply::Failed(format!(
             "too many failed logins, try again in {} s",
             retry_after.as_secs() + 1
         )),
-        PasswordVerdict::Failed(edge::Reply::Unavailable(Unavailable::Starting)) => {
+        PasswordStep::Failed(edge::Reply::Unavailable(Unavailable::Starting)) => {
             AccountReply::Starting
         }
-        PasswordVerdict::Failed(_) => {
-            AccountReply::Failed("the node is busy, try again".to_owned())
-        }
+        PasswordStep::Failed(_) => AccountReply::Failed("the node is busy, try again".to_owned()),
     })
 }
 

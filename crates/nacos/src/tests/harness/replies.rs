@@ -275,7 +275,7 @@ fn of_node(word: &str, rest: &str) -> Option<edge::Reply> {
         "wait" => edge::Reply::Access(access::Reply::TooManyFailures {
             retry_after: Duration::from_millis(1500),
         }),
-        "noted" => edge::Reply::Access(access::Reply::Noted),
+        "attempt-recorded" => edge::Reply::Access(access::Reply::Recorded),
         "clients" => edge::Reply::Host(edge::HostReply::Clients(
             rest.split(' ').map(connected_client).collect(),
         )),

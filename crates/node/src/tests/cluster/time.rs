@@ -126,8 +126,8 @@ fn clock_decades_ahead_is_not_followed() {
         let high = cluster.nodes.get_mut(&node).expect("it runs").clock_high_water();
         assert!(high.unix_ms() < now + 60_000, "{node} followed to {high}");
         assert_eq!(cluster.seen[&node].hosts, 2, "its client is listed all the same");
-        let tally = cluster.nodes[&node].status().counters;
-        assert!(tally.clock_skew_rejected > 10, "{}", tally.clock_skew_rejected);
+        let counters = cluster.nodes[&node].status().counters;
+        assert!(counters.clock_skew_rejected > 10, "{}", counters.clock_skew_rejected);
         let events = cluster.story(node, Subject::Node);
         let events = events.iter().filter(|event| {
             event.id.node == node

@@ -19,6 +19,7 @@ mod machine;
 mod manifest;
 mod module_tree;
 mod names;
+mod private_names;
 mod samples;
 mod select;
 mod size;
@@ -62,6 +63,7 @@ const CHECKS: &[Check] = &[
     limits::check,
     size::check,
     names::check,
+    private_names::check,
     language::check,
     architecture::check,
     select::check,

@@ -1,7 +1,8 @@
-//! Limits four signs of unclear language: doc comments that begin with a question word, doc comments of one or two
-//! words, types with private names, and long names of tests.
+//! Limits three signs of unclear language: doc comments that begin with a question word, doc comments of one or two
+//! words, and long names of tests.
 
 use super::Finding;
+use super::private_names;
 use super::samples::{Sample, Samples};
 use super::workspace::Workspace;
 
@@ -9,40 +10,6 @@ use super::workspace::Workspace;
 /// `bool`.
 const QUESTION_WORDS: &[&str] = &[
     "how", "what", "whatever", "when", "where", "which", "who", "whoever", "whom", "whose", "why",
-];
-
-/// Names of types that only readers of this code would understand. See docs/glossary.md for the field's words.
-const PRIVATE_NAMES: &[&str] = &[
-    "Agreed",
-    "Answered",
-    "Asked",
-    "Came",
-    "Crowd",
-    "Door",
-    "Due",
-    "Handed",
-    "Happening",
-    "Heard",
-    "Hint",
-    "Noted",
-    "Offer",
-    "OfferKey",
-    "Overlay",
-    "Place",
-    "Roll",
-    "Said",
-    "Seats",
-    "Shift",
-    "Sight",
-    "Stage",
-    "Standing",
-    "Strand",
-    "Taken",
-    "Tally",
-    "Told",
-    "Turn",
-    "Verdict",
-    "Wish",
 ];
 
 const TEST_NAME_CHARS_MAX: usize = 60;
@@ -59,7 +26,7 @@ struct Sign {
     what_to_do: &'static str,
 }
 
-const SIGNS: [Sign; 4] = [
+const SIGNS: [Sign; 3] = [
     Sign {
         name: "question words",
         samples: |samples| &samples.doc_comments,
@@ -78,14 +45,6 @@ const SIGNS: [Sign; 4] = [
         percent_max: 1,
         why: "a comment of one or two words repeats the name",
         what_to_do: "delete it, or add what the name does not say",
-    },
-    Sign {
-        name: "private names",
-        samples: |samples| &samples.types,
-        is_unclear: |name| PRIVATE_NAMES.contains(&name),
-        percent_max: 0,
-        why: "only readers of this code know what it means",
-        what_to_do: "use the word of the field, as in docs/glossary.md",
     },
     Sign {
         name: "long test names",
@@ -125,13 +84,13 @@ pub fn check(workspace: &Workspace) -> Vec<Finding> {
         .collect()
 }
 
-/// One line for each count, with its limit.
+/// One line for each count, with its limit. The last one is that of `private_names`.
 pub fn counts(workspace: &Workspace) -> String {
-    let line = |sign: &Sign| {
-        let (findings, max) = sign.count(workspace);
-        format!("{:20} {:4}, at most {max}\n", sign.name, findings.len())
+    let line = |name: &str, (findings, max): (Vec<Finding>, usize)| {
+        format!("{name:20} {:4}, at most {max}\n", findings.len())
     };
-    SIGNS.iter().map(line).collect()
+    let signs: String = SIGNS.iter().map(|sign| line(sign.name, sign.count(workspace))).collect();
+    signs + &line("private names", (private_names::check(workspace), 0))
 }
 
 fn first_line(text: &str) -> &str {
@@ -153,11 +112,7 @@ mod tests {
     /// Number of findings in a file that contains `text` `count` times, besides 100 clear samples of each kind.
     fn findings(text: &str, count: usize) -> usize {
         let clear: String = (0..100)
-            .map(|n| {
-                format!(
-                    "/// Clear text number {n}.\n#[test]\nfn clear_{n}() {{}}\nstruct Clear{n};\n"
-                )
-            })
+            .map(|n| format!("/// Clear text number {n}.\n#[test]\nfn clear_{n}() {{}}\n"))
             .collect();
         let file = clear + &text.repeat(count);
         found(check, &[MANIFEST, ("crates/a/src/lib.rs", &file)]).len()
@@ -175,12 +130,6 @@ mod tests {
         assert_eq!(findings("/// The kind.\nfn f() {}\n", 1), 0);
         assert_eq!(findings("/// The kind.\nfn f() {}\n", 2), 2);
         assert_eq!(findings("/// `KEEPTTL`\nfn f() {}\n", 100), 0);
-    }
-
-    #[test]
-    fn type_with_private_name_is_found() {
-        assert_eq!(findings("enum Told {}\n", 1), 1);
-        assert_eq!(findings("enum Untold {}\nfn told(Told: u8) {}\n", 1), 0);
     }
 
     #[test]

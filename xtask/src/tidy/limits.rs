@@ -35,7 +35,9 @@ pub fn check(workspace: &Workspace) -> Vec<Finding> {
 fn defined_limits(source: &Source) -> Vec<(usize, String)> {
     let mut limits = Vec::new();
     source.each_token(&mut |tokens| {
-        let [TokenTree::Ident(name), _, _, TokenTree::Ident(new), TokenTree::Group(label), ..] = tokens else {
+        let [TokenTree::Ident(name), _, _, TokenTree::Ident(new), TokenTree::Group(label), ..] =
+            tokens
+        else {
             return;
         };
         let line = name.span().start().line;

@@ -1,8 +1,8 @@
-//! Finds the doc comments of a file, and the names of its types and tests, including those in macro calls.
+//! Finds the doc comments of a file, and the names of its tests, including those in macro calls.
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
-/// Doc comment, or name of a type or test.
+/// Doc comment, or name of a test.
 pub struct Sample {
     /// Line number, starting at 1.
     pub line: usize,
@@ -13,8 +13,6 @@ pub struct Sample {
 pub struct Samples {
     /// Each comment is one text, with all its lines.
     pub doc_comments: Vec<Sample>,
-    /// Names of types and traits.
-    pub types: Vec<Sample>,
     /// Names of functions with `#[test]`, or an attribute like `#[tokio::test]`.
     pub tests: Vec<Sample>,
 }
@@ -35,7 +33,6 @@ impl Samples {
                 self.doc_comments.push(Sample { line, text });
                 continue;
             }
-            self.types.extend(type_name(&tokens[index..]).map(name));
             self.tests.extend(test_name(&tokens[index..]).map(name));
             if let TokenTree::Group(group) = &tokens[index] {
                 self.add(group.stream());
@@ -67,13 +64,6 @@ fn doc_text(attribute: &TokenTree) -> String {
     let value = group.stream().into_iter().nth(2).map(TokenStream::from);
     let text = value.and_then(|value| syn::parse2::<syn::LitStr>(value).ok());
     text.map_or(String::new(), |text| text.value())
-}
-
-/// Name of the type, if these tokens begin with its declaration.
-fn type_name(tokens: &[TokenTree]) -> Option<&TokenTree> {
-    let [keyword, name @ TokenTree::Ident(_), ..] = tokens else { return None };
-    let keywords = ["struct", "enum", "union", "trait", "type"];
-    keywords.iter().any(|word| is_word(keyword, word)).then_some(name)
 }
 
 /// Name of the test, if these tokens begin with its attribute.
@@ -117,11 +107,10 @@ mod tests {
     }
 
     #[test]
-    fn types_and_tests_are_found_inside_macros() {
+    fn tests_are_found_inside_macros() {
         let text = "struct A; type B = u8;\n#[cfg(test)]\nmod t { m! { #[test]\n#[ignore]\nfn c() {} } }\n\
                     #[tokio::test(flavor = \"x\")]\nasync fn d() {}\nfn e() {}";
         let samples = samples(text);
-        assert_eq!(texts(&samples.types), [(1, "A"), (1, "B")]);
         assert_eq!(texts(&samples.tests), [(5, "c"), (7, "d")]);
     }
 }

@@ -247,9 +247,9 @@ test('another node answers on request', async () => {
   const { page } = tab
   await go('/services')
   await page.getByRole('link', { name: 'user-center' }).waitFor()
-  const answered = page.locator('.worth .node')
+  const answered = page.locator('.freshness .node')
   const first = await answered.innerText()
-  await page.locator('.worth').click()
+  await page.locator('.freshness').click()
   await expect.poll(() => answered.innerText(), PATIENCE).not.toBe(first)
   await page.getByRole('link', { name: 'user-center' }).waitFor()
 })

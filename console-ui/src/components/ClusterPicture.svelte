@@ -3,13 +3,13 @@
   import type { Member } from '../api/types'
   import { cluster } from '../lib/cluster.svelte'
   import { count, roundTrip } from '../lib/format'
-  import { pairs, seats } from '../lib/seats'
+  import { pairs, pointsOnCircle } from '../lib/circle'
   import { t } from '../lib/text'
 
   let { clients }: { clients: Record<string, number | undefined> } = $props()
 
   const members = $derived(cluster.members)
-  const points = $derived(seats(members.length, [150, members.length === 3 ? 118 : 104], members.length > 3 ? 76 : 88))
+  const points = $derived(pointsOnCircle(members.length, [150, members.length === 3 ? 118 : 104], members.length > 3 ? 76 : 88))
   const links = $derived(pairs(members.map((_, at) => at)))
   const isApart = (member: Member) => cluster.apart.includes(member.node)
   const isBelow = (y: number) => y > 90 || members.length === 1

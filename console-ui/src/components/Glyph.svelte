@@ -1,12 +1,12 @@
 <!-- The logo. It shows the real nodes, and the links that work. -->
 <script lang="ts">
   import { cluster } from '../lib/cluster.svelte'
-  import { pairs, seats } from '../lib/seats'
+  import { pairs, pointsOnCircle } from '../lib/circle'
 
   let { size, isPlain = false }: { size: number; isPlain?: boolean } = $props()
 
   const nodes = $derived(isPlain || cluster.nodes.length === 0 ? ['', ' ', '  '] : cluster.nodes)
-  const points = $derived(seats(nodes.length, [16, nodes.length === 3 ? 18.5 : 16], nodes.length > 3 ? 11.8 : 11.5))
+  const points = $derived(pointsOnCircle(nodes.length, [16, nodes.length === 3 ? 18.5 : 16], nodes.length > 3 ? 11.8 : 11.5))
   const links = $derived(pairs(nodes.map((_, at) => at)).filter(([a, b]) => cluster.isLinked(nodes[a], nodes[b])))
   const colour = (at: number) => cluster.colour(nodes[at]) || `n${at + 1}`
 </script>

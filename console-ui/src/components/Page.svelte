@@ -35,7 +35,7 @@
     {#if detail}<small>{detail}</small>{/if}
     <span class="grow"></span>
     {#if freshness.node}
-      <button class="worth" title={t('frame.other')} onclick={askNext} disabled={cluster.nodes.length < 2}>
+      <button class="freshness" title={t('frame.other')} onclick={askNext} disabled={cluster.nodes.length < 2}>
         <Say text="frame.answered" values={{ node: { node: freshness.node }, time: time(freshness.at) }} />
       </button>
     {/if}

@@ -24,7 +24,7 @@ test('both languages of a text have the same values', () => {
 test('text for one thing has no plural', () => {
   const one = { n: 1, services: 1, configs: 1, count: 1, after: 1, healthy: 1, of: 3, instances: 3 }
   // Shown only for several nodes or many locks.
-  const isPlural = (key: string) => ['verdict.agree', 'locks.more'].includes(key)
+  const isPlural = (key: string) => ['headline.agree', 'locks.more'].includes(key)
   const shown = Object.keys(texts).filter((key) => !isPlural(key)).map((key) => t(key as TextKey, one))
   expect(shown.filter((text) => /\b1 (?!is |has |was )[a-z]+s\b/.test(text))).toEqual([])
   expect(t('agree.differs', { n: 1 })).toBe('1 service differs')

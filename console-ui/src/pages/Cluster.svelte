@@ -60,9 +60,9 @@
 <Page title={t('nav.cluster')}>
   <div class="tools">
     <p class="lead">
-      {#if cluster.apart.length > 0}<Say text="verdict.cut" values={{ nodes: { nodes: cluster.apart } }} />
-      {:else if !cluster.leader}{t('verdict.no_leader')}
-      {:else if cluster.stopped.length > 0}<Say text="verdict.stopped" values={{ nodes: { nodes: cluster.stopped } }} />
+      {#if cluster.apart.length > 0}<Say text="headline.cut" values={{ nodes: { nodes: cluster.apart } }} />
+      {:else if !cluster.leader}{t('headline.no_leader')}
+      {:else if cluster.stopped.length > 0}<Say text="headline.stopped" values={{ nodes: { nodes: cluster.stopped } }} />
       {:else}<Say text="cluster.whole" values={{ node: { node: cluster.leader } }} />{/if}
     </p>
     <span class="grow"></span>

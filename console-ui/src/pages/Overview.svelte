@@ -8,7 +8,7 @@
   import Plane from '../components/Plane.svelte'
   import RecentChanges from '../components/RecentChanges.svelte'
   import Say from '../components/Say.svelte'
-  import Verdict from '../components/Verdict.svelte'
+  import Headline from '../components/Headline.svelte'
   import { agreement } from '../lib/agreement.svelte'
   import { cluster } from '../lib/cluster.svelte'
   import { curl, showCommand } from '../lib/command.svelte'
@@ -40,7 +40,7 @@
 
 <Page title={t('nav.overview')} hasHeading={false}>
   <div class="top">
-    <Verdict />
+    <Headline />
     <ClusterPicture {clients} />
   </div>
   <div class="planes">

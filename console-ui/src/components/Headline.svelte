@@ -18,39 +18,39 @@
   const isCalm = $derived(cluster.apart.length + cluster.stopped.length === 0 && agreement.differing.length === 0)
 </script>
 
-<div class="verdict">
+<div class="headline">
   {#if live.lostAt !== undefined}
-    <h1>{t('verdict.lost')}</h1>
-    <p class="because">{t('verdict.lost_why', { time: time(live.lostAt, clock.now) })}</p>
+    <h1>{t('headline.lost')}</h1>
+    <p class="because">{t('headline.lost_why', { time: time(live.lostAt, clock.now) })}</p>
   {:else if !cluster.leader}
-    <h1>{t('verdict.no_leader')}</h1>
-    <p class="because">{t('verdict.no_leader_why')}</p>
+    <h1>{t('headline.no_leader')}</h1>
+    <p class="because">{t('headline.no_leader_why')}</p>
   {:else if cluster.apart.length > 0}
-    <h1><Say text="verdict.cut" values={{ nodes: { nodes: cluster.apart } }} /></h1>
-    <p class="because"><Say text="verdict.cut_why" values={{ others: { nodes: others }, nodes: { nodes: cluster.apart } }} /></p>
+    <h1><Say text="headline.cut" values={{ nodes: { nodes: cluster.apart } }} /></h1>
+    <p class="because"><Say text="headline.cut_why" values={{ others: { nodes: others }, nodes: { nodes: cluster.apart } }} /></p>
   {:else if cluster.stopped.length > 0}
-    <h1><Say text="verdict.stopped" values={{ nodes: { nodes: cluster.stopped } }} /></h1>
-    <p class="because"><Say text="verdict.stopped_why" values={{ others: { nodes: others }, nodes: { nodes: cluster.stopped } }} /></p>
+    <h1><Say text="headline.stopped" values={{ nodes: { nodes: cluster.stopped } }} /></h1>
+    <p class="because"><Say text="headline.stopped_why" values={{ others: { nodes: others }, nodes: { nodes: cluster.stopped } }} /></p>
   {:else if agreement.differing.length > 0}
-    <h1><Say text="verdict.differs" values={{ nodes: { nodes: agreement.differing } }} /></h1>
-    <p class="because">{t('verdict.differs_why')}</p>
+    <h1><Say text="headline.differs" values={{ nodes: { nodes: agreement.differing } }} /></h1>
+    <p class="because">{t('headline.differs_why')}</p>
   {:else if cluster.nodes.length === 1}
-    <h1>{t('verdict.single')}</h1>
-    <p class="because">{t('verdict.single_why', counts)}</p>
+    <h1>{t('headline.single')}</h1>
+    <p class="because">{t('headline.single_why', counts)}</p>
   {:else}
-    <h1>{cluster.nodes.length === 2 ? t('verdict.agree_two') : t('verdict.agree', { n: cluster.nodes.length })}</h1>
-    <p class="because"><Say text="verdict.agree_why" values={{ ...counts, nodes: { nodes: cluster.nodes } }} /></p>
+    <h1>{cluster.nodes.length === 2 ? t('headline.agree_two') : t('headline.agree', { n: cluster.nodes.length })}</h1>
+    <p class="because"><Say text="headline.agree_why" values={{ ...counts, nodes: { nodes: cluster.nodes } }} /></p>
   {/if}
   {#if live.lostAt !== undefined}<!-- Nothing else is known. -->
   {:else if !isCalm}
-    <p class="then"><a class="button" href={link('cluster')}>{t('verdict.details')}</a></p>
+    <p class="then"><a class="button" href={link('cluster')}>{t('headline.details')}</a></p>
   {:else if last?.to}
-    <p class="then"><Say text="verdict.last" values={{ node: { node: last.node }, time: time(last.from, clock.now), span: span(last.to - last.from) }} /></p>
+    <p class="then"><Say text="headline.last" values={{ node: { node: last.node }, time: time(last.from, clock.now), span: span(last.to - last.from) }} /></p>
   {/if}
 </div>
 
 <style>
-  h1 { font: var(--t-verdict); letter-spacing: -0.022em; }
+  h1 { font: var(--t-headline); letter-spacing: -0.022em; }
   :global(:lang(zh)) h1 { letter-spacing: 0; }
   .because { max-width: 62ch; text-wrap: pretty; margin-top: var(--s2); color: var(--ink-2); font-size: 15px; line-height: 24px; }
   .then { margin-top: var(--s4); color: var(--ink-3); font: var(--t-row); }

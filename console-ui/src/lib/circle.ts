@@ -1,7 +1,7 @@
 type Point = [number, number]
 
 /** Places of `count` nodes on a circle: one is a point, three are a triangle. */
-export function seats(count: number, [x, y]: Point, radius: number): Point[] {
+export function pointsOnCircle(count: number, [x, y]: Point, radius: number): Point[] {
   if (count === 1) return [[x, y]]
   return Array.from({ length: count }, (_, at) => {
     const angle = ((at - (count === 2 ? 0.25 : 0)) / count) * 2 * Math.PI - Math.PI / 2

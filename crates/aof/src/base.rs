@@ -6,8 +6,8 @@ use crate::{
 };
 use cache::SnapshotWriter;
 
-/// The file is synced each time this many bytes were written. Otherwise, the operating system would collect all of them
-/// in memory, and the next sync of the log would wait for them.
+/// The file is synced each time this many bytes were written. Otherwise, the whole file would pile up in the page
+/// cache, and the next sync of the log would wait until it is flushed.
 const SYNC_BYTES: u64 = 8 << 20;
 
 /// Path of a dump that is not complete.
@@ -29,7 +29,7 @@ pub fn remove_incomplete_base(directory: &dyn Directory) -> Result<(), Error> {
 
 /// Removes an incomplete dump, so that it does not fill the disk.
 pub fn remove_incomplete_dump(directory: &dyn Directory) {
-    // Usually, there is none.
+    // The error is ignored, because the file usually does not exist.
     let _ = directory.remove(&new_dump());
 }
 
@@ -46,7 +46,7 @@ pub struct BaseWriter {
 }
 
 impl BaseWriter {
-    /// Begins the next base. It contains everything before the last log in the manifest.
+    /// Begins the next base file. It contains all changes made before the last log in the manifest began.
     pub(crate) fn after(
         directory: &dyn Directory,
         manifest: &Manifest,

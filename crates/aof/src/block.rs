@@ -23,7 +23,7 @@ pub(crate) fn header(salt: u32) -> String {
     format!("#trine-log 1 salt={salt:08x} crc={:08x}\n", crc32fast::hash(&salt.to_le_bytes()))
 }
 
-/// Returns the salt, if this is the first line of a log with blocks.
+/// Parses the first line of a log and returns its salt. `None` if the line is not a valid `#trine-log` header.
 pub(crate) fn parse_header(line: &[u8]) -> Option<u32> {
     let line = std::str::from_utf8(line).ok()?;
     let digits = line.strip_prefix("#trine-log 1 salt=")?.get(..8)?;
@@ -31,7 +31,7 @@ pub(crate) fn parse_header(line: &[u8]) -> Option<u32> {
     (header(salt) == line).then_some(salt)
 }
 
-/// The line before a block.
+/// Header line of a block: `#block length=… synced=… crc=…`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct BlockLine {
     pub length: u64,

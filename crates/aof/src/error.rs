@@ -10,7 +10,7 @@ pub enum Error {
     Io {
         /// Path in the directory of the store.
         file: String,
-        /// Reason of the operating system.
+        /// Error from the operating system.
         source: io::Error,
     },
     /// The manifest is malformed, or names a file that cannot belong to it.
@@ -23,13 +23,13 @@ pub enum Error {
         /// What is wrong with the line.
         reason: &'static str,
     },
-    /// There are files with keys, but no manifest.
+    /// Base files or logs exist, but the manifest is missing.
     #[error("{file} is there, but the manifest `appendonly.aof.manifest` is missing: copy it, too")]
     Unlisted {
         /// Path in the directory of the store.
         file: String,
     },
-    /// A file with keys is damaged, or contains something that the cache does not support.
+    /// An RDB snapshot is damaged, or contains something that the cache does not support.
     #[error("{file}: {source}")]
     Keys {
         /// Path in the directory of the store.
@@ -47,7 +47,8 @@ pub enum Error {
         /// The command, and why it fails.
         source: LogError,
     },
-    /// A log is damaged in a way that recovery does not repair. It only removes an incomplete end of the last log.
+    /// A log is damaged in a way that recovery does not repair. Recovery only truncates an incomplete end of the last
+    /// log.
     #[error("{file} is damaged at byte {offset}: {reason}")]
     Damaged {
         /// Path in the directory of the store.

@@ -7,9 +7,10 @@
 //!  dump.rdb                                    all keys when BGSAVE was last called
 //! ```
 //!
-//! Redis 7 and Valkey open these files, and [`Recovery`] opens theirs. In addition, the logs that [`LogWriter`] writes
-//! have checksums, in lines that Redis skips as comments. They distinguish the effects of a power failure from other
-//! damage. After a power failure, recovery removes the incomplete end of the log. It refuses a log with other damage.
+//! Redis 7 and Valkey can load these files, and [`Recovery`] can load the files of Redis and Valkey. In addition, the
+//! logs that [`LogWriter`] writes have checksums, in lines that Redis skips as comments. The checksums distinguish the
+//! effects of a power failure from other damage. After a power failure, recovery removes the incomplete end of the log.
+//! Recovery refuses a log with any other damage.
 //!
 //! The crate has no threads and no clock. The caller decides when to call [`LogWriter::sync`], and can write a new base
 //! with [`BaseWriter`] while the log continues.

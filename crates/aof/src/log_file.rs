@@ -158,8 +158,8 @@ impl FileReader {
         Ok(end.map(|end| self.buffer[..=end].to_vec()))
     }
 
-    /// Returns the values of the line before a block, and the position in `buffer` at which the block ends. `None` if the
-    /// block is damaged or incomplete.
+    /// Parses the header line of a block and verifies the checksum. Returns the header, and the position in `buffer` at
+    /// which the block ends. `None` if the block is damaged or incomplete.
     fn find_block(&mut self, salt: u32, line: &[u8]) -> Result<Option<(BlockLine, usize)>, Error> {
         let Some(block) = BlockLine::parse(line) else { return Ok(None) };
         let left = self.length.saturating_sub(self.offset + line.len() as u64);
@@ -208,9 +208,9 @@ impl FileReader {
         Ok(())
     }
 
-    /// Handles invalid data at the current position. After a power failure, bytes that were not durable can have any
-    /// content, so the log ends here. Returns an error if a later part proves that this position was durable, or if the
-    /// log has no blocks.
+    /// Handles invalid data at the current position. Normally the log ends here, because unsynced bytes can have any
+    /// content after a power failure. Returns an error if later data proves that this position was durable, or if the
+    /// log has no checksums.
     fn reject(&mut self, reason: &'static str) -> Result<Step, Error> {
         let damage = Error::Damaged { file: self.path.clone(), offset: self.offset, reason };
         let Some(salt) = self.salt else { return Err(damage) };
@@ -269,7 +269,8 @@ impl FileReader {
         }
     }
 
-    /// Whether an intact block begins here that was written after the invalid data had become durable.
+    /// Whether an intact block begins here and its `synced` length reaches into the invalid data. Such a block proves
+    /// that the invalid data was already durable, so a power failure cannot explain the damage.
     fn is_later_block(&mut self, salt: u32) -> Result<bool, Error> {
         let Some(line) = self.line()? else { return Ok(false) };
         let block = self.find_block(salt, &line)?;

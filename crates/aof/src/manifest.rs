@@ -1,4 +1,4 @@
-//! The list of files that belong together.
+//! The manifest: the list of the current base file and logs.
 
 use crate::{Directory, Error, MANIFEST, listed};
 use std::{
@@ -6,7 +6,7 @@ use std::{
     io::{self, Read},
 };
 
-/// Ends of the names of files with keys.
+/// File name suffixes of base files and logs.
 pub(crate) const SUFFIXES: [&str; 3] = [".base.rdb", ".base.aof", ".incr.aof"];
 /// Maximum size of a manifest. Redis limits a line to 1024 bytes, and there are few lines.
 const BYTES_MAX: u64 = 1 << 20;

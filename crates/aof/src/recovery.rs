@@ -151,8 +151,9 @@ impl Recovery {
     }
 }
 
-/// Refuses files with keys if there is no manifest, for example because it was not copied with them. Otherwise, the new
-/// manifest would cause their removal. An interrupted import leaves a base, which is accepted.
+/// Checks a directory without a manifest, and fails if it contains base files or logs. The manifest may have been left
+/// out of a copy, and recovery would then delete these files as unlisted. The base file of an interrupted import is
+/// accepted.
 fn check_unlisted(directory: &dyn Directory, has_import: bool) -> Result<(), Error> {
     // An interrupted first start leaves a log with at most its first line. A log of Redis with one key is longer.
     let empty_bytes = crate::block::header(0).len() as u64;

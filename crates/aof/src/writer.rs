@@ -16,13 +16,13 @@ const LOGS_MAX: usize = 16;
 
 /// Writes the effects of commands to disk.
 ///
-/// After an error, the writer must be dropped, because the end of its log is unknown. [`Self::replace`] continues with a
-/// new base.
+/// After an error, the writer must be dropped, because the end of its log is unknown. [`Self::replace`] continues with
+/// a new base.
 pub struct LogWriter {
     directory: Arc<dyn Directory>,
     manifest: Manifest,
     log: Log,
-    /// Whether the manifest lists the current log. If not, a crash loses it.
+    /// Whether the manifest on disk lists the current log. If not, a crash loses that log.
     is_listed: bool,
     /// Bytes of the logs before the current one.
     earlier: u64,

@@ -10,7 +10,7 @@ use base::{ConnectionId, Duration, Instant, NodeId, RequestId};
 pub const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum validity of a join token.
 pub const TTL_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
-/// Maximum number of waiting leadership transfers. One more is answered with `TimedOut`.
+/// Maximum number of waiting leadership transfers. Further requests are answered with `TimedOut`.
 pub const TRANSFERS_MAX: usize = 64;
 /// Minimum time between two deletions of expired tokens. There is no hurry, because expired tokens are refused anyway.
 const TOKEN_CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -31,7 +31,8 @@ impl Cluster {
                 self.refresh_view();
                 return self.reply(to, id, Reply::Members(self.view.clone()));
             }
-            // The node itself may be a learner, because the voters commit the command.
+            // Only a node that knows no voters refuses. A learner accepts the request, because the voters commit the
+            // command.
             _ if self.membership.voters.is_empty() => Err(Refusal::NotFormed),
             Request::MakeToken { ttl, reusable } => self.make_token(ttl, reusable),
             Request::EndToken(token) if !self.replicated.tokens.contains_key(&token) => {

@@ -37,15 +37,15 @@
 //!
 //! # Messages
 //!
-//! The only message is [`Forming`]: the formation on the sender's disk and its proposal. A node sends it to all linked
-//! nodes every [`SEND_INTERVAL`] until it belongs to a cluster, and afterwards only in reply to nodes without a
-//! cluster. A lost message is replaced by the next one. An old message is harmless: adoption and formation are final,
-//! and a proposal expires after [`PROPOSAL_TTL`] and is not binding.
+//! The only message is [`Forming`], with the sender's persisted bootstrap state (its *formation*) and its proposal. A
+//! node sends the message to all linked nodes every [`SEND_INTERVAL`] until the node belongs to a cluster, and
+//! afterwards only in reply to nodes without a cluster. A lost message is replaced by the next one. An old message is
+//! harmless: `Adopted` and `Formed` are final, and a proposal expires after [`PROPOSAL_TTL`] and is not binding.
 //!
 //! # When S cannot be completed
 //!
-//! If a founder loses its disk or has adopted another set, S never forms. This node gives up once that has lasted for
-//! [`GRACE`] while all remaining founders were linked. It then takes a new id, which is as safe as a disk loss. It
+//! If a founder loses its disk or has adopted another set, S never forms. A node gives up S after it has observed this
+//! for [`GRACE`], with all remaining founders linked. The node then takes a new id, which is as safe as a disk loss. It
 //! never gives up while a founder is merely absent, because that founder may have formed the cluster.
 //!
 //! # Invariants
@@ -70,13 +70,13 @@ pub(crate) const SEND_INTERVAL: Duration = Duration::from_millis(300);
 pub(crate) const PROPOSAL_TTL: Duration = Duration::from_secs(3);
 /// Time after which this node gives up a set of founders that cannot form a cluster, and takes a new id.
 pub(crate) const GRACE: Duration = Duration::from_secs(30);
-/// Maximum number of other nodes that the bootstrap tracks. Further ones are ignored while all of these are needed.
+/// Maximum number of other nodes that the bootstrap tracks. Further nodes are ignored until a tracked node is gone.
 pub(crate) const OTHERS_MAX: usize = 128;
 
 /// Effect requested by [`Bootstrap`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
-    /// Persist this formation, then call `persisted`.
+    /// Persist this bootstrap state, then call `persisted`.
     Persist(Formation),
     /// Send the result of [`Bootstrap::message`] to this node.
     Send(NodeId),
@@ -101,9 +101,9 @@ pub(crate) struct Bootstrap {
     me: Founder,
     expect: Option<usize>,
     seeds: BTreeSet<Address>,
-    /// Formation on disk.
+    /// Bootstrap state on disk.
     formation: Formation,
-    /// Formation that is being written.
+    /// Next bootstrap state, while it is being written to disk.
     writing: Option<Formation>,
     others: BTreeMap<NodeId, Other>,
     proposes: Vec<NodeId>,
@@ -204,7 +204,8 @@ impl Bootstrap {
         forming: Forming,
     ) -> Vec<Action> {
         if self.is_over() {
-            // The sender needs this node's formation to make progress, unless the sender belongs to a cluster already.
+            // Replies to a sender that has no cluster yet, because it needs this node's bootstrap state to make
+            // progress.
             return if forming.formation.cluster().is_none() {
                 vec![Action::Send(from)]
             } else {
@@ -221,7 +222,7 @@ impl Bootstrap {
             cluster: None,
             announcement: None,
         });
-        // Messages can arrive out of order, but a formation never goes back: ignore an earlier one.
+        // Ignores a reordered message with an earlier bootstrap state, because that state only moves forward.
         let older = other.announcement.as_ref().is_some_and(|(_, announcement)| {
             rank(&announcement.formation) > rank(&forming.formation)
         });
@@ -233,7 +234,7 @@ impl Bootstrap {
         actions
     }
 
-    /// The requested formation is on disk.
+    /// Continues after the state from `Action::Persist` has reached the disk.
     pub(crate) fn persisted(&mut self, now: Instant, formation: &Formation) -> Vec<Action> {
         self.writing = None;
         self.formation = formation.clone();
@@ -444,7 +445,7 @@ impl Other {
     }
 }
 
-/// Order of the formations. A node never returns to a lower rank.
+/// Order of the bootstrap states. A node never returns to a lower rank.
 fn rank(formation: &Formation) -> u8 {
     match formation {
         Formation::Fresh => 0,

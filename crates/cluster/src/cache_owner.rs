@@ -1,10 +1,10 @@
 //! The node that runs the cache.
 //!
-//! A cache belongs to one node. The caches of several nodes would have nothing in common, so clients would miss each
-//! other's keys. Therefore a node claims the cache in the log before it opens the port, and the first claim wins.
+//! Only one node runs the cache, because caches on several nodes would share no data and clients would miss each
+//! other's keys. A node claims the cache in the Raft log before it opens the port, and the first claim wins.
 //!
-//! The claim outlives partitions and restarts. It ends when the node runs without a cache, or is removed from the
-//! cluster. It does not end when the node is down, because it may be alive behind a partition.
+//! The claim outlives partitions and restarts. It ends when the owner starts with the cache disabled, or is removed
+//! from the cluster. An owner that is reported down keeps the claim, because it may be alive behind a partition.
 
 use crate::{Cluster, Command, Output};
 
@@ -17,7 +17,8 @@ impl Cluster {
         }
     }
 
-    /// Command that is missing in the log. `None` also while the log cannot be written.
+    /// Claim or release that this node must propose to match its settings. `None` if neither is needed, if no leader is
+    /// known, or if this node is not a member.
     pub(crate) fn cache_change(&self) -> Option<Command> {
         let me = self.me.node;
         if self.membership.leader.is_none() || !self.membership.is_member(me) {

@@ -24,7 +24,7 @@ pub(crate) struct LastSeen {
     pub(crate) bulk_at: Option<Instant>,
     /// Newest generation seen.
     generation: HybridTime,
-    /// First and last message of that generation.
+    /// Arrival times of the first and the last message of the newest generation.
     first: Instant,
     last: Instant,
 }

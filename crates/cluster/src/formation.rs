@@ -1,4 +1,4 @@
-//! Progress of a node from no cluster to exactly one.
+//! Bootstrap state of a node, with the id and the founders of its cluster.
 
 use crate::Address;
 use base::{NodeId, Rng};
@@ -42,7 +42,7 @@ pub struct Founder {
     pub address: Option<Address>,
 }
 
-/// Progress of a node towards a cluster. Persisted before other nodes receive it.
+/// Bootstrap state of a node. The node persists each state before it announces the state to other nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Formation {
     /// The node belongs to no cluster.
@@ -65,7 +65,7 @@ pub enum Formation {
 }
 
 impl Formation {
-    /// Reason to reject a decoded formation. Its founders become the initial voters, so they must be valid.
+    /// Validates the founders of a decoded state, because they become the initial voters. Returns the problem, if any.
     pub(crate) fn fault(&self) -> Option<&'static str> {
         let founders = match self {
             Self::Fresh | Self::Joining { .. } => return None,

@@ -17,8 +17,8 @@ pub struct Identity {
     /// Never reused after the disk was lost.
     pub node: NodeId,
     pub formation: Formation,
-    /// Cluster secret from a member, from the settings, or created by this node. A secret in later settings replaces
-    /// it.
+    /// Cluster secret: received from a member, taken from the settings, or created by this node. A secret in the
+    /// settings of a later start replaces the stored secret.
     pub secret: Option<Secret>,
     /// Last known addresses of the other members, so that a restart needs no seeds.
     pub peers: Vec<Address>,
@@ -31,8 +31,9 @@ impl Identity {
         Self { node, formation: Formation::Fresh, secret: None, peers: Vec::new() }
     }
 
-    /// The same node in a new single-node cluster, for recovery after all other nodes are lost. Surviving members of
-    /// the old cluster are refused. The secret is kept, so that they can still authenticate and receive the reason.
+    /// Identity of this node as the only member of a new cluster, for recovery after all other nodes are lost.
+    /// Surviving members of the old cluster are refused. The secret is kept, so that they can still authenticate and
+    /// receive the reason for the refusal.
     #[must_use]
     pub fn alone_in(&self, cluster: ClusterId) -> Self {
         let address = match &self.formation {

@@ -24,8 +24,8 @@
 //! | `strangers` | detect nodes that formed a cluster of their own by mistake | refused links |
 //! | `balance` | plan which clients move to other nodes | a pure function of the client counts |
 //!
-//! Gossip informs, Raft decides: a `Down` node is listed as down, receives no leadership transfer, and its
-//! registrations become orphans, but it keeps its vote.
+//! Gossip detects failures, but only Raft changes the membership. A `Down` node is listed as down, receives no
+//! leadership transfer, and its registrations become orphans, but it keeps its vote.
 //!
 //! # Messages
 //!

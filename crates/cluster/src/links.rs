@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of links of a node. Further addresses wait until another link is no longer needed.
 pub const LINKS_MAX: usize = 128;
-/// Maximum number of addresses for which a node remembers which node answered there.
+/// Maximum number of addresses for which this node remembers the id of the node that answered.
 const MATCHED_MAX: usize = 1024;
 
 /// An open link.
@@ -99,8 +99,8 @@ impl Cluster {
     /// Addresses to connect to: all members that have not left. A linked member keeps the address that was dialed.
     ///
     /// Addresses whose node is unknown are included until all members are linked. Afterwards such an address can only
-    /// belong to a removed node, or to a new node that connects by itself. A node that is alone in its cluster dials all
-    /// of them, to notice that they belong to another cluster.
+    /// belong to a removed node, or to a new node that connects by itself. A node that is alone in its cluster keeps
+    /// dialing all such addresses, to detect nodes of another cluster.
     fn wanted_links(&self) -> Vec<Address> {
         let is_fully_linked = self.is_fully_linked() && self.ignored_seeds().is_empty();
         let mut wanted = BTreeSet::new();

@@ -20,8 +20,8 @@ const RECONNECT_INTERVAL: Duration = Duration::from_secs(2);
 const EXCHANGE_INTERVAL: Duration = Duration::from_secs(10);
 /// Maximum time to announce the departure.
 const GOODBYE_TIME: Duration = Duration::from_secs(1);
-/// `NodeGone` reports a node as last seen this long ago if nothing was ever received from it. Gossip takes about this
-/// long to declare a crashed node down.
+/// Assumed silence in `NodeGone` for a node from which nothing was ever received. Gossip takes about this long to
+/// declare a crashed node down.
 const DOWN_AFTER: Duration = Duration::from_secs(4);
 
 /// Shortened cluster id. Gossip rejects messages with a different one.
@@ -61,8 +61,8 @@ impl Cluster {
         let gossip = Gossip::new(self.now, settings, self.description(), Vec::new(), rng)
             .expect("the settings are ours, and an address is checked where it is made");
         self.gossip = Some(gossip);
-        // The first attempt to join is due now. Without seeds, it leaves no timer, so a single node does not wake up
-        // for gossip.
+        // Runs gossip's first attempt to join, which is due now. Without seeds, the attempt sets no timer, so a single
+        // node never wakes up for gossip.
         self.gossip_step(gossip::Input::Wake);
         let linked: Vec<Address> =
             self.links.up.values().map(|linked| linked.peer.address.clone()).collect();
@@ -162,7 +162,7 @@ impl Cluster {
         }
     }
 
-    /// Compares the full member list, because gossip has dropped change events.
+    /// Rebuilds the set of live nodes from the full member list, because gossip has dropped change events.
     fn resync_members(&mut self) {
         let members: Vec<gossip::Member> =
             self.gossip.iter().flat_map(Gossip::members).cloned().collect();

@@ -20,8 +20,8 @@ pub const VOTERS_MAX: usize = 9;
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum number of pending join requests.
 const JOINS_MAX: usize = 256;
-/// After a leadership transfer, a degraded disk causes the next one only after this time. If this node is elected again
-/// earlier, it keeps the leadership.
+/// Minimum time between a leadership transfer and the next transfer because of a degraded disk. If this node is elected
+/// again within this time, it keeps the leadership.
 const HAND_OVER_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Raft membership as this node knows it.
@@ -66,7 +66,8 @@ impl Cluster {
         self.membership.changing_until = None;
         let membership = &self.membership;
         self.links.reported.retain(|node, _| membership.is_member(*node));
-        // A new member sent its join requests before it had received the log. It must report its progress again.
+        // Drops the pending join requests, because a new member sent them before it received the log. Each joining node
+        // reports its progress again.
         self.membership.joins.clear();
         self.view_is_old = true;
         self.links_are_old = true;
@@ -213,7 +214,8 @@ impl Cluster {
         others.filter(fit).min_by_key(|node| (self.broken_links(*node), *node))
     }
 
-    /// Transfers the leadership because of a degraded disk, but not repeatedly: the successor's disk may be no better.
+    /// Transfers the leadership because of a degraded disk. Transfers are rate-limited, because the successor's disk
+    /// may be no better.
     pub(crate) fn hand_over(&mut self, why: &str) {
         if let Some(next) = self.successor() {
             self.hand_over_to(next, why, HAND_OVER_INTERVAL);

@@ -39,7 +39,7 @@ pub enum Body {
     Removed,
     /// Notice that two running nodes have the receiver's id.
     DuplicateIdentity {
-        /// Generation of the node that started later. This node counts as the copy and must stop.
+        /// Generation of the node that started later. The later node counts as the copy and must stop.
         copy: HybridTime,
     },
 }
@@ -47,7 +47,7 @@ pub enum Body {
 /// Bootstrap state of the sender.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Forming {
-    /// Progress of the sender towards a cluster, as stored on its disk.
+    /// Bootstrap state on the sender's disk.
     pub formation: Formation,
     /// Proposed founders, sorted by id. Empty while too few nodes are linked.
     pub proposes: Vec<NodeId>,

@@ -1,9 +1,9 @@
-//! Protocol versions: a node never writes what another member cannot read.
+//! Protocol versions: a node uses a command or a message only if the receiving members can read it.
 //!
 //! # Problem
 //!
 //! During a rolling upgrade, members with different versions of Trine share one log and send messages to each other. A
-//! member stops at a log entry that it cannot read, and closes the link at such a message.
+//! member halts at a log entry that it cannot read, and closes the link when it receives an unreadable message.
 //!
 //! # Rules
 //!
@@ -17,7 +17,8 @@
 //! * Data that older versions can express keeps its old encoding. So new formats appear only after a new command, and
 //!   until then the members can return to the old version.
 //!
-//! Members that are down count with their last known version, and unknown ones with the oldest supported version.
+//! A member that is down counts with its last known version. A member whose version is unknown counts with the oldest
+//! supported version.
 
 use crate::{Cluster, Introduction, LinkRefusal, Protocols, View};
 use base::{NodeId, Row};
@@ -27,7 +28,7 @@ use base::{NodeId, Row};
 pub const PROTOCOLS: Protocols = Protocols { min: 1, max: 2 };
 
 impl Cluster {
-    /// Raft member that prevents the use of a protocol version, and the newest version that it reads.
+    /// Finds a Raft member that cannot read `protocol`. Returns its id and the newest version that it reads.
     #[must_use]
     pub fn outdated_member(&self, protocol: u16) -> Option<(NodeId, u16)> {
         if protocol <= self.replicated.protocol {
@@ -58,7 +59,7 @@ impl Cluster {
 }
 
 impl View {
-    /// Checks whether two nodes can read each other's messages, and both of them the log.
+    /// Checks that this node and `other` can read each other's messages, and that `other` can read the log.
     pub(crate) fn check_protocols(&self, other: &Introduction) -> Result<(), LinkRefusal> {
         let (mine, its) = (self.me.protocols, other.protocols);
         let needs = mine.min.max(self.protocol);

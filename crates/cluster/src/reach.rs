@@ -9,11 +9,11 @@ use crate::{Cluster, membership::VOTERS_MAX};
 use base::{Duration, NodeId};
 use gossip::{Description, Fact, State};
 
-/// A live node whose bulk lane is silent for this long is unreachable. On a working link, nodes compare registries
-/// every 2 s. The urgent lane is no proof, because some faults drop only long messages.
+/// A live node counts as unreachable after this much silence on its bulk lane. On a working link, that lane carries a
+/// registry digest every 2 s. Traffic on the urgent lane does not count, because some faults drop only long messages.
 const UNREACHABLE_AFTER: Duration = Duration::from_millis(2_500);
-/// After a leadership transfer, broken links cause the next one only after this time. If this node is elected again
-/// earlier, it keeps the leadership.
+/// Minimum time between a leadership transfer and the next transfer because of broken links. If this node is elected
+/// again within this time, it keeps the leadership.
 const HAND_OVER_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Key of the `gossip::Fact` that lists the unreachable voters: their ids, 8 bytes each, little-endian.

@@ -9,7 +9,7 @@ use base::{ConnectionId, Duration, Instant, NodeId, RequestId};
 
 /// Maximum wait for the remaining voters. Each live voter sends something at least every 2 s.
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(3);
-/// Maximum number of waiting removals. One more is refused with `Silent`.
+/// Maximum number of waiting removals. Further requests are refused with `Silent`.
 const REMOVALS_MAX: usize = 64;
 
 /// A removal that waits until every remaining voter has sent a message.

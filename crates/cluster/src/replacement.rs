@@ -1,8 +1,8 @@
 //! Replacement of a voter that lost its disk and came back with a new id at the same address.
 //!
-//! The old id would remain a voter that never answers. With four voters, one of them dead, the next failure ends all
-//! writes. Therefore the leader removes the old id for good and gives its vote to the new one in the same membership
-//! change.
+//! Without a replacement, the old id would remain a voter that never answers. A three-node cluster would have four
+//! voters, one of them dead, and the next failure would stop all writes. Therefore the leader removes the old id for
+//! good, and gives its vote to the new id in the same membership change.
 //!
 //! # Conditions
 //!

@@ -21,7 +21,7 @@ pub struct Settings {
     pub expect: Option<u32>,
     /// Cluster secret from the settings. Takes precedence over the one on disk.
     pub secret: Option<Secret>,
-    /// Whether this node runs the cache, unless another one does.
+    /// Whether this node should run the cache. The node does so only if no other node has claimed the cache.
     pub cache: bool,
     /// Protocol versions that this node reads. Only tests of mixed clusters deviate from [`PROTOCOLS`].
     pub protocols: Protocols,

@@ -1,5 +1,5 @@
-//! Detects contacts between different clusters: a node of another cluster at the address of an expected member, or
-//! another cluster that expects a member at the address of this node.
+//! Detects *strangers*: nodes of another cluster that this node dials or is dialed by. Either a stranger answers at the
+//! address of an expected member, or a stranger expects one of its own members at the address of this node.
 //!
 //! Both happen when a node has formed a cluster of its own by mistake: it lost its disk and started without `join`, or
 //! it started once before it had the settings of the cluster. Such a node is ready and serves clients, but has no data.
@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 
 /// Time after which a contact is forgotten. Nodes repeat refused attempts within 30 s.
 const STRANGER_TTL: Duration = Duration::from_secs(120);
-/// Maximum number of addresses that are remembered. Further ones are ignored, because anybody can cause
-/// [`Stranger::ExpectsMember`].
+/// Maximum number of remembered addresses. Further addresses are ignored. The limit is needed because any
+/// unauthenticated host can cause [`Stranger::ExpectsMember`].
 const STRANGERS_MAX: usize = 32;
 
 /// Relation to a node that does not belong to this cluster.
@@ -33,13 +33,13 @@ pub(crate) struct Strangers(BTreeMap<String, Contact>);
 struct Contact {
     stranger: Stranger,
     at: Instant,
-    /// Whether the contact is certain. A refused key is certain only after the second refusal, because a network
-    /// failure during authentication looks the same.
+    /// Whether the node is confirmed as a stranger, and therefore reported. `RefusesKey` needs two refusals, because a
+    /// network failure during authentication looks the same as a refusal.
     is_certain: bool,
 }
 
 impl Strangers {
-    /// Records a contact. Returns whether it has become certain.
+    /// Records a contact. Returns `true` if this contact newly confirms the node as a stranger.
     fn record(&mut self, now: Instant, address: &str, stranger: Stranger) -> bool {
         let before = self.0.get(address).copied();
         if self.0.len() >= STRANGERS_MAX && before.is_none() {
@@ -103,8 +103,8 @@ impl Cluster {
         self.view_is_old |= self.strangers.0.len() != len;
     }
 
-    /// Addresses in `join` that this node ignores, because it is already the only member of a cluster. Either it formed
-    /// the cluster before it got these settings, or all other members are lost.
+    /// Addresses in `join` that this node ignores, because it is already the only member of a cluster. Either the node
+    /// formed its cluster before `join` was set, or all other members are lost.
     pub(crate) fn ignored_seeds(&self) -> Vec<Address> {
         let mut members = self.membership.voters.iter().chain(&self.membership.learners);
         if self.membership.voters.is_empty() || members.any(|node| *node != self.me.node) {

@@ -102,7 +102,7 @@ pub enum Effect {
     Change(Vec<MemberChange>),
     /// Transfer the Raft leadership to the given node.
     TransferLeader(NodeId),
-    /// The departure is announced, or the time for it is over.
+    /// This node has announced its departure by gossip, or the announcement has timed out.
     Left,
     /// Stop the node for this reason. It has a new id on disk and must be started again.
     Restart(String),

@@ -3,18 +3,20 @@
 use crate::{Lock, Outcome, Reply, Requester, Token};
 use std::sync::Arc;
 
-/// Start of the owner's name in such a lease. Stored leases contain it, so it must not change.
+/// Prefix of the generated owner name of an anonymous lease. It must not change, because stored leases contain it.
 const OWNER_PREFIX: &str = "nacos-";
 
-/// Each request has its own owner. Otherwise a second request of the same client would also get the lock.
+/// Generates an owner name that is unique to the request. With one name per client, a second request of that client
+/// would also get the lock.
 pub(crate) fn owner(Requester { connection, id }: Requester) -> Arc<str> {
     format!("{OWNER_PREFIX}{connection}-{}", id.0).into()
 }
 
 impl Lock {
-    /// Token of the lease that a client without an owner may release, or the reply if there is none.
+    /// Token of the current lease if that lease is anonymous. Otherwise, the reply that rejects the release.
     ///
-    /// The client's own lease may have expired. Its late release must not free the lock of a named owner.
+    /// Named leases are excluded because a release can arrive late, after the client's own lease has expired and a
+    /// named owner has acquired the lock.
     pub(crate) fn anonymous_token(&self, key: &str) -> Result<Token, Reply> {
         match self.leases.get(key) {
             Some(lease) if lease.owner.starts_with(OWNER_PREFIX) && lease.holds == 0 => {

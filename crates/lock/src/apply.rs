@@ -15,8 +15,8 @@ pub const WAITERS_PER_LOCK_MAX: usize = 1_000;
 pub const WAITERS_MAX: usize = 100_000;
 
 impl Lock {
-    /// Applies a log entry. The caller must poll the outputs before it reports the outcome, and
-    /// then step `Input::Applied`.
+    /// Applies a log entry. The caller must then poll the outputs, report the outcome, and send `Input::Applied`, in
+    /// this order.
     pub fn apply(&mut self, index: LogIndex, command: &Command) -> Applied {
         self.finish_restore();
         let mut rows = Vec::new();

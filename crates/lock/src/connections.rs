@@ -1,4 +1,4 @@
-//! Connections of this node whose leases end when they close.
+//! Tracks the local connections that have requested `EndWithConnection`. Their leases end when they close.
 
 use base::ConnectionId;
 use std::{
@@ -6,7 +6,8 @@ use std::{
     sync::Arc,
 };
 
-/// Keys of the leases of each such connection. After a snapshot, a key may belong to another connection.
+/// Lock keys of the leases of each tracked connection. After a snapshot, a listed lease may belong to another
+/// connection.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Connections(BTreeMap<ConnectionId, BTreeSet<Arc<str>>>);
 
@@ -20,7 +21,7 @@ impl Connections {
         self.0.remove(&connection).unwrap_or_default()
     }
 
-    /// Does nothing for other connections.
+    /// Records a lease of a connection. Does nothing if the connection is not tracked.
     pub(crate) fn add_lease(&mut self, connection: ConnectionId, key: &Arc<str>) {
         if let Some(keys) = self.0.get_mut(&connection) {
             keys.insert(Arc::clone(key));

@@ -62,8 +62,8 @@ impl Lock {
         }
     }
 
-    /// Renews the owner's lease. It then belongs to the connection of this request, because the owner may have moved to
-    /// another node.
+    /// Renews the owner's lease, and binds the lease to the connection of this request, because the owner may have
+    /// moved to another node.
     pub(crate) fn keep_alive(
         &mut self,
         index: LogIndex,

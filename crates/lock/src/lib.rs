@@ -39,12 +39,13 @@
 //!
 //! # Counted holds
 //!
-//! Clients of Nacos know no tokens. They name their owner in each request, and a reentrant owner can hold a lock several
-//! times. `Enter` adds a hold, `Leave` removes one, and the lease ends with the last one. These two requests are not
-//! idempotent. `Enter` never waits: a client queues with `Acquire`, whose grant has no hold until the client enters.
+//! Clients of Nacos know no tokens. They name their owner in each request, and a reentrant owner can hold a lock
+//! several times. `Enter` adds a hold, `Leave` removes one, and the lease ends with the last one. These two requests
+//! are not idempotent. `Enter` never waits: a client queues with `Acquire`, whose grant has no hold until the client
+//! enters.
 //!
-//! After `EndWithConnection`, a connection's leases end when it closes. This is known only to the node of the
-//! connection. If that node fails, the leases expire, unless their owners renew them through another node.
+//! After `EndWithConnection`, a connection's leases end when it closes. Only the node that serves the connection knows
+//! this setting. If that node fails, the leases expire, unless their owners renew them through another node.
 //!
 //! # Clients without an owner
 //!

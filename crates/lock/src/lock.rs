@@ -30,14 +30,15 @@ pub struct Lock {
     /// Waiters by key and ticket, which is the log index of their request. Queues are never empty.
     pub(crate) queues: BTreeMap<Arc<str>, BTreeMap<LogIndex, Waiter>>,
     pub(crate) waiters_len: usize,
-    /// Keys published before the last `Reset` that are not restored yet.
+    /// Keys of locks that were held before the last `Reset` and are not restored yet. Keys that remain after the
+    /// restore are published as free.
     pub(crate) before_reset: BTreeSet<Arc<str>>,
     pub(crate) restoring: bool,
     pub(crate) pending: PendingAcquires,
     pub(crate) connections: Connections,
     is_leader: bool,
     timers: Timers,
-    /// Lower bound of the locks whose timers a new leader must still set. `None` if none are left.
+    /// Key at which a new leader continues to set timers. `None` once all timers are set.
     scheduling: Option<Bound<Arc<str>>>,
     /// Leases and waiters that changed since the timers were last updated.
     pub(crate) changed: Vec<TimerKey>,
@@ -185,7 +186,8 @@ impl Lock {
         }
     }
 
-    /// Proposes to end the leases of a closed connection, if it has requested that. If the proposal is lost, they expire.
+    /// Proposes to end the leases of a closed connection that had requested `EndWithConnection`. If the proposal is
+    /// lost, the leases expire.
     fn end_leases_of(&mut self, now: Now, connection: ConnectionId) {
         let ends = self.connections.remove(connection).into_iter().filter_map(|key| {
             let lease = self.leases.get(&key)?;
@@ -301,7 +303,7 @@ impl Lock {
         self.outputs.push_back(Output::ProposeInternal(command));
     }
 
-    /// Sends the outcome of a queued request, if it came through this node.
+    /// Sends the outcome of a queued request to its client, if this node received the request.
     pub(crate) fn reply(
         &mut self,
         key: &Arc<str>,

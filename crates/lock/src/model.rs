@@ -72,7 +72,7 @@ impl Waiter {
     }
 }
 
-/// Identifies a lease to end. It no longer matches if the lease was renewed.
+/// Identifies a lease to end. A later renewal makes this value stale, and the lease continues.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaseEnd {
     pub key: Arc<str>,

@@ -7,8 +7,8 @@ use std::{
     sync::Arc,
 };
 
-/// Time after the requested wait at which a request gets the reply "unknown". By then its outcome is normally known,
-/// unless there is no leader.
+/// Extra time after the requested wait, before a request gets the reply "unknown". The outcome is normally known by
+/// then, unless there is no leader.
 pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// An acquire request between its proposal and its reply.
@@ -29,10 +29,10 @@ pub(crate) struct PendingAcquires {
     order: BTreeSet<(Instant, Requester)>,
 }
 
-/// Determines who receives the outcome of an acquire request.
+/// Recipient of the outcome of an acquire request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Recipient {
-    /// This node does not reply: another node or an earlier generation received the request, or the reply was already
+    /// This node does not reply: the request was received by another node or before a restart, or the reply was already
     /// sent.
     Foreign,
     /// This node replies to the client.

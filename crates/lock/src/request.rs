@@ -45,8 +45,8 @@ pub enum Request {
     KeepAlive { key: Arc<str>, owner: Arc<str>, ttl: Duration },
     /// Acquires a free lock for a client that names no owner. Such a client cannot acquire its own lock again.
     AcquireAnonymous { key: Arc<str>, ttl: Duration },
-    /// Releases a lease of `AcquireAnonymous`, whichever client holds it. The lease must be known to this node, so a
-    /// linearizable read must precede the request.
+    /// Releases a lease that `AcquireAnonymous` created, whichever client holds it. A linearizable read must precede
+    /// the request, because this node looks up the lease in its local state.
     ReleaseAnonymous { key: Arc<str> },
     /// Withdraws an `Acquire` of this connection. If it was granted and not renewed since, the lock is released.
     Cancel { key: Arc<str>, id: RequestId },
@@ -84,8 +84,8 @@ pub enum Command {
         /// Wall clock of the proposer in milliseconds.
         at_ms: u64,
     },
-    /// Ends leases and removes waiters, because they have expired or their clients are gone. Leases that were renewed in
-    /// the meantime continue.
+    /// Ends leases and removes waiters, because they have expired or their clients are gone. Leases that were renewed
+    /// in the meantime continue.
     End {
         /// Leases to end. The next waiters are granted their locks.
         leases: Vec<LeaseEnd>,

@@ -16,8 +16,8 @@ pub enum Input {
         id: RequestId,
         request: Request,
     },
-    /// The node replied `Unavailable`, so this request gets no outcome, because its proposal was lost or its outcome is
-    /// unknown.
+    /// The node has answered this request with `Unavailable`, because the proposal was lost or its outcome is unknown.
+    /// The client receives no further reply.
     Unanswered {
         requester: Requester,
         /// Whether the proposal may still be committed.

@@ -22,7 +22,8 @@ pub(crate) struct Member {
     pub(crate) node: NodeId,
     /// Start of the node by its own wall clock, in Unix milliseconds.
     pub(crate) started_ms: Option<u64>,
-    /// Whether the node has announced that it stops. It then lists no instances, which is no disagreement.
+    /// Whether the node has announced a planned stop. A stopped node lists no instances, which does not count as a
+    /// disagreement.
     pub(crate) is_stopped: bool,
 }
 
@@ -74,7 +75,8 @@ impl Agreements {
         let started_ms = if has_stopped { started_ms() } else { None };
         let due = self.due(now, started_ms);
         let peer = self.peers.get_mut(&peer).expect("inserted above");
-        // A stopped node lists no instances, so the time until its next start is no disagreement.
+        // The time between a planned stop and the next start does not count as a disagreement, because a stopped node
+        // lists no instances.
         if started_ms.is_some_and(|started_ms| started_ms > peer.last_match.unix_ms) {
             peer.has_stopped = false;
             peer.last_match = due;

@@ -8,8 +8,8 @@ use base::{NodeId, Now, Rng, Row};
 
 /// Whether a state table belongs to a backup. Unknown tables, which a newer version wrote, belong to it.
 ///
-/// Two kinds of tables are excluded: those of the cluster plane, which contain removed nodes and the secret keys of
-/// join tokens, and the requests that wait for a lock, which end with their connections.
+/// Two kinds of tables are excluded. The tables of the cluster plane contain removed node ids and the secret keys of
+/// join tokens. The table of lock waiters contains requests that end with their connections.
 #[must_use]
 pub fn is_backed_up(table: u8) -> bool {
     let (plane, table) = table_of(table);

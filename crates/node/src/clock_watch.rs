@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 /// Difference above which a clock is reported as wrong.
 const DIFFERENCE_MAX_S: u64 = 60;
-/// Difference up to which a reported clock counts as right again. It is less than [`DIFFERENCE_MAX_S`], which prevents
-/// repeated reports.
+/// Difference up to which a clock that was reported as wrong counts as right again. The gap to [`DIFFERENCE_MAX_S`]
+/// keeps the reports from flapping.
 const AGREEMENT_S: u64 = 30;
 /// Time for which a difference must last before it is reported. Messages that were delayed in a socket make the
 /// sender's clock look slow, but they all arrive within a moment.

@@ -5,11 +5,11 @@ use base::{HybridTime, NodeId, ProposalId};
 use cluster::PROTOCOLS;
 use serde::{Deserialize, Serialize};
 
-/// First byte of an entry with a command of protocol version 1. Commands of later versions get greater bytes, so an older
-/// build stops at such an entry and names the reason.
+/// First byte of an entry with a command of protocol version 1. Later protocol versions use greater values, so an older
+/// build halts at such an entry with a clear error.
 const FIRST_VERSION: u8 = 2;
 
-/// Origin of an entry. A node recognizes its own entries by it, whichever leader appended them.
+/// Origin of an entry. It lets a node recognize its own proposals in the log, whichever leader appended them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Origin {
     /// Node that received the request.
@@ -59,7 +59,7 @@ impl Entry {
     }
 }
 
-/// First byte of an entry whose command exists since this protocol version.
+/// First byte of an entry whose command was introduced in `protocol`.
 fn version(protocol: u16) -> u8 {
     u8::try_from(u16::from(FIRST_VERSION) + protocol - 1).expect("there are few protocol versions")
 }

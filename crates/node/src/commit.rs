@@ -25,7 +25,7 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum number of reads that wait for a starting node. Further ones are answered "starting".
 const READS_EARLY_MAX: usize = 16_384;
 
-/// Id of the read index request with which a joining node finds out how far it must catch up. Ids of other reads begin
+/// Id of the read index request that a joining node sends to learn how far it must catch up. Ids of other reads begin
 /// at 1.
 const JOIN_READ: RequestId = RequestId(0);
 
@@ -333,7 +333,8 @@ impl Node {
         self.initialize();
     }
 
-    /// Requests the log index that this joining node must reach from the leader.
+    /// Requests a read index from the leader while this node is joining. The node has caught up once that index is
+    /// applied.
     pub(crate) fn catch_up(&mut self) {
         if self.phase == Phase::Joining
             && self.leader.is_some()
@@ -395,7 +396,7 @@ impl Node {
     }
 
     /// Marks the node as ready once it has caught up and the log contains the initial secrets of the cluster
-    /// (`InitialSecrets`). If they are missing and this node leads, requests them.
+    /// (`InitialSecrets`). If the secrets are missing and this node leads, requests them from the `host` crate.
     pub(crate) fn initialize(&mut self) {
         if self.phase != Phase::Joining || self.planes.naming.is_restoring() {
             return;

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 
 /// A write is slow if it takes this many times the median of earlier writes.
 const SLOW_FACTOR: u32 = 10;
-/// Shorter writes are never slow.
+/// A write that takes at most this long never counts as slow.
 const SLOW_MIN: Duration = Duration::from_millis(200);
 /// Total duration of consecutive slow writes after which the disk counts as slow. Idle time does not count.
 const SLOW_FOR: Duration = Duration::from_secs(10);

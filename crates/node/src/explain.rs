@@ -6,8 +6,8 @@ use journal::{Event, Kind, Subject};
 use std::collections::BTreeSet;
 
 impl Node {
-    /// Newest events about a subject up to a time, and the number of events that the journal has dropped. For a service
-    /// or an instance, this includes the ends of connections that changed it.
+    /// Newest events about a subject up to `until_ms`, and the number of events that the journal has dropped. The
+    /// events include the closing of each connection that changed the subject, such as a service or an instance.
     pub(crate) fn explain(
         &self,
         subject: &Subject,
@@ -32,7 +32,7 @@ impl Node {
                 || (matches!(event.kind, Kind::Closed(_))
                     && matches!(event.subject, Subject::Connection(c) if connections.contains(&c)))
                 || matches!(event.kind, Kind::Started | Kind::Halted(_))
-                // A new leader restarts every lease with its full time.
+                // Includes leader changes for a lock, because a new leader restarts the full ttl of every lease.
                 || (matches!(subject, Subject::Lock(_)) && matches!(event.kind, Kind::BecameLeader { .. }));
             is_related && is_early(event)
         });
@@ -40,7 +40,7 @@ impl Node {
     }
 }
 
-/// Whether the event is about the subject. An instance and its service also count as each other's subject.
+/// Whether the event is about the subject. Events of a service also concern its instances, and vice versa.
 fn concerns(event: &Event, subject: &Subject) -> bool {
     if event.subject == *subject {
         return true;

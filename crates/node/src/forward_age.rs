@@ -5,10 +5,11 @@
 //! within [`FORWARD_TIMEOUT`] after it was sent. The sender answers "outcome unknown" no earlier than that. So the
 //! write cannot enter the log after the reply.
 //!
-//! This needs no comparison of clocks. The write carries the newest hybrid time that its sender has received from this
-//! leader, and the leader remembers when it sent that time. The write was sent later, so its real age is at most the
-//! time since then. If the sender has received nothing from the leader for a while, the write looks older than it is.
-//! Such a write is refused, and sent again with the hybrid time of the refusal.
+//! The age is measured without comparing clocks. The write carries the newest hybrid time that its sender has received
+//! from the leader, and the leader remembers when it sent that timestamp. The write was created after that moment, so
+//! the time since that moment is an upper bound of its age. If the sender has received nothing from the leader for a
+//! while, the write looks older than it is. The leader refuses such a write, and the sender repeats it with the hybrid
+//! time of the refusal.
 
 use base::{Duration, HybridTime, Instant};
 use std::collections::VecDeque;

@@ -29,9 +29,9 @@
 //! # Order
 //!
 //! * A view is published before the reply that depends on it, so a client reads its own write.
-//! * The `host` crate executes disk jobs in order, with the exceptions that `DiskJob` lists. A checkpoint may be ahead of
-//!   the commit index in the stored hard state. This is harmless: an entry is only applied when it is committed and on
-//!   this disk, so `consensus` raises the commit index at the next start.
+//! * The `host` crate executes disk jobs in order, with the exceptions that `DiskJob` lists. A checkpoint may be ahead
+//!   of the commit index in the stored hard state. This is harmless: an entry is only applied when it is committed and
+//!   on this disk, so `consensus` raises the commit index at the next start.
 //!
 //! # Phases
 //!
@@ -53,9 +53,9 @@
 //! # Invariants
 //!
 //! * Every `Input::Request` gets exactly one `Output::Reply`, unless its connection closes first.
-//! * At most [`Settings::proposals_max`] writes wait for their outcome, and as many for a leader. Every proposal is
-//!   answered within 5 s. Without a leader it is answered after 2 s, or 1.5 s after it was last sent to a leader,
-//!   whichever is later.
+//! * At most [`Settings::proposals_max`] writes wait for their outcome, and at most as many wait for a leader. Every
+//!   proposal is answered within 5 s. Without a leader it is answered after 2 s, or 1.5 s after it was last sent to a
+//!   leader, whichever is later.
 //! * After its client was answered, a write no longer enters the log (`forward_age.rs`).
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
@@ -114,7 +114,7 @@ enum Phase {
     Forming,
     /// Consensus runs; the replicated state is not yet known to be current and initialized.
     Joining,
-    /// Has applied the log up to the read index of its start.
+    /// Has applied the log up to the read index that it requested while joining.
     Ready,
     /// Stopped by `Output::Halt`. Further inputs are ignored.
     Halted,
@@ -160,8 +160,8 @@ pub struct Node {
     /// Hybrid times of sent messages, and when they were sent.
     sent_times: forward_age::SentTimes,
     proposals: Proposals,
-    /// Proposals of other nodes that this node, as leader, has proposed: the sender, and the sender's id for the
-    /// proposal.
+    /// Forwarded writes that this node has proposed as leader. Maps the local proposal id to the sending node and that
+    /// node's proposal id.
     forwarded: BTreeMap<ProposalId, (NodeId, ProposalId)>,
     /// Delayed outputs of consensus that concern the replicated state, while the tables are read again after a
     /// snapshot.
@@ -198,8 +198,8 @@ pub struct Node {
 impl Node {
     /// Processes one input. `poll` returns the outputs.
     pub fn step(&mut self, now: Now, input: Input) {
-        // The host may pass several inputs before it polls. First handles the outputs of the last input, so that their
-        // events are recorded with the right cause.
+        // Handles the outputs of the previous input first, so that their events are recorded with the right cause. This
+        // is needed because the host may pass several inputs before it polls.
         while self.phase != Phase::Halted && self.pump_planes() {}
         if self.phase == Phase::Halted {
             return;
@@ -350,7 +350,8 @@ impl Node {
 
     fn closed(&mut self, connection: ConnectionId, reason: &'static str) {
         self.cause = Cause::Connection(connection);
-        // Only connections from `Input::Opened` are in the journal. The others are short and too many.
+        // Only connections from `Input::Opened` are recorded in the journal. Other connections are short-lived and too
+        // numerous.
         if self.clients.remove(&connection) {
             self.file(Kind::Closed(reason.into()), Subject::Connection(connection));
             self.planes.naming.step(self.now, naming::Input::Closed(connection));
@@ -361,7 +362,7 @@ impl Node {
     fn wake(&mut self) {
         self.cause = Cause::Timer;
         let now = self.now;
-        // This comes before the step of the planes, so that the lock plane does not answer a request a second time.
+        // Proposals expire before the planes wake up, so that the lock plane does not answer a request a second time.
         while let Some(expired) = self.proposals.expire(now.instant, self.leader.is_some()) {
             let (waiter, why) = match expired {
                 ExpiredProposal::Held(waiter) => (waiter, Unavailable::NoLeader),

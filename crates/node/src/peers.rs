@@ -1,15 +1,16 @@
 //! Messages between nodes, and forwarded writes.
 //!
-//! A client can send a write to any node. This node creates the entry and sends it to the leader. The entry contains
-//! its origin, so this node recognizes the entry when applying it, and replies with the outcome from its own state. No
-//! message reports success. Such a message could be lost, or arrive before this node can show the written data.
+//! A client can send a write to any node. The receiving node creates the entry and sends it to the leader. The entry
+//! contains its origin, so the receiving node recognizes the entry when applying it, and replies with the outcome from
+//! its own state. The leader sends no success message, because that message could be lost, or arrive before the
+//! receiving node can serve the written data.
 //!
 //! Every message carries the sender's hybrid time, and the receiver's clock follows it. Two things depend on this, even
 //! if wall clocks differ:
 //!
 //! * The merged journals list causes before effects.
-//! * Clients ignore service lists with a lower version than their own. After switching nodes they still accept new
-//!   lists.
+//! * Clients still accept new service lists after switching nodes, although they ignore a list whose version is lower
+//!   than the version they have.
 //!
 //! The clock does not follow a time that is too far ahead (see [`base::HybridClock`]). Each such message is counted,
 //! and the first one on a link is written to the journal.
@@ -62,8 +63,8 @@ pub enum ProposalMessage {
         /// Term in which the sender knows the receiver as leader. In any other term the proposal is refused, because
         /// its outcome could be confused with that of an earlier attempt.
         term: Term,
-        /// Newest hybrid time that the sender has received from the leader. The leader knows when it sent this time,
-        /// and refuses writes that were delayed for too long.
+        /// Newest hybrid time that the sender has received from the leader. The leader knows when it sent this
+        /// timestamp, and uses that to refuse writes that were delayed for too long.
         leader_time: HybridTime,
         /// The encoded entry.
         entry: Vec<u8>,
@@ -153,7 +154,7 @@ impl PeerPayload {
 }
 
 impl PeerMessage {
-    /// Creates a message without a time. It is set when the message is sent.
+    /// Creates a message without a hybrid time. `Node::stamp` sets the time when the message is sent.
     pub(crate) fn unsent(payload: PeerPayload) -> Self {
         Self { time: HybridTime::default(), payload }
     }
@@ -235,9 +236,9 @@ impl Node {
     }
 
     /// Stamps an outgoing message with the hybrid clock. The stamp is later than every event of this step, so effects
-    /// sort after causes. Every stamp includes the current wall clock, so even an idle node spreads its time with its
-    /// heartbeats. Then the next service list of another node has a greater version, which clients need, because they
-    /// ignore a list with an equal version.
+    /// sort after causes. Every stamp includes the current wall clock, so even the heartbeats of an idle node advance
+    /// the clocks of its peers. The next service list of a peer then has a greater version than this node's lists.
+    /// Clients need that, because they ignore a list with an equal version.
     pub(crate) fn stamp(&mut self, mut output: Output) -> Output {
         if let Output::Peer { message, .. } | Output::SendSnapshot { message, .. } = &mut output {
             message.time = self.planes.naming.stamp(self.now);
@@ -345,7 +346,8 @@ impl Node {
             return;
         };
         let (term, remote) = (self.term, leader != self.id);
-        // If the leader changes, the copy can be sent to the new one. A sole voter needs none: it stays the leader.
+        // Keeps a copy of the entry, to send it again if the leader changes. A sole voter needs no copy, because it
+        // stays the leader.
         let copy = (!self.read_status.sole_voter).then(|| entry.clone());
         let sent = SentProposal { waiter, began, sent_at: now, term, remote, entry: copy };
         if let Err(Waiter { to, id }) = self.proposals.sent(proposal, sent) {
@@ -368,8 +370,8 @@ impl Node {
         }
     }
 
-    /// Handles the first applied entry of a new term. Proposals that were sent to leaders of earlier terms and are not
-    /// applied by now will never be in the log.
+    /// Retries forwarded proposals when the first entry of a new term is applied. Proposals that were sent to leaders
+    /// of earlier terms and are not applied by now will never be in the log.
     pub(crate) fn propose_again(&mut self, term: Term) {
         if term > self.applied_term {
             self.applied_term = term;
@@ -429,7 +431,7 @@ impl Node {
         if self.forwarded.len() >= PROPOSALS_MAX {
             return Err(ProposalRefusal::Overloaded);
         }
-        // A member that cannot read the entry would halt once it is committed.
+        // Refuses an entry that some member cannot read, because that member would halt once the entry is committed.
         let read = Entry::decode(&entry).ok();
         if read.is_none_or(|entry| self.refusal_of(&entry.command).is_some()) {
             return Err(ProposalRefusal::Unreadable);

@@ -1,15 +1,16 @@
-//! Proposals without a known outcome, and the clients that wait for them.
+//! Tracks proposals whose outcome is not known yet, and the clients that wait for them.
 //!
-//! A proposal is sent to the leader of one term, and can only enter the log in that term. It is certain to be missing
-//! in the log once this node has applied an entry of a later term without it, or once the leader has refused it. Then
-//! it is sent to the next leader under a new id, so that late messages about the old id have no effect. For this
-//! purpose a copy of the entry is kept, as long as there is room.
+//! A proposal is sent to the leader of one term, and can only enter the log in that term. The proposal has definitely
+//! failed if the leader refuses it, or if this node applies an entry of a later term first. After a leader change or a
+//! delay, a failed proposal is sent again under a new id, so that late messages about the old id have no effect. The
+//! node keeps a copy of the entry for this retry, within a memory limit.
 //!
-//! A snapshot hides which entries it contains. So after a snapshot, a later term proves nothing about the proposals that
-//! were sent before it, and their clients get "outcome unknown".
+//! A snapshot does not show which entries it contains. So after installing a snapshot, this node cannot tell whether
+//! its earlier proposals have failed, and their clients get "outcome unknown".
 //!
 //! The leader accepts a forwarded write only for a limited time ([`FORWARD_TIMEOUT`]). The client gets "outcome
-//! unknown" only after that, and the write is not sent again. So an answered write never enters the log later.
+//! unknown" only after that time, and the write is not sent again. So a write never enters the log after its client was
+//! answered.
 
 use crate::forward_age::FORWARD_TIMEOUT;
 use base::{ConnectionId, Duration, HybridTime, Instant, ProposalId, RequestId, Term};
@@ -65,7 +66,8 @@ pub(crate) struct SentProposal {
 pub(crate) struct Proposals {
     len_max: usize,
     last: ProposalId,
-    /// Newest proposal that had been sent when a snapshot was installed. Sent proposals up to this id may be in that snapshot.
+    /// Newest proposal that had been sent when a snapshot was installed. Sent proposals up to this id may be in that
+    /// snapshot.
     last_before_snapshot: ProposalId,
     sent: BTreeMap<ProposalId, SentProposal>,
     /// Sent proposals by the time of their request. A proposal that is sent again has a new id, but keeps this time.
@@ -77,8 +79,9 @@ pub(crate) struct Proposals {
 }
 
 impl Proposals {
-    /// Proposal ids must differ from those of earlier runs, because a former leader can still refuse an old proposal.
-    /// So the ids start at `generation`. That time grows by 65 536 per millisecond, much faster than a node uses ids.
+    /// Starts the proposal ids at `generation`, so that they differ from the ids of earlier runs. This matters because
+    /// a former leader can still refuse an old proposal. `generation` is a hybrid time, which grows by 65 536 per
+    /// millisecond, much faster than a node uses ids.
     pub(crate) fn new(len_max: usize, generation: HybridTime) -> Self {
         Self {
             len_max,
@@ -151,7 +154,7 @@ impl Proposals {
         Some(sent)
     }
 
-    /// Proposals sent to other nodes in terms before this one, except those that a snapshot may contain.
+    /// Proposals sent to other nodes in terms before `term`, except those that a snapshot may contain.
     pub(crate) fn sent_before(&self, term: Term) -> Vec<ProposalId> {
         let after_snapshot = self.sent.range(self.last_before_snapshot.next()..);
         let before = after_snapshot.filter(|(_, sent)| sent.remote && sent.term < term);

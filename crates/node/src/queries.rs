@@ -59,7 +59,7 @@ pub enum NodeQuery {
     /// Forwards a client's `GET` request to the node that must answer it. The `host` crate of that node creates the
     /// response.
     Read(NodeRead),
-    /// Requests the buckets of the listeners of a config, for its rollout.
+    /// Requests the rollout bucket (a hash of the client address) of each client that listens to a config.
     Listeners(ConfigKey),
 }
 
@@ -162,7 +162,7 @@ impl Node {
         self.send_queries(request, QueryKind::Events { limit }, queries);
     }
 
-    /// Requests the response to a read from one node, or from all nodes except stopped ones.
+    /// Forwards a client's read to the node `from`. If `from` is `None`, forwards it to all nodes except stopped ones.
     pub(crate) fn query_read(
         &mut self,
         request: ClientRequest,

@@ -62,8 +62,9 @@ impl Node {
         }
     }
 
-    /// Proposes a command, or replies with the reason why not. Nothing is proposed while the disk is full, because the
-    /// append would wait until there is space. A command that an older member cannot read would halt that member.
+    /// Proposes a command, or replies with the reason for refusing it. A command is refused while the disk is full,
+    /// because the append would wait until there is space. It is also refused if an older member cannot read it,
+    /// because that member would halt.
     pub(crate) fn propose(&mut self, to: ConnectionId, id: RequestId, command: Command) {
         if self.disk_full {
             return self.reply(to, id, Reply::Unavailable(Unavailable::DiskFull));
@@ -187,8 +188,8 @@ impl Node {
     }
 }
 
-/// Whether the request needs a node that serves. Requests about status, journal and clients do not, because they are
-/// needed most when a node does not serve.
+/// Whether the request must be refused until the node serves clients. Requests about status, journal and clients are
+/// exempt, because operators need them most when a node does not serve.
 fn needs_ready(request: &Request) -> bool {
     match request.kind() {
         RequestKind::KeepAlive | RequestKind::Plane | RequestKind::Read => true,

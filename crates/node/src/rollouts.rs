@@ -20,8 +20,8 @@ pub(crate) struct Observation {
 }
 
 impl Node {
-    /// Passes the observed state to the config plane. `listeners` are the buckets from all nodes, if they were
-    /// requested.
+    /// Passes the observed state to the config plane. `listeners` holds the rollout buckets of the listening clients of
+    /// all nodes, if they were requested.
     pub(crate) fn report_rollout(&mut self, observation: Observation, listeners: Option<Vec<u64>>) {
         let Observation { rollout, started, guard } = observation;
         let instances = guard.map_or(GuardedInstances::Unchanged, |(service, version)| {
@@ -32,7 +32,7 @@ impl Node {
             .step(self.now, Input::Observed { rollout, started, instances, listeners });
     }
 
-    /// Instances of a service, unless its list still has this version.
+    /// Instances of the guarded service. Returns `Unchanged` if the service list still has the version `known`.
     fn guarded_instances(&self, service: GuardedService, known: Option<u64>) -> GuardedInstances {
         // After a partition, this node may lack changes from a peer, so the instances are unknown until both registries
         // match again. Peers that are down are ignored, because they send no changes. They can still be linked: if a

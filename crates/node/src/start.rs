@@ -22,8 +22,8 @@ pub const NO_CLIENT: ConnectionId =
 /// Upper limit for the size of an entry, independent of the size of the log. Peers send an entry in one message.
 const ENTRY_BYTES_MAX: usize = 16 << 20;
 
-/// Number of generations for each millisecond. A starting node chooses one at random, so two starts rarely get the same
-/// one.
+/// Number of possible generations per millisecond. A starting node chooses among them at random, so two starts rarely
+/// get the same generation.
 const GENERATIONS_PER_MS: u64 = 1 << 15;
 
 #[derive(Clone, Debug)]
@@ -55,7 +55,7 @@ pub(crate) struct ConsensusStart {
     pub(crate) log: RecoveredLog,
 }
 
-/// State of the request for the secrets of the first start.
+/// Whether this node has requested the initial secrets of a new cluster from the `host` crate (`Output::NeedSecrets`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SecretsRequest {
     NotSent,
@@ -190,7 +190,7 @@ impl Node {
         }
     }
 
-    /// Proposes the secrets of the first start.
+    /// Proposes the initial secrets of a new cluster.
     pub(crate) fn secrets(&mut self, initial: InitialSecrets) {
         if self.disk_full {
             self.secrets = SecretsRequest::NotSent; // requested again when there is room

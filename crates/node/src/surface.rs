@@ -16,7 +16,7 @@ pub struct InitialSecrets {
     pub password_hash: Option<Arc<str>>,
 }
 
-/// Input of a node. The `host` crate queues inputs in lanes, and steps them under the node's lock.
+/// Input of a node. The `host` crate queues inputs in lanes, and passes them to `Node::step` under the node's lock.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Input {
     /// A client that can own instances and subscriptions has connected.
@@ -155,7 +155,7 @@ pub struct ReadStatus {
     pub confirmed: Option<Instant>,
 }
 
-/// Output of a node. The `host` crate starts outputs in order, and waits for none of them.
+/// Output of a node. The `host` crate starts to carry out outputs in order, and does not wait for their completion.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Output {
     /// Update a view, before any later output.
@@ -183,7 +183,7 @@ pub enum Output {
         id: QueryId,
         query: ClientsQuery,
     },
-    /// Answer a request that another node has forwarded for its client. `Input::ClientsReply` follows.
+    /// Answer a client's request that a node (possibly this one) has forwarded. `Input::ClientsReply` follows.
     Read {
         /// Node that sent the query.
         from: NodeId,

@@ -27,8 +27,8 @@ pub enum Output<Command, Reply, View, Effect = Infallible> {
         /// The change to replicate through Raft.
         command: Command,
     },
-    /// Propose a command without a client. The proposal can be lost, so the plane must be able to propose the command
-    /// again, or to do without it.
+    /// Propose a command without a client. The proposal can be lost, so the plane must either repeat it or tolerate the
+    /// loss.
     ProposeInternal(Command),
     /// Reply to a request.
     Reply {

@@ -1,4 +1,4 @@
-//! Limits that several planes enforce. The metrics count rejections under their labels.
+//! Limits that several planes enforce. Each limit is a label value of `trine_rejected_total`.
 
 use base::Limit;
 

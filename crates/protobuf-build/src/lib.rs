@@ -1,8 +1,8 @@
-//! Generates the messages of the `raft` crate without the program `protoc`.
+//! Generates the protobuf message types of the `raft` crate without `protoc`.
 //!
-//! The build script of `raft-proto` uses the published crate of this name. That crate runs a prebuilt `protoc` 3, and
-//! panics on systems for which it has none, such as macOS on Apple silicon. The `[patch]` section of the workspace
-//! replaces it with this one, which passes the same `.proto` file to the parser of `protobuf-codegen-pure`.
+//! The build script of `raft-proto` uses `protobuf-build` from crates.io. The published crate runs a prebuilt
+//! `protoc` 3, and panics on platforms without such a binary, such as macOS on Apple silicon. The `[patch]` section of
+//! the workspace substitutes this local crate, which parses the same `.proto` file with `protobuf-codegen-pure`.
 //!
 //! Only the methods that `raft-proto` 0.7 calls exist. Delete this crate when `raft` no longer needs `protoc`.
 #![forbid(unsafe_code)]

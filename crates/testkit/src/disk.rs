@@ -26,7 +26,8 @@ impl Tables {
     }
 }
 
-/// Executes a write on the log of a disk. The caller installs the rows of a snapshot.
+/// Applies a write to the Raft log of a simulated disk. If the write installs a snapshot, the caller must install its
+/// rows.
 pub fn write_log(log: &mut RecoveredLog, write: LogWrite) {
     if let Some((index, snapshot)) = write.install {
         log.applied = index;

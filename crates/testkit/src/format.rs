@@ -7,8 +7,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// An encoding on disk or between nodes. Its file `tests/formats/NAME.txt` contains the bytes of every version that must
-/// stay readable, each followed by the value:
+/// An encoding on disk or between nodes. Its file `tests/formats/NAME.txt` contains the bytes of every version that
+/// must stay readable, each followed by the value:
 ///
 /// ```text
 /// 0207
@@ -40,7 +40,7 @@ pub fn encode_row(row: Row) -> Vec<u8> {
     [value.expect("a row with a value"), key, vec![length, table]].concat()
 }
 
-/// Decodes a row of [`encode_row`].
+/// Decodes the result of [`encode_row`].
 ///
 /// # Panics
 /// If the bytes are no row.
@@ -83,7 +83,8 @@ impl<T: Debug> Format<T> {
         }
     }
 
-    /// Checks a record. Adds its value if it has none.
+    /// Decodes and re-encodes a record, and describes the first mismatch, if any. Stores the decoded value in a new
+    /// record.
     fn problem(&self, record: &mut Record) -> Option<String> {
         let bytes = &record.bytes;
         let value = match (self.decode)(bytes) {

@@ -23,17 +23,17 @@ impl Faults {
         Self { lost_per_mille: 0, doubled_per_mille: 0, delay_min: delay, delay_max: delay }
     }
 
-    /// Draws whether a message is lost.
+    /// Decides at random whether a message is lost.
     pub fn loses(&self, rng: &mut Rng) -> bool {
         chance(self.lost_per_mille, rng)
     }
 
-    /// Draws whether a message is duplicated.
+    /// Decides at random whether a message is duplicated.
     pub fn doubles(&self, rng: &mut Rng) -> bool {
         chance(self.doubled_per_mille, rng)
     }
 
-    /// Draws the time in transit of a message.
+    /// Returns a random time in transit, between `delay_min` and `delay_max`.
     pub fn delay(&self, rng: &mut Rng) -> Duration {
         let span = (self.delay_max - self.delay_min).as_nanos() as u64;
         self.delay_min + Duration::from_nanos(rng.below(span + 1))
@@ -49,7 +49,7 @@ fn chance(per_mille: u64, rng: &mut Rng) -> bool {
 struct Link {
     is_up: bool,
     is_stalled: bool,
-    /// Number of messages that will still be lost.
+    /// Number of upcoming messages to drop.
     losses: usize,
     last_arrival: Instant,
 }

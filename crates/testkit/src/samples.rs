@@ -17,8 +17,8 @@ const DEPTH_MAX: usize = 16;
 #[must_use]
 pub fn samples<T: DeserializeOwned>() -> Vec<T> {
     let mut seen = BTreeSet::new();
-    // A plan lists the variants that the enums of a sample get, in order of appearance. Further enums get their first
-    // variant.
+    // A plan chooses the variant of each enum in a sample, in order of appearance. Enums beyond the end of the plan get
+    // their first variant.
     let mut plans = VecDeque::from([Vec::new()]);
     let mut samples = Vec::new();
     while let Some(plan) = plans.pop_front() {
@@ -42,7 +42,8 @@ pub fn samples<T: DeserializeOwned>() -> Vec<T> {
 struct Source {
     plan: Vec<usize>,
     choices: Vec<Choice>,
-    /// Last used number. Each number and text gets the next one, so swapped fields change the encoding.
+    /// Last generated number. Each number or string in a sample uses the next number, so swapped fields change the
+    /// encoding.
     last_number: u8,
     depth: usize,
 }
@@ -53,7 +54,7 @@ struct Choice {
     chosen: usize,
 }
 
-/// An enum. Several can have the same name.
+/// Identity of an enum. It includes the variants, because different enums can have the same name.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Enum {
     name: &'static str,

@@ -60,7 +60,7 @@ fn folder(crate_folder: &str) -> PathBuf {
     Path::new(crate_folder).join("tests/scripts")
 }
 
-/// Runs the script with this name and compares the transcript with it.
+/// Runs the named script, and compares the transcript with the script's file.
 ///
 /// # Panics
 /// If the script does not exist, has no step, has an unknown step, or has another output.
@@ -74,7 +74,7 @@ pub fn check(crate_folder: &str, name: &str, subject: &mut impl Subject) {
 /// Checks that these are the names of all scripts of a crate.
 ///
 /// # Panics
-/// If a script is not named, and so never runs.
+/// If a script is missing from `names`, and so never runs.
 #[track_caller]
 pub fn check_names(crate_folder: &str, names: &[&str]) {
     let files = fs::read_dir(folder(crate_folder)).expect("the folder of scripts");

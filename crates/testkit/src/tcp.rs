@@ -1,8 +1,8 @@
 //! Parts of simulated TCP connections: ordered, delayed, and held back during a partition.
 //!
-//! [`Network`](crate::Network) has one link between two nodes. These parts serve tests in which nodes open and close
-//! many connections. Such a test schedules each arrival in its [`EventQueue`](crate::EventQueue), and schedules it again
-//! after [`RETRANSMISSION`] while the two nodes are cut.
+//! [`Network`](crate::Network) has one link between two nodes. The types here are for tests in which nodes open and
+//! close many connections. Such a test schedules each arrival in its [`EventQueue`](crate::EventQueue). While the two
+//! nodes are partitioned, the test postpones the arrival by [`RETRANSMISSION`].
 
 use base::{Duration, Instant};
 use std::collections::{BTreeSet, VecDeque};

@@ -1,4 +1,4 @@
-//! Waiting in virtual time, with a limit for steps that do not advance it.
+//! Advances virtual time from deadline to deadline, and detects state machines that loop without letting time pass.
 
 use base::{Duration, Instant, Now};
 

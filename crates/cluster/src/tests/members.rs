@@ -4,7 +4,7 @@ use super::world::World;
 use crate::{Command, Input, LinkRefusal, Request, TokenId};
 use base::{Duration, LogIndex, NodeId};
 
-/// Script commands about members. The script plays the Raft engine.
+/// Runs the script steps that concern membership. These steps stand in for the Raft engine.
 pub(super) fn command(world: &mut World, words: &[&str]) {
     match words {
         ["lead", name] => {

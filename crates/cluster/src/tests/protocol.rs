@@ -5,7 +5,7 @@ use crate::{Cluster, Identity, Input, LinkRefusal, Output, Settings};
 use base::{HybridTime, NodeId, Now, Rng};
 use testkit::run;
 
-/// Restarts machine `c` with a build that reads protocol versions up to this one.
+/// Restarts machine `c` with a build that reads protocol versions up to `reads`.
 fn restart(world: &mut World, reads: u16) {
     run(world, "kill c");
     world.machines.get_mut("c").expect("a machine").reads = reads;

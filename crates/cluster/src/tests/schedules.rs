@@ -186,7 +186,7 @@ impl Schedule {
         }
     }
 
-    /// Clusters that exist on disk now.
+    /// Ids of the formed clusters that are now on any node's disk.
     fn clusters_on_disk(&self) -> BTreeSet<ClusterId> {
         let formed = self.nodes.iter().filter_map(|node| match &node.disk {
             Formation::Formed { cluster, .. } => Some(*cluster),

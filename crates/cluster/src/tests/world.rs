@@ -383,7 +383,7 @@ impl Subject for World {
                 self.wait(Duration::from_secs(3));
                 super::members::command(self, &["lead", founders[0]]);
             }
-            // Seeds separated by commas, and the number of founders.
+            // `seeds` is a comma-separated list, and `expect` is the number of founders.
             ["machine", name, "join", seeds, "expect", expect] => {
                 self.machine(name, seeds, Some(expect.parse().expect("a number")));
             }

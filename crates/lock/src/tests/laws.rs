@@ -144,7 +144,8 @@ enum Change {
         ttl_ms: u64,
         wait_ms: u64,
     },
-    /// With the current token if `right`, otherwise with a wrong one. The same applies to the changes below.
+    /// Uses the current token if `right` is true, otherwise a wrong token. `right` means the same in `Release` and
+    /// `End`.
     Renew {
         key: usize,
         right: bool,

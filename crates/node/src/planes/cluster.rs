@@ -38,7 +38,8 @@ impl Plane for Cluster {
         match event {
             NodeEvent::Leader { leader, is_self } => Some(Input::Leader { leader, is_self }),
             NodeEvent::Applied(index) => Some(Input::Applied(index)),
-            // `Input::Restored` starts consensus, so `Node::restored` sends it only at the start.
+            // Not forwarded here, because this event also follows each snapshot. `Node::restored` sends
+            // `Input::Restored` only at startup, where it lets consensus start.
             NodeEvent::Restored => None,
             NodeEvent::Closed(_) | NodeEvent::Unanswered { .. } => None,
         }

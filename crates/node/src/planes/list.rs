@@ -1,4 +1,4 @@
-//! The list of all planes, and the code that follows from it.
+//! The list of all planes, and the code that is generated from the list.
 
 use super::{ListedPlane, Plane, PlaneOutput, PlaneStart};
 use crate::{Node, ReadStatus};
@@ -78,7 +78,7 @@ macro_rules! planes {
             }
         })*
 
-        /// Evaluates an expression once for each plane. The given name stands for the type of the plane.
+        /// Evaluates `$body` once for each plane, with `$plane` as an alias of the plane's type.
         macro_rules! each_plane {
             ($plane:ident => $body:expr) => {{
                 $({
@@ -91,10 +91,10 @@ macro_rules! planes {
     };
 }
 
-// A row has the number of the plane, its main type, and the type of its published views.
+// Each line gives the number of a plane, its main type, and the type of its published views.
 //
-// Numbers and order never change, so a new plane goes to the end. The number is part of the table numbers on disk, and
-// the position is the variant of `Command` in the log.
+// Numbers and order must never change, so add a new plane at the end. The number is part of the table numbers on disk,
+// and the position is the variant index of `Command` in the log.
 planes! {
     1: config::Config, config::ViewUpdate;
     2: access::Access, Arc<access::View>;

@@ -41,7 +41,8 @@ impl Plane for Naming {
     fn input_for(event: NodeEvent) -> Option<Input> {
         match event {
             NodeEvent::Restored => Some(Input::Restored),
-            // The registry knows only connections from `Input::Opened`. `Node::closed` passes on their end.
+            // Not forwarded here, because the registry tracks only connections from `Input::Opened`. `Node::closed`
+            // notifies the registry directly when such a connection closes.
             NodeEvent::Closed(_) => None,
             NodeEvent::Leader { .. } | NodeEvent::Applied(_) | NodeEvent::Unanswered { .. } => None,
         }

@@ -330,7 +330,7 @@ impl Cluster {
                 let reply = match query {
                     ClientsQuery::Count => {
                         let streams = 10 * id.0 as u32;
-                        // Must be ignored: the sender of the count is known from the link.
+                        // A wrong id, which the receiver must ignore: the link identifies the sender of the count.
                         let node = NodeId(77);
                         QueryReply::ClientCount(ClientCount {
                             node,

@@ -13,7 +13,7 @@ fn log_entries_keep_their_encoding() {
     format.check(DIRECTORY, &samples());
 }
 
-/// `consensus` and `cluster` check the content of their messages.
+/// Covers only one Raft and one cluster message, because the crates `consensus` and `cluster` test their own encodings.
 #[test]
 fn peer_messages_keep_their_encoding() {
     let format: Format<PeerMessage> = Format {

@@ -1,7 +1,8 @@
 //! Locks under random faults: nodes crash and restart, links break and recover, while three clients want the same lock.
 //!
-//! Clients may rely on a grant or a renewal for the ttl, counted from the time of their request. The test checks that
-//! no two clients do so at the same time, and that a request sent after the reply to a grant gets a greater token.
+//! A client may rely on a grant or a renewal for the ttl, counted from the time of its request. The test checks that
+//! two clients never rely on the lock at the same time. It also checks fencing: a request sent after a grant was
+//! received gets a greater token.
 
 use super::{Cluster, ordered};
 use base::{Duration, Instant, NodeId, RequestId, Rng};

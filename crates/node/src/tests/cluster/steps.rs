@@ -20,7 +20,7 @@ impl Subject for Cluster {
             ["nodes", count] => *self = Self::new(count.parse().expect("a number"), false),
             // Nodes that have no cluster yet.
             ["nodes", count, "fresh"] => *self = Self::new(count.parse().expect("a number"), true),
-            // The last node runs an older build. Protocol version 1 is new to it.
+            // The last node runs an older build, which cannot read protocol version 1.
             ["nodes", count, "mixed"] => {
                 *self = Self::stopped(count.parse().expect("a number"), false);
                 for disk in self.disks.values_mut() {

@@ -48,7 +48,7 @@ fn list_version_exceeds_that_of_a_fast_clock() {
         cluster.register("b", 81);
         let there = cluster.version(ahead);
         assert!(there > cluster.now.unix_ms + 3_500_000, "its own wall clock: {there}");
-        // That node sends no records now, but every message carries its hybrid time.
+        // The node with the fast clock owns no registrations, but its other messages carry its hybrid time to `b`.
         cluster.wait(Duration::from_secs(1));
         cluster.register("b", 82);
         assert!(cluster.version(b) > there, "{} after {there}", cluster.version(b));
@@ -90,7 +90,7 @@ fn merged_journal_orders_causes_before_effects() {
     }
 }
 
-/// Config changes have no record versions, so only messages carry the hybrid time.
+/// Config changes carry no hybrid time of their own, unlike registrations. Only the time in messages orders them.
 #[test]
 fn merged_journal_lists_leader_before_followers() {
     let (mut cluster, [leader, a, b]) = three();
@@ -161,7 +161,7 @@ fn member_list_shows_wall_time_of_start() {
     }
 }
 
-/// Hybrid time spreads from the node that is ahead to all others, but only its own wall clock differs.
+/// Reports compare wall clocks. Hybrid times would show no difference, because all nodes follow the fastest clock.
 #[test]
 fn clock_difference_is_reported_by_all_nodes() {
     let (mut cluster, [leader, a, b]) = three();

@@ -78,7 +78,7 @@ impl Release {
         self.dist.join(&self.name)
     }
 
-    /// Path of a file of the release that is named after it.
+    /// Path of the release file with this extension: `<dist>/<name>.<extension>`.
     fn file(&self, extension: &str) -> PathBuf {
         self.dist.join(format!("{}.{extension}", self.name))
     }

@@ -77,7 +77,7 @@ const CHECKS: &[Check] = &[
 pub struct Report {
     /// Violations by path and line.
     pub findings: Vec<Finding>,
-    /// Counts for which the check `language` has a limit, one per line.
+    /// Statistics of the `language` check: one line per count, with its limit.
     pub counts: String,
 }
 

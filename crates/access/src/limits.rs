@@ -1,4 +1,4 @@
-//! Limits of this plane. The metrics count rejections under their labels.
+//! Limits of this plane. Each limit is a label value of `trine_rejected_total`.
 
 use base::Limit;
 

@@ -9,8 +9,8 @@ pub type LogRecord = (LogIndex, Vec<u8>);
 /// Atomic change of the log on disk. Its parts are executed in the order of the fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogWrite {
-    /// Replace the state tables and the whole log with the staged snapshot that ends at this record, and store the
-    /// record.
+    /// Install the received snapshot: it replaces the state tables and the whole log. Store this record, which has the
+    /// snapshot's last index.
     pub install: Option<LogRecord>,
     /// Delete the log from this index on.
     pub truncate_from: Option<LogIndex>,

@@ -69,8 +69,8 @@ pub struct Author {
     pub address: Arc<str>,
 }
 
-/// Current version of a config. An entry is immutable, and a change replaces it as a whole. Readers use the same value as
-/// their view.
+/// Current version of a config. An entry is immutable, and a change replaces it as a whole. The published view shares
+/// the entry with the plane.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     pub key: ConfigKey,

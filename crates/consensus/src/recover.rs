@@ -114,8 +114,8 @@ fn read_entries(
 }
 
 fn read_applied(start: &SnapshotMeta, applied: u64, last: u64) -> Result<u64, Error> {
-    // The applied index can be below the start only with the initial snapshot, whose tables are empty and never
-    // written.
+    // The applied index must not be below the snapshot's index. The initial snapshot is an exception, because its empty
+    // tables are never written.
     if applied < start.index && start.index > FIRST_SNAPSHOT_INDEX {
         return Err(log_error(applied, "the log was compacted beyond the state tables"));
     }

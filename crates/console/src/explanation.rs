@@ -25,7 +25,7 @@ use journal::{Cause, Event, Kind, Subject};
 pub(crate) struct Timeline<'a> {
     /// Node whose state is explained.
     pub(crate) node: NodeId,
-    /// Wall clock time whose state is explained, in Unix milliseconds. Usually the current time.
+    /// Time that the explanation refers to, in Unix milliseconds. Usually the current time.
     pub(crate) now_ms: u64,
     pub(crate) subject: &'a Subject,
     /// Events of the subject and related ones, oldest first.

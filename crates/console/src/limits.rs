@@ -1,4 +1,4 @@
-//! Limits of this edge. The metrics count rejections under their labels.
+//! Limits of this edge. Each limit is a label value of `trine_rejected_total`.
 
 use base::Limit;
 

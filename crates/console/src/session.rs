@@ -66,7 +66,7 @@ pub(crate) enum PendingReply {
     Operation(Box<Call>),
     /// Task of this stream.
     Task(CallId),
-    /// The end of a subscription. Its reply is ignored.
+    /// A request that ends a subscription, such as `Unsubscribe`. Its reply is ignored.
     Ignored,
 }
 

@@ -19,7 +19,7 @@ pub trait Key: Ord + Clone {
     fn connected_node(&self) -> Option<NodeId>;
 }
 
-/// A plain text as key. Its client may contact any node.
+/// A string key is not tied to a node: the client that writes the record may contact any node.
 impl Key for String {
     fn bytes(&self, sink: &mut dyn FnMut(&[u8])) {
         sink(self.as_bytes());

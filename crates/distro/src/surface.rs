@@ -156,7 +156,7 @@ pub enum Output<K, V> {
 pub enum Change {
     /// The record has a new state or a new owner.
     Written,
-    /// The record was deleted, by its owner or with a greater incarnation.
+    /// The record was deleted by its owner, or by another node whose tombstone has a greater incarnation.
     Deleted,
     /// The owner is gone. The record stays listed for `ORPHAN_LISTED_TIME`.
     Orphaned,

@@ -7,14 +7,16 @@
 //! | `SERVICE.nacos` | a service of the default group |
 //! | `SERVICE.GROUP.nacos` | a service of another group |
 //! | `_nacos-ip-10-0-0-1.nacos` | this address, as the target of an SRV record |
-//! Further labels in front of `SERVICE.GROUP` are ignored. In front of `SERVICE` alone, they are ignored only if the last
-//! of them starts with `_`, as in `_http._tcp`. Letter case is ignored unless several services would match.
+//!
+//! Further labels in front of `SERVICE.GROUP` are ignored. In a name without a group, extra labels are ignored only if
+//! the label before `SERVICE` starts with `_`, as in `_http._tcp.orders`. Letter case is ignored unless several
+//! services would match.
 //! A, AAAA and SRV records list the instances that take traffic, in random order.
 //!
 //! # Differences from Nacos 3.3
 //!
-//! * A service without such instances gets an empty answer instead of NXDOMAIN, and so do other record types. After
-//!   NXDOMAIN, a resolver may treat all names below as missing (RFC 8020).
+//! * A service without instances that take traffic gets an empty answer instead of NXDOMAIN, and so do other record
+//!   types. After NXDOMAIN, a resolver may treat all names below as missing (RFC 8020).
 //! * Negative answers contain an SOA record, which limits the time for which resolvers keep them (RFC 2308).
 //! * Names outside of the zone are refused, so that a resolver asks its next server. Nothing is forwarded.
 //!

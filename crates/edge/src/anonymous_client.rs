@@ -1,4 +1,4 @@
-//! Clients that a required login would refuse.
+//! Clients that would be refused if login were required.
 
 use access::Denial;
 use std::{collections::BTreeSet, sync::Arc};
@@ -12,7 +12,7 @@ pub struct AnonymousClient {
     pub agent: Arc<str>,
     /// User name of its newest request. Empty if there is none.
     pub user: Arc<str>,
-    /// Reason why a required login would refuse its newest request.
+    /// Reason why the client's newest request would be refused if login were required.
     pub why: Denial,
     /// Operations that the client has used, such as `read configs`.
     pub uses: BTreeSet<&'static str>,

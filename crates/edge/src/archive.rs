@@ -66,7 +66,8 @@ pub enum ArchiveError {
     },
 }
 
-/// Maximum size of the record that can follow a file. The header of another file is longer.
+/// Maximum size of the data descriptor that can follow a file's content. A local file header is longer, so no file can
+/// hide in a gap of this size.
 const DATA_DESCRIPTOR_BYTES_MAX: u64 = 24;
 
 use ArchiveError::{Malformed, TooLarge, Unsupported};
@@ -181,7 +182,8 @@ fn list(bytes: &[u8]) -> Result<Vec<File>, ArchiveError> {
     if ranges.windows(2).any(|pair| pair[0].end > pair[1].start) {
         return Err(Malformed("its files overlap"));
     }
-    // Programs that read an archive from its start would find a file that the directory omits.
+    // Rejects gaps between files. A gap could hide a file that the directory omits, but that a program finds when it
+    // reads the archive from its start.
     let ends = [0].into_iter().chain(ranges.iter().map(|range| range.end));
     let starts = ranges.iter().map(|range| range.start).chain([zip.directory_offset()]);
     if ends.zip(starts).any(|(end, start)| start.saturating_sub(end) > DATA_DESCRIPTOR_BYTES_MAX) {
@@ -425,8 +427,8 @@ fn copy(
     Ok(())
 }
 
-/// Begins a deflated file. `rawzip` writes sizes after the content, and Java's `ZipInputStream` accepts that for no other
-/// method.
+/// Begins a deflated file. `rawzip` writes sizes after the content, and Java's `ZipInputStream` accepts this layout
+/// only for deflated files.
 fn new_file<'archive, 'name>(
     archive: &'archive mut ZipArchiveWriter<Vec<u8>>,
     name: &'name str,

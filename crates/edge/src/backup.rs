@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use std::{fmt::Debug, sync::Arc};
 
-/// A backup file that a client receives part by part. It contains the replicated state at one log index. The state on
-/// disk is kept for it until the last clone is dropped.
+/// A backup file that a client receives part by part. It contains the replicated state at one log index. The disk keeps
+/// that state until the last clone of this value is dropped.
 #[derive(Clone, Debug)]
 pub struct Backup(pub Arc<dyn BackupParts>);
 
@@ -23,7 +23,7 @@ impl PartialEq for Backup {
 /// Reason why a node could not begin a backup.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BackupRefusal {
-    /// The node is already writing as many backups as it may.
+    /// The node already runs the maximum number of backups.
     #[error("this node is already writing {0} backups")]
     TooMany(usize),
     /// The disk cannot be read.

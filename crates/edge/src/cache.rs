@@ -11,7 +11,7 @@ use base::Instant;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// A request to the stores of this node. All of them receive it, except for `Keys`.
+/// A request to the stores of this node. `Keys` goes to one store; every other request goes to all stores.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheRequest {
     /// Statistics of the store.
@@ -121,7 +121,7 @@ pub struct CacheStatus {
     pub hits: u64,
     /// Missing keys that commands have tried to read.
     pub misses: u64,
-    /// Keys that were removed because their time was over.
+    /// Keys that were removed because their TTL expired.
     pub expired: u64,
     /// Keys that were removed because the memory was full.
     pub evicted: u64,

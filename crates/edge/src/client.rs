@@ -8,7 +8,7 @@ use std::{fmt, net::SocketAddr, sync::Arc};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CallId(pub u64);
 
-/// Sender of requests that share a limit: a user, or an address without a user.
+/// Sender whose requests count against one limit: a user, or an IP address if the request has no user.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum QuotaOwner {
     /// Name of the user.
@@ -35,9 +35,11 @@ impl QuotaOwner {
 pub enum Login {
     /// Every request needs a token or a password.
     Required,
-    /// Clients without a valid credential are `Principal::Open`. So an old token of another cluster causes no error.
+    /// Login is optional: a client without a valid credential is `Principal::Open`. So an old token of another cluster
+    /// causes no error.
     Open,
-    /// Clients of the Nacos API without a sufficient login are `Principal::Guest`, and the node lists them.
+    /// Clients of the Nacos API without a sufficient login are still served, as `Principal::Guest`. The node lists them
+    /// for operators.
     Warn,
 }
 

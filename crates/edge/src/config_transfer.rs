@@ -143,8 +143,8 @@ impl ConfigTransfer {
         None
     }
 
-    /// Condition for publishing. Unless existing configs are replaced, it is an empty md5, which only a missing config
-    /// matches.
+    /// CAS condition for publishing. Unless the policy is `Overwrite`, the condition is an empty md5, which matches
+    /// only a missing config.
     fn cas_condition(&self) -> Option<Arc<str>> {
         (self.policy != TransferPolicy::Overwrite).then(|| Arc::from(""))
     }
@@ -172,7 +172,7 @@ impl ConfigTransfer {
     /// Handles the reply to the last request. Call `next` afterwards.
     ///
     /// # Errors
-    /// The reply, if it does not belong to the request.
+    /// Returns the reply as the error if it does not match the request.
     pub fn handle(&mut self, reply: Reply) -> Result<(), Reply> {
         match (self.pending.take(), reply) {
             (Some(PendingRequest::One(key)), reply) => self.handle_one(&key, reply),

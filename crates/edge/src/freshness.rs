@@ -18,7 +18,7 @@ const STALENESS: HeaderName = HeaderName::from_static(FRESHNESS_HEADERS[1]);
 const INDEX: HeaderName = HeaderName::from_static(FRESHNESS_HEADERS[2]);
 const SERVED_BY: HeaderName = HeaderName::from_static(FRESHNESS_HEADERS[3]);
 
-/// Adds those of the [`FRESHNESS_HEADERS`] that are missing.
+/// Adds each of the [`FRESHNESS_HEADERS`] that is missing.
 pub fn add_freshness(headers: &mut HeaderMap, freshness: &Freshness) {
     headers.entry(CONSISTENCY).or_insert_with(|| text(&freshness.level));
     headers.entry(STALENESS).or_insert_with(|| match freshness.staleness {

@@ -1,4 +1,4 @@
-//! Limits that all edges share. The metrics count rejections under their labels.
+//! Limits that all edges share. Each limit is a label value of `trine_rejected_total`.
 
 use base::Limit;
 

@@ -36,8 +36,8 @@ pub enum Reply {
     Journal {
         /// Events after the position, oldest first.
         events: Vec<journal::Event>,
-        /// Whether events between the position and the first of these are missing, because the journal has dropped
-        /// them, or the node has restarted.
+        /// Whether events between the position and the first returned event are missing, because the journal has
+        /// dropped them, or the node has restarted.
         has_gap: bool,
     },
     /// Reply to `Read`.

@@ -70,7 +70,7 @@ pub enum Request {
     Host(HostRequest),
 }
 
-/// Kind of a request. It determines the priority, and whether a starting node answers.
+/// Kind of a request. It determines the priority, and whether a node answers the request while it is still starting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequestKind {
     /// Keeps an instance or a lock of a client alive.
@@ -83,7 +83,7 @@ pub enum RequestKind {
     Read,
     /// Request about status, journal or clients of the nodes.
     Diagnostic,
-    /// Request that the node never receives.
+    /// Request that the host handles itself, without passing it to the node.
     Host,
 }
 
@@ -140,11 +140,11 @@ pub enum HostRequest {
         /// Largest number of clients.
         limit: usize,
     },
-    /// Of the given clients, those that are connected to this node by a stream.
+    /// Finds which of the given clients are connected to this node by a stream.
     FindClients(BTreeSet<ConnectionId>),
     /// Load of this node by minute.
     Load,
-    /// Clients that a required login would refuse.
+    /// Clients that would be refused if login were required.
     AnonymousClients,
     /// Reads the settings and certificates of the server again.
     Reload,

@@ -60,7 +60,7 @@ pub trait Views {
     /// Whether the node serves clients.
     fn state(&self) -> NodePhase;
     /// Whether the replicated state has been up to date at least once since the start. Until then, a config that is
-    /// missing here may exist on other nodes, so a session must not answer that it does not exist.
+    /// missing here may exist on other nodes, so a session must not answer "not found".
     fn is_caught_up(&self) -> bool;
     /// The conditions of readiness, for probes. They include more than [`Self::state`]. Does not take the node's lock,
     /// because probes matter most when a node is in trouble.
@@ -93,7 +93,7 @@ pub trait Views {
     /// The switches of the registry.
     fn switches(&self) -> naming::Switches;
     /// Largest version of all service lists so far. The empty list of an unknown service has this version, because SDKs
-    /// ignore a list with an older version than theirs.
+    /// ignore a list that is older than their current list.
     fn last_version(&self) -> u64;
     /// Encoded service list. `make` is called if it is not cached.
     fn rendered(
@@ -136,8 +136,8 @@ pub trait Views {
     /// The members of the cluster; `None` while the node starts.
     fn cluster(&self) -> Option<Arc<cluster::View>>;
     /// Freshness of the views for a client that has read up to `seen`, or `None` if the requested level needs a
-    /// [`crate::Request::Fresh`]. `Stale` never does.
+    /// [`crate::Request::Fresh`]. The level `Stale` never needs that request.
     fn freshness(&self, now: Now, wanted: Consistency, seen: LogIndex) -> Option<Freshness>;
-    /// Freshness of the registry's views: never better than stale while there are other nodes.
+    /// Freshness of the registry's views. In a cluster of several nodes, it is at best stale.
     fn registry_freshness(&self) -> Freshness;
 }

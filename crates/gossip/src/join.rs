@@ -111,7 +111,7 @@ impl Gossip {
         self.timers.join = Some(now.instant.after(wait));
     }
 
-    /// Contacts one member that is down, or a seed where no present member is known. This
+    /// Contacts one member that is down, or one seed address that belongs to no alive or suspect member. This
     /// reconnects the sides of a partition, and clusters that formed separately.
     pub(crate) fn reconnect_tick(&mut self, now: Now) {
         let interval = self.settings.reconnect_interval;

@@ -36,7 +36,7 @@ use snapshots::Snapshots;
 pub use snapshots::{IncomingSnapshotId, OutgoingSnapshotId, SnapshotDone, SnapshotJob};
 pub use survivor::{RecoverError, Survivor};
 
-/// A job in the queue of the disk worker: one of the node, or one of the host.
+/// A job in the queue of the disk worker. Either the node or the host has created it.
 #[derive(Debug)]
 pub enum QueuedJob {
     /// A job of the node.
@@ -433,7 +433,7 @@ impl DiskWorker {
         self.bring_back(done);
     }
 
-    /// Reopens the databases after the disk was full, and writes the rows again that were lost by the reopening. Returns
+    /// Reopens the databases after the disk was full, and rewrites the rows that the reopening has discarded. Returns
     /// `false` if this fails, for example because there is still not enough space.
     fn bring_back(&mut self, done: &mut Vec<DiskDone>) -> bool {
         self.give_up_snapshots(done);

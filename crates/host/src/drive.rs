@@ -164,7 +164,8 @@ impl Host {
     fn drive(&self, now: Now, cell: &mut NodeCell, ready: &mut Ready) {
         let now = later(now, cell.latest);
         cell.latest = now;
-        // In the head of the loop, the lock of the lanes would stay held, and other threads could not queue inputs.
+        // The batch is taken before the loop. Inside the `for` expression, the lanes would stay locked for the whole
+        // loop, and other threads could not queue inputs.
         let batch = lock(&self.lanes).batch();
         for input in batch {
             cell.offered |= crate::links::offers_snapshot(&input);
@@ -228,8 +229,8 @@ impl Host {
         }
     }
 
-    /// Queues a disk job of the node. The host limits and tracks snapshots and backups, so it queues jobs of its own for
-    /// them.
+    /// Queues a disk job of the node. Jobs that open a snapshot or a backup are replaced by jobs of the host, because
+    /// the host limits and tracks these transfers.
     fn start_disk_job(&self, now: Now, job: DiskJob, ready: &mut Ready) {
         match job {
             DiskJob::OpenSnapshot { to } => self.open_snapshot(to),

@@ -87,7 +87,8 @@ impl Lanes {
 
     /// Takes the next batch, most urgent inputs first.
     pub(crate) fn batch(&mut self) -> Vec<Input> {
-        // Most batches have one input. A growing `Vec` starts with room for four, which is a slow size for the allocator.
+        // Allocates the exact capacity, because most batches have one input. A growing `Vec` would start with room for
+        // four inputs, and the allocator is slower for that size.
         let queued: usize = self.queues.iter().map(VecDeque::len).sum();
         let mut batch = Vec::with_capacity(queued.min(BATCH_LEN));
         for queue in &mut self.queues {

@@ -10,7 +10,7 @@ pub const JOURNAL_BYTES_MAX: usize = 6 << 20;
 /// Default maximum size of the log since the last checkpoint.
 pub const LOG_BYTES_MAX: usize = 64 << 20;
 
-// Limits under which the metrics count rejections.
+// Label values of `trine_rejected_total`.
 
 /// Bytes waiting to be sent to one client.
 pub const PUSH_BYTES: Limit = Limit::new("push_bytes");

@@ -84,7 +84,7 @@ pub struct Dial {
     pub key: KeyName,
 }
 
-/// Work for other parts of the host that follows from a change of the links.
+/// Work that a change of the links causes in other parts of the host.
 #[derive(Debug)]
 enum Effect {
     Input(Input),

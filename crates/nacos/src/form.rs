@@ -22,7 +22,7 @@ pub(crate) const DEFAULT_GROUP: &str = "DEFAULT_GROUP";
 pub(crate) const DEFAULT_CLUSTER: &str = "DEFAULT";
 /// Maximum number of parameters in one request.
 pub(crate) const PARAMETERS_MAX: usize = 1_000;
-/// Number of parameters that few requests exceed.
+/// Initial capacity of the parameter list; enough for most requests.
 const PARAMETERS_USUAL: usize = 16;
 /// Default number of entries per page in all lists of v3.
 const V3_PAGE_SIZE_DEFAULT: usize = 100;
@@ -262,7 +262,7 @@ fn read_parts(
 
 /// Splits `group@@name`. The group is `None` if there is no `@@`.
 pub(crate) fn split_grouped(text: &str) -> (Option<&str>, &str) {
-    // `split_once("@@")` prepares a general substring search, which takes longer than searching a name.
+    // Scans the bytes directly, because the setup of `split_once("@@")` costs more than scanning a short name.
     match text.as_bytes().windows(2).position(|pair| pair == b"@@") {
         Some(at) => (Some(&text[..at]), &text[at + 2..]),
         None => (None, text),

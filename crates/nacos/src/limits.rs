@@ -9,7 +9,7 @@ pub const LISTENED_KEYS_MAX: usize = 10_000;
 /// Default limit for the hold time of a long poll.
 pub const POLL_HOLD_MAX: Duration = Duration::from_secs(120);
 
-// Limits under which the metrics count rejections.
+// Label values of `trine_rejected_total`.
 
 /// Bytes of a request body that contains no configs.
 pub const REQUEST_BODY: Limit = Limit::new("request_body");

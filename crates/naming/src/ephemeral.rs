@@ -1,7 +1,7 @@
-//! Ephemeral instances: the registrations of clients, and everything that ends them.
+//! Ephemeral instances: the registrations of clients, and their removal.
 //!
-//! `distro::Distro` stores and replicates the registrations. This module writes those of this node's clients, and knows
-//! the clients: connections, and HTTP clients with their beats.
+//! `distro::Distro` stores and replicates the registrations. This module writes the registrations of this node's
+//! clients. It also tracks these clients: connections, and HTTP clients with their beats.
 
 mod beat;
 mod closed;

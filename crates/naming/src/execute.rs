@@ -38,9 +38,9 @@ impl From<Command> for Response {
     }
 }
 
-/// Service and addresses of the instances that a request registers; `None` for other requests. Of a batch, only the
-/// first instances are returned. The first address is separate, because most requests have only one, and an empty
-/// vector needs no allocation.
+/// Service and addresses of the instances that a request registers; `None` for other requests. For a batch, only the
+/// first `REFUSED_PER_BATCH` instances are returned. The first address is separate, because most requests have only
+/// one, and an empty vector needs no allocation.
 fn registered_instances(
     request: &Request,
 ) -> Option<(ServiceKey, InstanceAddress, Vec<InstanceAddress>)> {
@@ -69,8 +69,8 @@ impl Naming {
         }
     }
 
-    /// Turns a full beat into a light one shortly after a pause of the node. Such a beat may be old, so it must not
-    /// register an instance.
+    /// Turns a full beat into a light beat (one without the instance data) shortly after a pause of the node. Such a
+    /// beat may be old, so it must not register an instance.
     fn ignore_stale_beat(&self, request: Request) -> Request {
         match request {
             Request::Beat { client, service, full: Some(_), ip, port, cluster_name }

@@ -156,7 +156,7 @@ impl HealthChecks {
                     Change::Written | Change::Deleted | Change::Dropped => {
                         context.changes_of(key.service).addresses.push(key.address);
                     }
-                    // The last status stays valid, even if the node that found it is gone.
+                    // The last status stays valid, even if the node that ran the check is gone.
                     Change::Orphaned | Change::Reclaimed | Change::Hidden => {}
                 },
                 distro::Output::Send { to, message } => {
@@ -251,8 +251,8 @@ impl HealthChecks {
         } else if let Some(entry) = self.statuses.get(&key)
             && entry.state != RecordState::Living
         {
-            // The former owner is gone and this node is now the checking node. Without a new owner the status would
-            // expire.
+            // Takes over the status record, because its owner is gone and this node now checks the instance. Without a
+            // new owner, the status would expire.
             let value = entry.value;
             self.step(context, Input::Write { key, value });
         }

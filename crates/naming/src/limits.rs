@@ -2,7 +2,7 @@
 
 use base::Limit;
 
-// Limits under which the metrics count rejections.
+// Label values of `trine_rejected_total`.
 
 /// Requests that wait for replies of other nodes.
 pub const QUERIES: Limit = Limit::new("queries");
@@ -78,7 +78,7 @@ pub const HANDOFF_RECORDS_PER_WAKE: usize = 1000;
 pub const OVERRIDES_DELETED_PER_WAKE: usize = 1000;
 /// Maximum number of subscribers that one `Wake` processes.
 pub const PUSHES_PER_WAKE: usize = 1000;
-/// Maximum number of idle services that one `Wake` retires.
+/// Maximum number of idle services that one `Wake` removes from the lists.
 pub const RETIRED_PER_WAKE: usize = 1000;
 /// Maximum number of registrations that one `Wake` writes to a warm-start snapshot or restores from it.
 pub const WARM_START_REGISTRATIONS_PER_WAKE: usize = 1000;

@@ -219,7 +219,7 @@ pub struct ServiceView {
     /// The service that is shown.
     pub key: ServiceKey,
     /// `lastRefTime`: milliseconds of the hybrid clock. It is greater than in every earlier view of the service,
-    /// because clients ignore lists that look older than theirs.
+    /// because a client ignores a list whose version is older than that of its current list.
     pub version: u64,
     /// Instances, ordered by ip, port and cluster name, without duplicates.
     pub instances: Arc<[Arc<Instance>]>,

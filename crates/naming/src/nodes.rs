@@ -26,7 +26,7 @@ impl Nodes {
         self.alive.union(&self.linked).copied().collect()
     }
 
-    /// The node that is responsible for the client, if it is another one and has a link to this node.
+    /// The node that is responsible for the client. `None` if that is this node, or if there is no link to it.
     pub(crate) fn responsible_peer(&self, client: &ClientId) -> Option<NodeId> {
         let ClientId::Address { ip, port } = client else { return None };
         // A stopping node is responsible for no client.

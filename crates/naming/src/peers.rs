@@ -123,9 +123,9 @@ impl Naming {
     pub(crate) fn node_alive(&mut self, owner: NodeId, generation: HybridTime) {
         if owner != self.context.nodes.this {
             self.context.nodes.alive.insert(owner);
-            // The generation of a peer is later than all versions that it issued before its restart. This node's clock
-            // advances past it, so that subscribers that come from that peer do not ignore this node's views as
-            // outdated.
+            // Advances this node's clock past the peer's generation, which is later than all versions that the peer
+            // issued before its restart. Otherwise subscribers that move here from that peer could ignore this node's
+            // views as outdated.
             self.ephemeral.clock().observe(self.context.time.now(), generation);
         }
         self.ephemeral.step(&mut self.context, Input::OwnerAlive { owner, generation });

@@ -19,7 +19,7 @@ use std::sync::Arc;
 pub struct Naming {
     /// Settings, time and outputs, shared by all parts.
     pub(crate) context: Context,
-    /// Registrations of clients, with everything that ends them.
+    /// Registrations of clients, with their connections and beats.
     pub(crate) ephemeral: Ephemeral,
     /// Persistent instances and everything that operators set, from the Raft log.
     pub(crate) replicated: Replicated,

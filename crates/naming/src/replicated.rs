@@ -25,7 +25,7 @@ use override_expiry::OverrideExpiry;
 use state::{ReplicatedState, StateChange};
 use std::sync::Arc;
 
-/// The replicated state, and what this node derives from it.
+/// The replicated state, and the data that this node derives from it.
 #[derive(Debug, Default)]
 pub(crate) struct Replicated {
     state: ReplicatedState,

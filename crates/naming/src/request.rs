@@ -193,7 +193,7 @@ pub enum Request {
         /// The watched pattern.
         pattern: Pattern,
     },
-    /// Returns a page of checksums of all services, which shows whether nodes list the same.
+    /// Returns a page of checksums of all services, which show whether nodes list the same instances.
     Digests {
         /// Last service of the previous page.
         after: Option<ServiceKey>,
@@ -216,7 +216,7 @@ pub enum Request {
     },
     /// Returns the counters of this node.
     Count,
-    /// Returns the subscribers of a service on this node. Equal ones are listed once.
+    /// Returns the subscribers of a service on this node. Subscribers with equal descriptions are listed once.
     Subscribers {
         /// Service of the subscribers.
         service: ServiceKey,
@@ -284,7 +284,7 @@ fn chars_within(metadata: &BTreeMap<Arc<str>, Arc<str>>, chars_max: usize) -> bo
             <= chars_max
 }
 
-/// Description of a subscriber, as sent by itself.
+/// Description that a subscriber sends about itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Subscriber {
     /// `ip:port` of the subscriber's end of the connection, or the address it reports.
@@ -297,7 +297,7 @@ pub struct Subscriber {
     pub transport: PushTransport,
 }
 
-/// Transport of the changes to a subscriber.
+/// Transport by which a subscriber receives changed service lists.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PushTransport {
     /// The gRPC stream of the client, which confirms each list.

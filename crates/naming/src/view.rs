@@ -44,9 +44,10 @@ pub(crate) struct Views {
     pushes: BTreeSet<(Instant, ServiceRef)>,
     /// Time at which pushes were last switched on. No push is due earlier.
     pushes_since: Instant,
-    /// Times at which idle services are retired.
+    /// Times at which idle services are removed from the lists.
     idle: BTreeSet<(Instant, ServiceRef)>,
-    /// Greatest view version of all services that were removed from `services`. A new service starts above it.
+    /// Greatest view version of all services that were removed from `services`. The versions of a new service start
+    /// above this value.
     forgotten_version_max: u64,
     listed_count: usize,
     instances_count: usize,
@@ -86,7 +87,8 @@ impl Views {
         self.services.get(key).is_some_and(|service| service.is_listed)
     }
 
-    /// Time at which the next service is retired, or at which closed connections are processed.
+    /// Time of the next work: now if subscriptions of closed connections remain to be removed, otherwise the time at
+    /// which the next idle service is removed from the lists.
     pub(crate) fn deadline(&self, context: &Context) -> Option<Instant> {
         let unfinished = self.has_closed().then(|| context.time.instant());
         let idle = self.idle.first().map(|(at, _)| *at);

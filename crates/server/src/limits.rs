@@ -1,4 +1,4 @@
-//! Limits of sockets and HTTP. The metrics count rejections under their labels.
+//! Limits of sockets and HTTP. Each limit is a label value of `trine_rejected_total`.
 
 use base::Limit;
 

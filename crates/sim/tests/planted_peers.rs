@@ -1,5 +1,6 @@
-//! Each planted bug that needs several nodes is found by the expected checker, within a few seeds
-//! of a drill that provokes it. The table in the crate's README lists how many seeds were needed.
+//! Tests the simulator with deliberately planted bugs that need several nodes. For each bug, a fault scenario (`Drill`)
+//! provokes it, and the expected checker must find it within a few seeds. The table in the crate's README lists how
+//! many seeds were needed.
 
 use base::Duration;
 use sim::{

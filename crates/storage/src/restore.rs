@@ -52,8 +52,8 @@ impl NewDisk {
         self.tables.apply(0, rows)
     }
 
-    /// Completes the files: makes the tables durable, then creates the log with its first write, the identity of the
-    /// node and another named value. The write must compact the log up to the index that the tables contain.
+    /// Completes the restore: makes the tables durable, then creates the log. The new log contains `write`, the node's
+    /// `identity` and the named `value`. `write` must compact the log up to the last index that the tables include.
     ///
     /// # Errors
     /// As [`Self::put`].

@@ -1,4 +1,4 @@
-//! TLS for the server and the command line client: reading PEM files, and connections of clients.
+//! TLS for the server and the command line client: reads PEM files and opens outgoing connections.
 #![forbid(unsafe_code)]
 
 mod connector;

@@ -173,7 +173,7 @@ fn cluster_commands_need_login_and_valid_arguments() {
     assert!(server.fails(3, "cluster remove n1").starts_with("error[not-found]"));
     assert!(server.fails(5, "cluster transfer-leader n1").starts_with("error[conflict]"));
     let join = server.run("cluster join-token --ttl 2h");
-    // Other users of the machine can read the arguments of a process.
+    // The token must not be an argument, because other users of the machine can read the arguments of a process.
     assert!(join.contains("echo trine-"), "{join}");
     assert!(join.contains("trine server --join ") && !join.contains(" --token "), "{join}");
     let invited = server.run("cluster members -o json");
@@ -492,7 +492,7 @@ fn lock_commands_acquire_wait_and_release() {
             .contains(" the lock job as free: the lease of "),
         "{explanation}"
     );
-    // The exit code is that of the command.
+    // `lock run` exits with the code of the command that it runs.
     let (code, _, _) = server.run_with("lock run job -- grep", "");
     assert_eq!(code, 2);
     server.fails(2, "lock run job -- /nowhere/at/all");

@@ -178,7 +178,7 @@ fn stop_signal_answers_polls_and_keeps_acknowledged_writes() {
         }
         acknowledged
     });
-    // The server would reset a connection that it has not accepted yet, so one request comes first.
+    // Sends one request first, because a stopping server would reset a connection that it has not accepted yet.
     let mut idle = process.connect();
     assert!(exchange(&mut idle, "GET", "/livez", "").is_some_and(|(status, _)| status == 200));
     process.signal("-TERM");

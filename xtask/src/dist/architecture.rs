@@ -44,7 +44,7 @@ impl Architecture {
         self.name() == env::consts::ARCH
     }
 
-    /// C compiler and linker, with the names of Debian.
+    /// Command of the C compiler, which also links. Cross compilers are named as in Debian.
     pub(super) fn compiler(self) -> String {
         if self.is_native() { "cc".into() } else { format!("{}-linux-gnu-gcc", self.name()) }
     }

@@ -24,7 +24,7 @@ pub(super) fn build(release: &Release) -> Result<Binaries, String> {
     Ok(Binaries { trine, native })
 }
 
-/// Contains glibc, because the one of this machine has symbols that older distributions lack.
+/// Links glibc statically, because this machine's glibc has symbols that older distributions lack.
 fn build_static(release: &Release, options: &[&str]) -> Result<(), String> {
     let compiler = release.architecture.compiler();
     let name_service = release.target.join("name_service.o");

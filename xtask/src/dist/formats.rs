@@ -55,7 +55,7 @@ impl Format {
 }
 
 fn sbom(release: &Release) -> Result<(), String> {
-    // The tool writes into the folder of every crate, so it gets a copy.
+    // Runs on a copy of the sources, because `cargo-cyclonedx` writes into the folder of every crate.
     let copy = release.target.join("sbom");
     let _ = fs::remove_dir_all(&copy);
     let prefix = format!("--prefix={}/", copy.display());
@@ -91,7 +91,7 @@ fn package(release: &Release, packager: &str) -> Result<(), String> {
 }
 
 fn image(release: &Release) -> Result<(), String> {
-    // A storage of its own, which is removed afterwards.
+    // buildah gets a temporary storage directory, which is removed afterwards.
     let storage = release.target.join("buildah");
     let buildah = |arguments: &[&str]| {
         let mut buildah = Command::new("buildah");
@@ -100,7 +100,7 @@ fn image(release: &Release) -> Result<(), String> {
         run_command(buildah.current_dir(release.tree()))
     };
     let name = format!("trine:{}", env!("CARGO_PKG_VERSION"));
-    // In the format of Docker, because that of OCI has no health check.
+    // Uses Docker's image format, because the OCI format has no health check.
     let build = ["build", "--quiet", "--isolation", "chroot", "--format", "docker"];
     let platform = ["--arch", release.architecture.package_name()];
     let content = ["--timestamp", &release.epoch, "--tag", &name, "."];

@@ -13,7 +13,7 @@ const FILES: &[&str] = &[
     "deploy/trine.toml",
 ];
 
-/// Files of the repository that keep their paths, because the manual names them: patterns of git.
+/// Git path patterns of the files that keep their paths in the archive, because the manual refers to these paths.
 const TREES: &[&str] = &[
     "CHANGELOG.md",
     "conformance/README.md",

@@ -83,7 +83,7 @@ fn path_exists(workspace: &Workspace, path: &str) -> bool {
             parts.len() == wanted.len()
                 && parts.iter().zip(&wanted).all(|(part, wanted)| part_matches(part, wanted))
         };
-        // A path from the root may be a folder. The end of a path must be a file.
+        // `wanted` matches either the start of a path (a folder or a file), or the end of a file's path.
         (parts.len() >= wanted.len() && matches(&parts[..wanted.len()]))
             || (parts.len() > wanted.len() && matches(&parts[parts.len() - wanted.len()..]))
     })

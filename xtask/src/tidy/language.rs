@@ -1,5 +1,5 @@
-//! Limits three signs of unclear language: doc comments that begin with a question word, doc comments of one or two
-//! words, and long names of tests.
+//! Limits how often three kinds of unclear text occur: doc comments that begin with a question word, doc comments of
+//! one or two words, and long test names.
 
 use super::Finding;
 use super::private_names;
@@ -14,10 +14,10 @@ const QUESTION_WORDS: &[&str] = &[
 
 const TEST_NAME_CHARS_MAX: usize = 60;
 
-/// One sign of unclear language.
+/// One kind of unclear text, with its limit.
 struct Sign {
     name: &'static str,
-    /// Texts that can have the sign.
+    /// Selects the texts to check: doc comments or test names.
     samples: fn(&Samples) -> &[Sample],
     is_unclear: fn(&str) -> bool,
     /// Maximum share of unclear texts.
@@ -38,7 +38,7 @@ const SIGNS: [Sign; 3] = [
     Sign {
         name: "short comments",
         samples: |samples| &samples.doc_comments,
-        // A term of a protocol is what the name means.
+        // A short comment that starts with a back-tick is allowed, because it gives the protocol's term for the item.
         is_unclear: |text| {
             text.split_whitespace().count() <= 2 && !text.trim_start().starts_with('`')
         },
@@ -57,7 +57,7 @@ const SIGNS: [Sign; 3] = [
 ];
 
 impl Sign {
-    /// Texts of the workspace that have this sign, and the maximum number of them.
+    /// Returns the unclear texts of this kind in the workspace, and how many are allowed.
     fn count(&self, workspace: &Workspace) -> (Vec<Finding>, usize) {
         let (mut findings, mut total) = (Vec::new(), 0);
         for source in workspace.sources.iter().filter(|source| !source.generated) {
@@ -84,7 +84,8 @@ pub fn check(workspace: &Workspace) -> Vec<Finding> {
         .collect()
 }
 
-/// One line for each count, with its limit. The last one is that of `private_names`.
+/// Formats one line per kind of unclear text, with its count and limit. A last line counts the findings of
+/// `private_names`.
 pub fn counts(workspace: &Workspace) -> String {
     let line = |name: &str, (findings, max): (Vec<Finding>, usize)| {
         format!("{name:20} {:4}, at most {max}\n", findings.len())

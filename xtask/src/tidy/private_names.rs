@@ -1,5 +1,5 @@
-//! Rejects private words as whole names of types, functions, fields, variants and modules. `docs/glossary.md` has the
-//! words of the field. Comments, texts and local variables are not checked.
+//! Rejects project jargon as the whole name of a type, function, field, variant or module. `docs/glossary.md` lists the
+//! standard terms to use instead. Comments, strings and local variables are not checked.
 //!
 //! The lists are in `snake_case`, and also match `CamelCase`.
 
@@ -40,7 +40,7 @@ const EVERYWHERE: &[&str] = &[
 const TYPES: &[&str] =
     &["answered", "asked", "due", "hint", "place", "shift", "stage", "taken", "turn"];
 
-/// Names that one crate may not use, because they had a private meaning there. Elsewhere they can be terms of the field,
+/// Names that are banned in one crate only, because they were jargon there. In other crates they can be standard terms,
 /// such as `asking` in Redis, or `spread` in gossip.
 const BY_CRATE: &[(&str, &[&str])] = &[
     ("access", &["tidy"]),
@@ -128,7 +128,8 @@ impl Name {
 struct Names(Vec<Name>);
 
 impl Names {
-    /// Finds items by their keyword, also in macro calls. Fields and variants have none, and come from the syntax tree.
+    /// Finds items by their keyword, also in macro calls. Fields and variants have no keyword, so they are read from
+    /// the syntax tree.
     fn of(source: &Source) -> Self {
         let mut names = Self(Vec::new());
         source.each_token(&mut |tokens| {

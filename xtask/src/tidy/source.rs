@@ -9,7 +9,7 @@ use syn::visit::{self, Visit};
 /// Line numbers, starting at 1.
 pub type Lines = RangeInclusive<usize>;
 
-/// The mark of a generated file must be in one of its first lines.
+/// Number of lines at the start of a file that are searched for the marker of generated code.
 const GENERATED_LINES: usize = 5;
 
 /// One Rust file.

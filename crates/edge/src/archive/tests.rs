@@ -232,7 +232,7 @@ fn zip_bomb_with_false_size_is_refused() {
     assert!(refusal(&[lie]).ends_with("its content does not match its size and checksum"));
     let longer_still = Forged { size: u32::MAX, ..file("G/a", b"x") };
     assert!(refusal(&[longer_still]).ends_with("its content does not match its size and checksum"));
-    // Too large without a high compression ratio.
+    // The total size exceeds the limit, although no file has a high compression ratio.
     let noise: Vec<u8> =
         (0_u32..1 << 20).map(|n| (n.wrapping_mul(2_654_435_761) >> 24) as u8 & 15).collect();
     let files: Vec<Forged> =

@@ -20,14 +20,14 @@ pub struct StoreState {
 pub struct StoreDescription {
     /// Id in a Redis Cluster. `None` outside of one.
     pub id: Option<String>,
-    /// Address for clients. The host is empty while the store does not know its own. For another store without an
-    /// address, its id.
+    /// Address for clients. The host part is empty while the store does not know its own IP address. If another store
+    /// has no known address, this field holds its id.
     pub address: String,
     /// Whether the store is a replica in a Redis Cluster.
     pub is_replica: bool,
     /// Id of the primary of a replica.
     pub primary: Option<String>,
-    /// Epoch of its slots, or of those of its primary.
+    /// Config epoch of the store. A replica reports the epoch of its primary.
     pub epoch: u64,
     /// Whether the store answers on the cluster bus.
     pub health: StoreHealth,
@@ -113,7 +113,7 @@ pub enum WriteObstacle {
     },
     /// A majority of the primaries has not answered recently.
     NoLease,
-    /// The store reads its keys.
+    /// The store is loading its keys from disk.
     Loading,
     /// The disk fails with this error.
     Disk(String),

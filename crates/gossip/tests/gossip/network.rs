@@ -1,8 +1,8 @@
 //! A simulated network of real cores in virtual time: loss, delay, duplicates, cuts, slow and
 //! stopped nodes, all from one seed.
 //!
-//! Unlike in `testkit::Network`, messages and timers share one queue, so a slow node postpones both in their order.
-//! A cut also spares the messages in transit.
+//! Unlike in `testkit::Network`, messages and timers share one queue, so a slow node delays both and keeps their order.
+//! Also, cutting a link does not drop the messages that are already in transit.
 #![allow(dead_code, reason = "the tests and the measuring program share it, and each uses a part")]
 
 use base::{Duration, Instant, Lane, NodeId, Now, Rng};

@@ -92,14 +92,15 @@ pub fn restore_backup(
     Ok((summary, restored))
 }
 
-/// Log index that the old cluster has not reached.
+/// Returns a log index above all indexes that the old cluster can have used by now.
 fn index_after(backup: &BackupHeader, now: Now) -> LogIndex {
     let elapsed_ms = now.unix_ms.saturating_sub(backup.created_ms);
     LogIndex(backup.index + INDEX_GAP + elapsed_ms * ENTRIES_PER_MS_MAX)
 }
 
-/// Hybrid time that the old cluster has not reached. If the hybrid clock of the old cluster was ahead of the wall clock at
-/// the time of the backup, it is assumed to be still ahead by the same amount.
+/// Returns a hybrid time later than all times that the old cluster can have issued by now. If the hybrid clock of the
+/// old cluster was ahead of the wall clock at the time of the backup, it is assumed to be still ahead by the same
+/// amount.
 fn clock_after(backup: &BackupHeader, now: Now) -> HybridTime {
     let ahead_ms = HybridTime(backup.clock).unix_ms().saturating_sub(backup.created_ms);
     clock_ceiling(HybridTime::from_unix_ms(now.unix_ms + ahead_ms), now)

@@ -1,5 +1,4 @@
-//! Methods that the code that owns the peer sockets (`server` or `sim`) calls. `crate::links` describes the order of the
-//! calls.
+//! Methods for the owner of the peer sockets (`server` or `sim`). `crate::links` describes the order of the calls.
 
 use super::{
     AcceptError, BadFrame, Dial, Flow, InboundId, KeyName, LinkId, LinkState, Links, Reading,
@@ -153,8 +152,8 @@ impl Host {
         accepted
     }
 
-    /// Reports that the node at the address `by` has dialed this node and expected it to be a member of its cluster. This
-    /// node could not authenticate the other node, because it has no cluster secret.
+    /// Reports that a node at the address `by` has dialed this node and treats it as a member of its cluster. This node
+    /// has no cluster secret, so it could not authenticate the dialing node.
     pub fn member_expected(&self, now: Now, by: IpAddr) {
         self.push_input(Input::MemberExpected { by });
         self.run(now, &[]);

@@ -89,8 +89,7 @@ pub(crate) struct Connection {
     closing: AtomicBool,
     /// Reason why a session closed the connection, for the journal.
     close_reason: OnceLock<&'static str>,
-    /// If this connection only answers a read that another node has forwarded, the id of that node and of its query. `None`
-    /// for all other connections.
+    /// Ids of the forwarding node and of its query, if this connection exists only to answer a forwarded read.
     pub(crate) answers: Option<(NodeId, QueryId)>,
 }
 

@@ -101,7 +101,7 @@ struct Excess {
 #[derive(Debug, Default)]
 struct Queue {
     chunks: VecDeque<Chunk>,
-    /// Unsent bytes of the chunk that the transport has taken. `None` if the transport has sent all that it has taken.
+    /// Unsent bytes of the chunk that the transport has taken. `None` if no chunk is in transit.
     in_transit: Option<usize>,
     ended: bool,
     reader: Option<Waker>,
@@ -136,8 +136,8 @@ impl Streams {
         }
     }
 
-    /// Queues a chunk. Drops it if the stream does not exist or has been removed. If the chunk exceeds a limit and a new
-    /// check for slow clients is needed, returns the time of that check.
+    /// Queues a chunk. Drops it if the stream does not exist or has been removed. If the unsent data then exceeds a
+    /// limit and a new check for slow clients is needed, returns the time of that check.
     pub(crate) fn push(&mut self, now: Instant, id: StreamId, chunk: Chunk) -> Option<Instant> {
         let queue = self.queues.get_mut(&id)?;
         self.bytes += chunk.len();

@@ -95,7 +95,8 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    /// Reads 120 items from a server that returns pages of `cap` items and `total(page)`.
+    /// Reads 120 items from a server that returns at most `cap` items per page. `total` computes the reported
+    /// `totalCount` from the page number and the page's length. Returns the numbers of items and of pages read.
     fn read(cap: usize, total: impl Fn(usize, usize) -> usize) -> Result<(usize, usize), Error> {
         let mut list = List::<usize>::new();
         for page in 0.. {

@@ -93,12 +93,12 @@ impl ClosedConnections {
         !self.removals.is_empty()
     }
 
-    /// Time at which the next client's time limit for reconnecting ends.
+    /// Earliest time at which a client's time limit for reconnecting ends.
     pub(super) fn deadline(&self) -> Option<Instant> {
         self.listed_until.first().map(|(at, _)| *at)
     }
 
-    /// Keeps the instances of a connection listed until the given time. Returns whether this is new.
+    /// Keeps the instances of a connection listed until the given time. Returns `false` if that entry already exists.
     pub(super) fn keep_listed(&mut self, until: Instant, id: ConnectionId) -> bool {
         self.listed_until.insert((until, id))
     }
@@ -346,8 +346,8 @@ impl Ephemeral {
         }
     }
 
-    /// Marks a closed connection of another node whose instances are still listed. If this node relied on them, its own
-    /// recently ended instances are listed again.
+    /// Records that a connection of another node has closed while its instances are still listed. If a list then has no
+    /// usable instance, this node's recently ended instances are listed again.
     pub(crate) fn closed_on_peer(&mut self, context: &mut Context, id: ConnectionId) {
         // The peer may delete the instances somewhat later than their time limit.
         let until = context.time.activity().instant.after(RECONNECT_TIME.saturating_mul(2));

@@ -14,8 +14,8 @@ use std::sync::Arc;
 pub(super) struct Connection {
     /// Client id, shared by all registrations of the connection.
     client: Arc<ClientId>,
-    /// Address of the last registration. The next one shares its texts, because most clients use one address, or at
-    /// least one ip, in all services.
+    /// Address of the last registration. The next registration shares the strings of this address, because most clients
+    /// use one address, or at least one ip, in all services.
     address: Arc<InstanceAddress>,
     /// Number of registrations in all services.
     pub(super) registrations_count: usize,
@@ -98,8 +98,8 @@ impl Connection {
         self.address.clone()
     }
 
-    /// Checks the connection's limit of instances, for a request that replaces `former` registrations by `wanted` ones.
-    /// `added` of these are new; a request that adds none always passes.
+    /// Checks the connection's limit of instances for a request that replaces `former` registrations by `wanted`
+    /// registrations. `added` counts the wanted registrations that are new; if it is 0, the check always passes.
     pub(super) fn check_limit(
         &self,
         context: &Context,

@@ -36,7 +36,7 @@ impl ClientIndex {
         self.http_clients_count
     }
 
-    /// Registrations of all clients, starting with the first one of this client or of the next one.
+    /// Registrations of this client and of all clients that sort after it.
     pub(crate) fn starting_at(
         &self,
         client: &Arc<ClientId>,

@@ -1,4 +1,4 @@
-//! Sharing of texts in records from other nodes.
+//! Deduplication of strings in records from other nodes.
 //!
 //! A decoded record has its own copy of each text. Local records share most of their texts: all registrations of a
 //! service share its name, and all registrations of a client share its address. Without sharing, a remote record would

@@ -60,7 +60,7 @@ impl CheckSchedule {
         if self.instances.contains_key(&key) {
             return;
         }
-        // The hash spreads the first checks over time without random numbers, and equally on all nodes.
+        // The hash spreads the first checks over time without random numbers. All nodes compute the same delay.
         let mut hasher = SipHasher13::new();
         hasher.write(&key.to_bytes());
         let spread = Duration::from_millis(hasher.finish() % FIRST_CHECK_SPREAD_MS);

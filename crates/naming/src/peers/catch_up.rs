@@ -1,4 +1,4 @@
-//! Agreement with the registries of the other nodes, after a start and continuously.
+//! Tracks whether this node's registry matches the registries of the other nodes, after a start and from then on.
 //!
 //! A restarted node first knows only its warm-start snapshot, and then the records its peers have sent so far. Until it
 //! has all of them, services would look smaller than they are. `CatchUp` describes the progress, and readiness follows

@@ -78,8 +78,8 @@ pub(crate) struct ForwardRequest {
 pub(crate) struct ForwardReply {
     number: u64,
     outcome: ForwardOutcome,
-    /// Hybrid clock of the replying node. The forwarding node advances its own clock to it, because its next request
-    /// would be refused if it had an earlier time.
+    /// Hybrid clock of the replying node. The forwarding node advances its own clock to this time, because a later
+    /// request with an earlier time would be refused.
     clock: HybridTime,
     /// Records that the sender of the request may not have yet.
     records: Vec<Record<RegistrationKey, Arc<Instance>>>,
@@ -131,7 +131,7 @@ pub(crate) struct Forwarding {
     last_number: u64,
     pending: BTreeMap<u64, PendingForward>,
     due: BTreeSet<(Instant, u64)>,
-    /// Nodes that let a request time out and have acknowledged nothing since.
+    /// Nodes that did not answer a forwarded request in time, and have acknowledged no delta since.
     unresponsive: BTreeSet<NodeId>,
 }
 
@@ -150,7 +150,7 @@ impl Forwarding {
         self.unresponsive.remove(&node);
     }
 
-    /// Ends the wait for a node that cannot reply any more. Its requests are due at once.
+    /// Ends the wait for a node that cannot reply any more. The requests that were forwarded to it time out at once.
     pub(super) fn give_up(&mut self, now: Instant, node: NodeId) {
         for (number, pending) in self.pending.iter_mut().filter(|(_, one)| one.to == node) {
             self.due.remove(&(pending.due, *number));
@@ -182,7 +182,7 @@ impl Forwarding {
         None
     }
 
-    /// The node that should execute the request, if it is another one and likely to reply.
+    /// The peer to forward the request to. `None` if this node should execute it, or if the peer is unlikely to reply.
     fn receiver(&self, context: &Context, request: &Request) -> Option<NodeId> {
         let is_full = self.pending.len() >= FORWARDS_PENDING_MAX;
         if context.nodes.alive.is_empty()
@@ -353,8 +353,8 @@ impl Naming {
             ForwardOutcome::Beat { known: true, interval } => {
                 self.reply(pending.from, pending.id, Reply::Beat { known: true, interval });
             }
-            // Executes the request here. An unknown instance is no final answer, because a peer that has just started
-            // may lack records that this node has.
+            // Executes the request here. The reply "unknown instance" is not final, because a peer that has just
+            // started may lack records that this node has.
             ForwardOutcome::Beat { known: false, .. } | ForwardOutcome::Refused => {
                 self.execute(pending.from, pending.id, pending.request);
             }

@@ -19,7 +19,8 @@ use base::{LogIndex, Revision};
 use journal::{Kind, Subject};
 use std::sync::Arc;
 
-/// The changes of a command (none if the state is already as requested) and its outcome, or the reason for its refusal.
+/// Result of deciding a command: its state changes and its outcome, or the reason for its refusal. There are no changes
+/// if the state is already as requested.
 type Decision = Result<(Vec<StateChange>, Outcome), Refusal>;
 
 impl Replicated {
@@ -92,7 +93,7 @@ impl Replicated {
 }
 
 impl ReplicatedState {
-    /// Decides what a command changes. Changes nothing itself.
+    /// Computes the state changes of a command, without making them.
     fn decide(&self, index: LogIndex, command: Command) -> Decision {
         match command {
             Command::Register { service, instance } => self.decide_register(service, instance),

@@ -1,7 +1,7 @@
 //! Settings of a service's cluster names: how persistent instances are checked.
 //!
-//! `health_check` executes the checks. Only if the checker is `None`, a request can set the health status of an
-//! instance.
+//! `health_check` executes the checks. A request can set the health status of an instance only if the checker is
+//! `None`.
 
 use super::validate;
 use crate::{InstanceAddress, LimitedText, Refusal, ServiceKey};
@@ -44,7 +44,7 @@ pub struct ClusterSettings {
 }
 
 impl Default for ClusterSettings {
-    /// Settings of a cluster name for which none were set.
+    /// Default settings, used until an operator configures the cluster name.
     fn default() -> Self {
         Self {
             checker: Checker::default(),

@@ -3,8 +3,8 @@
 use crate::Refusal;
 use serde::{Deserialize, Serialize};
 
-/// Allowed intervals between beats, in milliseconds. The longest one is half of the time after which an instance
-/// without beats is unhealthy by default.
+/// Allowed intervals between beats, in milliseconds. The maximum is half of the default time after which an instance
+/// without beats becomes unhealthy.
 pub const BEAT_INTERVAL_MS: std::ops::RangeInclusive<u32> = 1_000..=7_500;
 
 /// Status that the registry reports instead of its actual one.

@@ -208,7 +208,7 @@ fn moving_client_that_never_arrives_expires_like_orphan() {
     assert!((0..3).all(|index| net.shown(index) == ["1"]));
     net.wait(Duration::from_secs(2));
     assert!((0..3).all(|index| net.shown(index).is_empty()));
-    // A client that has not moved within the time limit ends when its connection closes.
+    // If a client has not moved within the time limit, its instance ends when its connection closes.
     let here = connection(0, 3);
     register_on(&mut net, 0, here, &one);
     net.step(0, Input::Moving(here));

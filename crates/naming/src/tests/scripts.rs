@@ -16,7 +16,7 @@ pub(super) struct Conversation {
     /// The state tables.
     tables: Tables,
     log: u64,
-    /// Commands that are not applied yet, while the log is held.
+    /// Commands that wait to be applied while the script holds back the Raft log.
     held: Option<Vec<(bool, Command)>>,
     requests: u64,
     /// Whether journal events are included in the output.

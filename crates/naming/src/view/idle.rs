@@ -14,7 +14,8 @@ impl Service {
         self.view.instances.is_empty() && !has_metadata && self.subscribers.is_empty()
     }
 
-    /// Starts or stops the timer that retires the service.
+    /// Starts or stops the timer that removes an idle service from the lists. A service is idle if it has no instances,
+    /// no subscribers and no properties set by an operator.
     pub(super) fn update_idle_timer(
         &mut self,
         context: &Context,
@@ -46,7 +47,7 @@ impl Views {
         }
     }
 
-    /// Retires services that have been idle for long enough, up to a fixed number.
+    /// Removes services from the lists that have been idle for long enough, up to a fixed number.
     pub(crate) fn retire_idle(&mut self, context: &mut Context) {
         for _ in 0..RETIRED_PER_WAKE {
             match self.idle.first() {

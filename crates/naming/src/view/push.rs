@@ -51,8 +51,8 @@ impl Views {
         first.map(|(at, _)| (*at).max(self.pushes_since))
     }
 
-    /// Must be called when pushes are switched on again. Delayed pushes become due now. With their old due times, the
-    /// node would appear to have been paused.
+    /// Must be called when pushes are switched on again. Delayed pushes become due now, because their old due times
+    /// would make the node appear to have been paused.
     pub(crate) fn resume_pushes(&mut self, now: Instant) {
         self.pushes_since = now;
     }

@@ -111,9 +111,9 @@ impl Views {
         Ok(())
     }
 
-    /// Gives the view of a service a new version, unless the view is newer than the connection. Clients ignore a list
-    /// that looks older than theirs. A client that switched nodes may have a list that is newer than the last change
-    /// known here, and would keep it until the next change.
+    /// Gives the view of a service a new version, unless the view is newer than the connection. A client ignores a list
+    /// whose version is older than that of its current list. A client that switched nodes may have a list that is newer
+    /// than the last change known here, and would keep it until the next change.
     pub(crate) fn refresh_version(
         &mut self,
         context: &mut Context,

@@ -175,7 +175,8 @@ fn checksum(bytes: &[u8]) -> u64 {
     mix(sum, bytes.len() as u64)
 }
 
-/// Returns the clock's high water in a piece and the position of the first section; `None` if the piece is unreadable.
+/// Returns the high-water mark of the clock that a piece stores, and the position of its first section; `None` if the
+/// piece is unreadable.
 fn open(bytes: &[u8]) -> Option<(HybridTime, usize)> {
     let (magic, rest) = bytes.split_first_chunk::<4>()?;
     let (sum, body) = rest.split_first_chunk::<8>()?;

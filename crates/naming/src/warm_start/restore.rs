@@ -1,4 +1,4 @@
-//! Restores the snapshot of an earlier generation, one piece of work at a time.
+//! Restores the warm-start snapshot of an earlier run of the node, a limited number of registrations per step.
 
 use super::{
     WarmStart,

@@ -19,7 +19,7 @@ const CHANGES_BYTES_MIN: usize = 1 << 20;
 #[derive(Debug)]
 pub(super) struct SnapshotWriter {
     due: Option<Instant>,
-    /// Services that changed since the snapshot last contained them, without duplicates.
+    /// Services that have changed since they were last written to the snapshot, without duplicates.
     changed: VecDeque<ServiceRef>,
     /// A service is in `changed` if its `snapshot_round` has this value. So increasing the round marks all services as
     /// not queued.
@@ -80,7 +80,7 @@ impl SnapshotWriter {
         WriteProgress::Changes { left: self.changed.len(), rest: None }
     }
 
-    /// Plans to write the changes, if there are any and nothing is planned.
+    /// Schedules a write of the changed services, unless there are none or a write is already scheduled or running.
     fn schedule(&mut self, context: &Context) {
         if self.progress.is_none() && self.due.is_none() && !self.changed.is_empty() {
             // A stopping node writes each change at once.

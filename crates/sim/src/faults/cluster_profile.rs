@@ -45,7 +45,7 @@ impl Drill {
     /// The network is cut and mended.
     pub const PARTITIONS: Self =
         Self::of("partitions", &["partition", "bridge", "one-way-cut", "reset"], 6);
-    /// The disk of one machine reports writes as durable and loses them with the power.
+    /// The disk of one machine confirms fsyncs without making the writes durable, so a power cut loses these writes.
     pub const LOST_FSYNCS: Self = Self::of("lost-fsyncs", &["lost-fsync"], 1);
     /// A bit flips on the disk of one machine.
     pub const BIT_FLIPS: Self = Self::of("bit-flips", &["bit-flip"], 1);

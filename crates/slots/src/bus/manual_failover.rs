@@ -99,7 +99,8 @@ impl Bus {
         }
     }
 
-    /// Whether a manual failover waits for reports of the store.
+    /// Whether a manual failover is in progress. The bus then needs a `StoreReport`, with the replication offset, at
+    /// every tick.
     #[must_use]
     pub fn needs_report(&self) -> bool {
         self.manual_failover.is_active()

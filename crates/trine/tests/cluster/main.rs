@@ -32,7 +32,7 @@ const BETWEEN: usize = 60;
 /// Length of a pause by SIGSTOP: much longer than the other nodes need to elect a leader.
 const STOPPED: Duration = Duration::from_secs(15);
 
-/// Every node that is ready lists all instances of living clients all the time.
+/// At all times, every ready node lists the instances of all live clients.
 #[test]
 fn kill_of_leader_and_follower_loses_nothing() {
     let mut cluster = Cluster::on_loopback(3).started();

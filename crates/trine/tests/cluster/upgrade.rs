@@ -48,7 +48,7 @@ fn rolling_upgrade_and_return_lose_nothing() {
             cluster.start(node);
             cluster.wait_ready(node);
             if node < 2 {
-                // A node of either build leads the mixed cluster.
+                // Each of the two builds leads the mixed cluster in turn.
                 for leader in [node, node + 1] {
                     transfer_leadership(&cluster.apis(), leader);
                     load.wait_for(BETWEEN);

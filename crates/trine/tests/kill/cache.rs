@@ -117,7 +117,7 @@ fn cache_refuses_changes_until_disk_works_again() {
     let files = data.path().join("cache/appendonlydir");
     let hidden = data.path().join("hidden");
     std::fs::rename(&files, &hidden).expect("it exists");
-    // Needs a new file in the missing directory.
+    // The rewrite fails, because it must create a file in the missing directory.
     ask_until(&mut client, "bgrewriteaof", "+Background");
     ask_until(
         &mut client,
@@ -134,7 +134,7 @@ fn cache_refuses_changes_until_disk_works_again() {
     process.kill();
 }
 
-/// A new base of the log must contain exactly the changes before it.
+/// A new base file of the AOF must contain all earlier changes and no later one.
 #[test]
 fn commands_behind_save_are_restored_once() {
     let data = tempfile::tempdir().expect("a directory");

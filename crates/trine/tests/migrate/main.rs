@@ -25,8 +25,8 @@ fn copies_everything(version: Version, size: Size) {
     let server = Server::start();
     let (code, report) = migrate(&server, &old, "--yes --overwrite");
     assert_eq!((code, &report["differences"]), (0, &Value::Array(Vec::new())), "{report}");
-    // The plan has a health check, a namespace, a gray version, a new user with its role, a permission, and the password
-    // of `nacos` besides configs and services.
+    // Besides configs, services and instances, the plan has seven items: a health check, a namespace, a gray version, a
+    // new user, its role, a permission, and the password of `nacos`.
     let instances = size.services.div_ceil(2);
     let planned = size.configs + size.services + instances + 7;
     assert_eq!(report["copied"], planned);
@@ -262,7 +262,7 @@ fn restart_of_old_server_ends_no_copy() {
     follow.wait().expect("a child");
 }
 
-/// Runs the commands of the manual against a replayed server, on which no application is left.
+/// Runs the commands of the manual against a replayed Nacos server that no application uses any more.
 #[test]
 fn commands_of_the_manual_succeed() {
     let old = OldServer::start(Version::V2, Size { configs: 2, services: 1 });

@@ -8,7 +8,7 @@ use std::{
 };
 use tempfile::TempDir;
 
-/// A store. If it has a process of its own, that ends with the test.
+/// A store. If it has its own process, that process is killed at the end of the test.
 pub struct Store {
     node: Option<Node>,
     redis: Option<Child>,
@@ -112,8 +112,8 @@ impl Drop for Store {
     }
 }
 
-/// Finds the first of `count` successive free ports whose bus ports are free, too. All are below the ports of outgoing
-/// connections, which could take them before the store starts.
+/// Finds the first of `count` successive free ports whose bus ports are free, too. All these ports are below the
+/// ephemeral range, so no outgoing connection takes them before the store starts.
 pub fn free_ports(count: u16) -> u16 {
     let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok()?.local_addr().ok();
     let distances = (0..count).chain(10_000..10_000 + count);

@@ -15,7 +15,8 @@ use std::{
     time::Instant,
 };
 
-/// Number of keys before the replication begins. Their file takes a while, so clients write during its transfer.
+/// Number of keys before the replication begins. It is large enough that clients write while the RDB file is
+/// transferred.
 const KEYS: usize = 50_000;
 const WRITERS: usize = 3;
 
@@ -79,7 +80,8 @@ fn ask_on(mut stream: &TcpStream, command: &str) -> String {
 
 /// Waits until the replica has applied all earlier writes of all clients.
 ///
-/// In Redis, `WAIT` covers only the writes of its own connection, and returns at once on a new one. So a write precedes it.
+/// In Redis, `WAIT` covers only the writes of its own connection, and returns at once on a new one. So this function
+/// sends a write before `WAIT`.
 fn wait_for_replica(primary: SocketAddr) {
     let stream = connect(primary);
     assert_eq!(ask_on(&stream, "set key1 1"), "+OK");

@@ -18,7 +18,9 @@
 //! | `membership` | add and remove Raft members, choose the leader | the leader makes one membership change at a time |
 //! | `reach` | detect broken links between voters and leader | the leader hands over to a voter with fewer broken links |
 //! | `replacement` | replace a node that lost its disk | the new id takes over the vote of the old id |
-//! | `replicated_state` | store join tokens and removed ids | applied from the Raft log |
+//! | `removal` | remove a voter without losing the majority | waits for a message from every remaining voter |
+//! | `cache_owner` | choose the one node that runs the cache | the first claim in the Raft log wins |
+//! | `replicated_state` | store join tokens, removed ids, protocol version and cache owner | applied from the Raft log |
 //! | `protocol` | keep members of different versions compatible | protocol versions; has its own essay |
 //! | `duplicate_identity` | detect copied data directories | the node that started later stops |
 //! | `strangers` | detect nodes that formed a cluster of their own by mistake | refused links |

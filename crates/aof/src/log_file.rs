@@ -1,8 +1,7 @@
 //! Reads one file of the append-only directory, and applies it to a store.
 //!
-//! A file can begin with a snapshot of all keys, whose first bytes are `REDIS` or `VALKEY`. The rest is a log. It can
-//! contain both blocks and commands without checksums, because Redis appends such commands to a log that Trine has
-//! begun.
+//! A file can begin with an RDB snapshot, which starts with `REDIS` or `VALKEY`. The rest is a log. The log can mix
+//! checksummed blocks with plain commands, because Redis appends plain commands to a log that Trine has begun.
 
 use crate::{
     Directory, Error,

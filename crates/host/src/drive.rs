@@ -245,8 +245,8 @@ impl Host {
         }
     }
 
-    /// Passes a reply to the session that sent the request. If `to` has no slot, it may be the id of a UDP subscriber, so
-    /// the reply goes to the UDP session.
+    /// Passes a reply to the session that sent the request. If no session has the id `to`, the reply goes to the UDP
+    /// session, because `to` may identify a UDP subscriber.
     pub(crate) fn reply_to(
         &self,
         to: ConnectionId,
@@ -262,8 +262,8 @@ impl Host {
         }
     }
 
-    /// Passes a notification to a session. If `to` has no slot, it may be the id of a UDP subscriber, so a changed service
-    /// list goes to the UDP session.
+    /// Passes a notification to a session. If no session has the id `to`, a changed service list goes to the UDP
+    /// session, because `to` may identify a UDP subscriber.
     fn notify(&self, to: ConnectionId, notification: Notification, ready: &mut Ready) {
         if let Some(slot) = self.slot(to) {
             slot.post(SessionEvent::Notification(notification));

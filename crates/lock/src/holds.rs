@@ -1,4 +1,5 @@
-//! Applies the commands that identify a lease by its owner, and count the owner's holds.
+//! Applies the commands for reentrant locks. These commands identify a lease by its owner instead of a token. Each
+//! acquire adds one hold, and each release removes one.
 
 use crate::{LOCKS_MAX, Lock, Outcome, Token, Waiter, rows};
 use base::{LogIndex, Row};

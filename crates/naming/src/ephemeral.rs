@@ -86,7 +86,8 @@ impl Ephemeral {
         unfinished.into_iter().chain(next).min()
     }
 
-    /// Marks the following writes as those of a request that a peer forwarded at the given time.
+    /// Begins a request that a peer has forwarded. Until `end_forwarded`, writes carry `at`, the time of the request on
+    /// the peer's clock.
     pub(crate) fn begin_forwarded(&mut self, at: HybridTime) {
         self.forwarded = Some(ForwardedWrites { at, changed: Vec::new() });
     }

@@ -53,7 +53,8 @@ impl Time {
         Instant::START.after(instant.since(paused))
     }
 
-    /// Converts a time on the activity clock. The result is exact if the node is not paused between that time and now.
+    /// Converts a time from the activity clock, which stops during pauses, to the monotonic clock. The result is exact
+    /// if no pause lies between that time and now.
     pub(crate) fn on_real_clock(&self, instant: Instant) -> Instant {
         instant.after(self.paused)
     }

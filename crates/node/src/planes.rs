@@ -111,7 +111,7 @@ pub(crate) trait ListedPlane: Sized {
 /// this build stops instead of ignoring their rows.
 pub const RESTORED_TABLES: Range<u8> = TABLES_PER_PLANE..u8::MAX;
 
-/// Splits the number of a table on disk into the numbers of the plane and of its table.
+/// Splits an on-disk table number into `(plane number, table number within the plane)`.
 pub(crate) fn table_of(on_disk: u8) -> (u8, u8) {
     (on_disk / TABLES_PER_PLANE, on_disk % TABLES_PER_PLANE)
 }

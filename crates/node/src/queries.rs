@@ -162,7 +162,8 @@ impl Node {
         self.send_queries(request, QueryKind::Events { limit }, queries);
     }
 
-    /// Forwards a client's read to the node `from`. If `from` is `None`, forwards it to all nodes except stopped ones.
+    /// Forwards a client's read. `from` names the node that answers it; with `None`, all nodes except stopped ones
+    /// answer.
     pub(crate) fn query_read(
         &mut self,
         request: ClientRequest,

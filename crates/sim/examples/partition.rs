@@ -13,7 +13,7 @@ fn main() {
     let leader = world.leader().expect("a cluster that is ready has a leader");
     let [a, b] = [(leader + 1) % 3, (leader + 2) % 3];
 
-    // The leader is alone on its side.
+    // The partition separates the leader from both followers.
     world.split(&[&[leader], &[a, b]]);
     let minority = world.publish(leader, "app.yaml", "minority", limit);
     let majority = world.publish(a, "app.yaml", "majority", limit);

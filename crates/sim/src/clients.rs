@@ -69,12 +69,12 @@ impl Client {
         }
     }
 
-    /// A server's disk returned to an earlier state.
+    /// Notifies the client that a server's disk returned to an earlier state.
     pub(crate) fn disk_restored(&mut self, now: Instant) {
         match self {
             Client::Beat(client) => client.disk_restored(now),
             Client::Naming(client) => client.disk_restored(),
-            // A config client updates its copies when it listens again. A lock client has none.
+            // A config client updates its copies of the configs when it listens again. A lock client caches nothing.
             Client::Config(_) | Client::Lock(_) => {}
         }
     }

@@ -23,9 +23,9 @@ use crate::{
 use base::Duration;
 use storage::Survivors;
 
-/// Minimum time that a machine stays off after its disk lost acknowledged data. By then the other nodes, which have the
-/// data, have elected a leader. If the machine returned sooner, it could form a majority with a node that never
-/// received the data.
+/// Minimum time that a machine stays off after its disk lost acknowledged data. In this time the other nodes elect a
+/// leader that has the data. If the machine returned sooner, it could form a majority with a node that never received
+/// the data.
 const BOOT_TIME: Duration = Duration::from_secs(5);
 
 /// Fault of a machine, its disk or a client.
@@ -35,8 +35,8 @@ pub enum Fault {
     Stop,
     /// The process dies (`kill -9`). Written data stays, durable or not. Clients notice at once.
     Kill,
-    /// The power fails. `Survivors` selects the non-durable data that remains. Clients notice only
-    /// the silence.
+    /// The power fails. `Survivors` selects the non-durable data that remains. Connections are not closed, so clients
+    /// notice the failure only by timeouts.
     PowerLoss(Survivors),
     /// The power fails during disk work, after this many operations.
     PowerLossAfter(u64, Survivors),

@@ -54,7 +54,7 @@ pub enum Event {
         /// The state is from this moment or later.
         as_of: Instant,
     },
-    /// A bit of the warm-start snapshot flipped, so that its next reader ignores a part of it.
+    /// A bit of the warm-start snapshot flipped, so the host ignores a part of the snapshot at its next start.
     WarmStartDamaged {
         machine: usize,
     },
@@ -62,8 +62,9 @@ pub enum Event {
     DiskReplaced {
         machine: usize,
     },
-    /// The configs and service lists that a host serves. A host is scanned when it becomes ready, and again at the end of the
-    /// run. In a cluster, only the last scan has configs, which are read shortly before the lists.
+    /// A scan: the simulator read all configs and service lists that a host serves. A host is scanned when it becomes
+    /// ready, and again at the end of the run. In a cluster, only the last scan has configs, which are read shortly
+    /// before the lists.
     Scanned {
         machine: usize,
         /// Content by key, for all keys that could be read; `None` if the config does not exist.
@@ -107,7 +108,7 @@ pub struct Instance {
     pub address: String,
 }
 
-/// End of an instance. It decides how soon the instance must disappear from lists.
+/// The way in which an instance ended. It determines how soon the instance must disappear from lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InstanceEnd {
     /// The server acknowledged the deregistration.
@@ -116,7 +117,7 @@ pub enum InstanceEnd {
     Disconnected,
     /// Its client disappeared without a message.
     Silent,
-    /// Its client, which kept it alive by beats, stopped.
+    /// Its HTTP client stopped sending beats.
     NoBeats,
 }
 
@@ -151,11 +152,11 @@ pub enum Outcome {
     Conflict,
     /// The request was rejected with this message; nothing changed.
     Refused(String),
-    /// No reply, or one that leaves the outcome open.
+    /// There was no reply, or the reply does not show whether the request took effect.
     Unknown,
 }
 
-/// Progress of a client with a persistent instance.
+/// Step in the registration or deregistration of a persistent instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PersistentStep {
     /// The registration is about to be sent.
@@ -221,7 +222,7 @@ pub enum ClientEvent {
         number: u64,
         outcome: Outcome,
     },
-    /// Progress with a persistent instance.
+    /// A step in the registration or deregistration of a persistent instance.
     Persistent(Instance, PersistentStep),
     /// The client starts to listen for changes of these keys.
     ListenSent {

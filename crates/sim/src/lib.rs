@@ -1,5 +1,5 @@
-//! Deterministic simulator: runs complete hosts in virtual time. One seed always gives the same
-//! run, byte for byte.
+//! Deterministic simulator: runs complete hosts in virtual time. A *host* is a Trine node with everything around it
+//! except the operating system. One seed always gives the same run, byte for byte.
 //!
 //! # Problem
 //!
@@ -14,22 +14,21 @@
 //! world      orders all events by virtual time, for one machine or for several that form a cluster
 //!   machine     a disk, clocks, and the host that runs between a start and a crash; the disk survives the host
 //!   network     decides whether and how fast bytes travel between two endpoints
-//!   peer_links  connections from one host to another: two ordered lanes, as TCP carries them
+//!   peer_links  connections from one host to another: two per link, each ordered like TCP
 //! clients    SDKs as state machines: a registry client and a config client over gRPC; an HTTP client with beats,
 //!            UDP pushes and persistent instances; a lock client that writes with fencing tokens. After a lost
 //!            connection they register, subscribe and listen again, as SDKs do
 //! faults     kill, stop, power loss (also during a write), torn writes, fsyncs that fail or are lost, flipped bits,
 //!            a full disk, a changed wall clock, a pause, network cuts, clients that disappear
-//!   backup      restores a copy of the disk when the host rejects its data; in a cluster the machine gets an empty disk
+//!   backup      restores a copy of a disk that the host rejects as damaged; a cluster member gets an empty disk
 //!   profile     plan of a run, derived from its seed: clients, delays, and faults with their times
 //!   planted     bugs planted on purpose, to test the checkers
-//! check      the checkers: they verify the history of requests, replies and scans
+//! check      the checkers: they verify the history of requests, replies and scans (reads of all data of a host)
 //! ```
 //!
-//! A run has three phases. First, faults occur (60 s). Then there are no new faults, and clients
-//! only read. Finally, everything must recover; otherwise the report names what is stuck.
-//! `cargo sim 7 --trace` prints one run line by line.
-//! `cargo sim 1000 --seeds 500` runs new seeds.
+//! A run has three phases. First, faults occur (60 s). In the calm phase that follows, there are no new faults, and
+//! clients only read. Finally, everything must recover; otherwise the report names what is stuck. `cargo sim 7 --trace`
+//! prints the run of seed 7 line by line. `cargo sim 1000 --seeds 500` runs 500 seeds, starting at 1000.
 //!
 //! # Guarantees
 //!
@@ -38,12 +37,13 @@
 //!
 //! ```text
 //! leaders     one leader per term
-//! replicas    nodes with equal log index have equal state; at the end all nodes list the same
-//! formed      exactly one cluster forms, and no write is acknowledged before
+//! replicas    nodes with equal log index have equal state; at the end all nodes list the same instances
+//! formed      exactly one cluster forms, and no write is acknowledged before it has formed
 //! minority    a node that cannot reach a majority acknowledges no write
 //! stale       a read is marked as stale only when there was a fault
 //! linear      config requests are linearizable per key, across all crashes
-//! durable     acknowledged writes exist at the end; on a single machine also after each start, before any client can write
+//! durable     acknowledged writes exist at the end; on a single machine also after each start,
+//!             before any client can write
 //! listen      a listener never reads older content after newer content; it is notified of each acknowledged change,
 //!             and reads the change after the notification
 //! living      every service list contains all living instances, also the first list after `kill -9`
@@ -55,24 +55,27 @@
 //! sound       no reply contradicts itself
 //! ```
 //!
-//! The host has two more guarantees. It stops by itself only after a failed fsync, on a damaged disk, or if another node loses
-//! its disk during the bootstrap. It starts from every disk state that a crash can leave.
+//! The host has two more guarantees. It starts from every disk state that a crash can leave. It stops by itself only
+//! after a failed fsync, on a damaged disk, or if another node loses its disk during the bootstrap.
 //!
 //! # Damage
 //!
-//! A flipped bit may hit unused data, or be overwritten. Otherwise the host must detect it: it
-//! stops or refuses to start, and the operator restores the copy from before the damage. A single
-//! node cannot repair the effects of a lost fsync. After the power loss its disk may have returned
-//! to any state since the first lost fsync, but to no other state. The checkers then start a new
-//! *epoch* from that state.
+//! A flipped bit is harmless if it hits unused data or is overwritten. Otherwise the host must detect the damage, and
+//! stop or refuse to start. The operator then restores a copy of the disk from before the damage.
 //!
-//! In a cluster, one disk loses fsyncs or flips bits, and there are no epochs: acknowledged writes must survive. A node
-//! cannot know that it lost entries it had acknowledged. The leader knows, reports it with the next heartbeat, and the
-//! node halts. Until then, this node and a node that never had the entry must not form a majority. So the guarantee
-//! holds for a machine that loses its power and stays off for longer than the two seconds in which the others elect a
-//! leader (the simulator uses five seconds), while the others are up and connected. There is no guarantee if another
-//! machine fails at the same time, if the affected machine was the leader and is back at once, or if two disks lose
-//! fsyncs.
+//! A *lost fsync* reports success without making the data durable. A single node cannot repair its effects. After the
+//! next power loss, the disk may be in any state that it had since the first lost fsync, but in no other state. The
+//! checkers then start a new *epoch*: a part of the history that begins with that state.
+//!
+//! In a cluster, only one disk loses fsyncs or flips bits. There are no epochs, because acknowledged writes must
+//! survive. A node cannot detect that it lost entries it had acknowledged. The leader detects the loss and reports it
+//! with the next heartbeat, and the node halts. Until then, this node must not form a majority with a node that never
+//! had the entries.
+//!
+//! So acknowledged writes survive on two conditions. The other machines are up and connected. And after its power loss,
+//! the affected machine stays off for longer than the two seconds that an election takes (the simulator uses five
+//! seconds). There is no guarantee if another machine fails at the same time, if the affected machine was the leader
+//! and is back at once, or if two disks lose fsyncs.
 //!
 //! # Planted bugs
 //!

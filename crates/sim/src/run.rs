@@ -15,8 +15,8 @@ use std::{
 };
 use storage::SimDisk;
 
-/// Length of the calm phase. It is long enough to detect a silent client, and to hide its instance again if a restarted
-/// machine lists it as an orphan.
+/// Length of the calm phase. It is long enough to detect a silent client. It also covers the time for which a restarted
+/// machine may list that client's instance as an orphan.
 const CALM: Duration = Duration::from_secs(50);
 /// After the calm phase, everything must have recovered within this time.
 const LIVENESS_LIMIT: Duration = Duration::from_secs(20);
@@ -145,7 +145,7 @@ fn run_phases(
 ) -> Report {
     world.run(phase);
     world.heal();
-    // `heal` does not end pauses, so the calm phase begins after the last pause.
+    // The calm phase begins after the last pause, because `heal` does not end pauses.
     let pause_end = |(at, event): &(Instant, Event)| {
         let Event::Paused { duration, .. } = event else { return None };
         Some(at.after(*duration))

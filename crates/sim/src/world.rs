@@ -49,7 +49,7 @@ pub(crate) struct ClientLink {
     pub(crate) client: usize,
     pub(crate) machine: usize,
     pub(crate) generation: u64,
-    /// `None` if the machine does not know the connection yet, or no longer.
+    /// The host's id for the connection; `None` before the host has accepted it, and after it has ended at the host.
     pub(crate) connection: Option<TransportId>,
     /// Whether instances were registered on this connection.
     pub(crate) has_instances: bool,
@@ -120,7 +120,8 @@ pub struct World {
     pub(crate) peer_links_opened: u64,
     pub(crate) trace: Trace,
     pub(crate) history: Vec<(Instant, Event)>,
-    /// Violations that the world itself found during the run. The checkers find others.
+    /// Violations that the simulator noticed during the run, such as an unexpected halt. The checkers find further
+    /// violations in the history.
     pub(crate) violations: Vec<String>,
     /// Keys and services that a scan reads.
     pub(crate) keys: BTreeSet<String>,
@@ -230,7 +231,8 @@ impl World {
         &self.history
     }
 
-    /// Violations that the world itself found during the run. The checkers find others.
+    /// Violations that the simulator noticed during the run, such as an unexpected halt. The checkers find further
+    /// violations in the history.
     #[must_use]
     pub fn violations(&self) -> &[String] {
         &self.violations
@@ -242,8 +244,8 @@ impl World {
         self.machines[0].schedule_power_loss(operations, survivors);
     }
 
-    /// Accepts from now on that the first machine's host halts or fails to start, because its disk
-    /// was damaged.
+    /// Declares the first machine's disk as damaged. From now on, a halt or a failed start of its host is not a
+    /// violation, and the host is not restarted.
     pub fn expect_damage(&mut self) {
         self.machines[0].damage_expected = true;
         self.machines[0].stays_down = true;

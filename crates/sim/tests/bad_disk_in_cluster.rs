@@ -1,5 +1,5 @@
-//! One disk of a cluster loses fsyncs or is damaged. No acknowledged write is lost. The host with the bad
-//! disk stops and starts again with an empty one.
+//! One disk of a cluster loses fsyncs or is damaged. No acknowledged write is lost. The host with the bad disk stops,
+//! and starts again with an empty disk.
 
 use base::Duration;
 use sim::{Drill, Event, Fault, World, WorldSettings, run_drill, seeded};
@@ -17,7 +17,7 @@ fn cluster(seed: u64) -> World {
     world
 }
 
-/// Drops the fsyncs of a machine for this time, until its power fails.
+/// Makes a machine lose its fsyncs for `millis` milliseconds. Then its power fails.
 fn lose_fsyncs(world: &mut World, machine: usize, millis: u64) {
     let fault = Fault::LoseSyncs(Duration::from_millis(millis), Survivors::None);
     world.plan_on(machine, world.now(), fault);

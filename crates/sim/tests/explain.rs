@@ -1,5 +1,5 @@
-//! Plants causes for a missing or unused instance in simulated clusters, and compares the explanations with the
-//! expected ones.
+//! Tests the `explain` API. Each case makes an instance missing or unused in a simulated cluster, and compares the
+//! reported cause with the expected cause.
 
 use base::Duration;
 use http::{Method, StatusCode};
@@ -13,7 +13,7 @@ const INSTANCE: &str = "/v1/services/orders/instances/10.9.0.1:80";
 const REGISTRATION: &str = "/nacos/v1/ns/instance?serviceName=orders&ip=10.9.0.1&port=80";
 const PATIENCE: Duration = Duration::from_secs(6);
 
-/// Planted cause and its explanation by the first machine.
+/// A test case: `plant` creates the cause, and the other fields are the explanation expected from the first machine.
 struct Case {
     plant: fn(&mut Cluster),
     /// Ids of the causes, the main one first.
@@ -37,7 +37,7 @@ impl Cluster {
         Self { world, token: None, instance: INSTANCE.to_owned() }
     }
 
-    /// Sends a request to a machine, which must succeed.
+    /// Sends a request to a machine, and asserts that the request succeeds.
     fn request(&mut self, machine: usize, method: Method, path: &str) -> String {
         let token = self.token.clone();
         let reply = self.world.request_with(machine, method, path, token.as_deref(), PATIENCE);
@@ -50,7 +50,7 @@ impl Cluster {
         self.request(1, Method::POST, &format!("{REGISTRATION}{more}"));
     }
 
-    /// Registers the instance through a machine that must refuse it.
+    /// Tries to register the instance at a machine, and asserts that the machine refuses.
     fn refuse(&mut self, machine: usize, more: &str) {
         let (token, path) = (self.token.clone(), format!("{REGISTRATION}{more}"));
         let reply =
@@ -121,7 +121,7 @@ impl Cluster {
     }
 }
 
-/// The sentence without its beginning, times and ids.
+/// Removes the instance name from the start of a sentence, and replaces node names, times and ids with placeholders.
 fn plain(sentence: &str, names: &[String]) -> String {
     let mut text = sentence.to_owned();
     for (machine, name) in names.iter().enumerate() {

@@ -32,8 +32,7 @@ const CLUSTER_BUGS: [&str; 22] = [
     "tokens-per-node",
 ];
 
-/// Runs seeds from `first` on until the bug is found. Without the bug, the seed that found it must
-/// pass.
+/// Runs seeds from `first` on until `checker` finds the bug. The same seed must pass without the bug.
 fn assert_found(name: &str, checker: &str, first: u64) {
     let bug = PlantedBug::named(name).expect("a known bug");
     let by_checker = |report: &Report| {

@@ -12,8 +12,8 @@ use storage::Survivors;
 /// Maximum number of seeds until a bug is found.
 const SEEDS_MAX: u64 = 6;
 
-/// Runs a drill (a schedule of faults) with the seeds from `first` on until the bug is found. Without the bug, the seed
-/// that found it must pass.
+/// Runs a drill (a schedule of faults) with the seeds from `first` on until `checker` finds the bug. The same seed must
+/// pass without the bug.
 fn assert_found(name: &str, checker: &str, drill: &Drill, first: u64) {
     let bug = PlantedBug::named(name).expect("a known bug");
     let by_checker = |report: &Report| {
@@ -86,8 +86,7 @@ fn assert_found_by(name: &str, seeds: u64, fails: fn(u64, Option<PlantedBug>) ->
     panic!("{name} was not found in {seeds} seeds");
 }
 
-/// Whether a partitioned leader that does not know its successor returns content that the successor
-/// has replaced.
+/// Whether a cut-off leader, unaware of the new leader, returns overwritten content without marking it as stale.
 fn old_leader_returns_old_data(seed: u64, planted: Option<PlantedBug>) -> bool {
     let limit = Duration::from_secs(5);
     let settings = WorldSettings { planted, ..WorldSettings::default() };

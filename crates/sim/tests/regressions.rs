@@ -10,7 +10,7 @@ use sim::{
 };
 use storage::Survivors;
 
-/// At the first start, writing the generated secrets failed on a full disk and was never repeated.
+/// Bug: at the first start, writing the generated secrets failed on a full disk and was never repeated.
 #[test]
 fn full_disk_at_first_start_delays_start() {
     for millis in 0..25 {
@@ -52,18 +52,18 @@ fn rows_before_full_disk_survive_next_crash() {
     }
 }
 
-/// A client moved to another node during a partition. Afterwards the first node, which did not know yet that the client
-/// had left, considered the new registration an orphan and deleted it. The client was alive, but no node listed it
-/// again.
+/// Bug: a client moved to another node during a partition. After the partition, its first node did not know yet that
+/// the client had left. That node considered the new registration an orphan and deleted it. The client was alive, but
+/// no node listed its instance again.
 #[test]
 fn client_moved_during_partition_stays_listed() {
     let report = run_drill(2, 3, &Drill::PARTITIONS, None, false);
     assert!(report.passed(), "{report}");
 }
 
-/// The wall clock of one machine is an hour ahead, and so are the versions of its lists. A client
-/// moves from there to another machine. It drops lists that look older than its own, and must still
-/// receive changes.
+/// The wall clock of one machine is an hour ahead, and so are the versions of its lists. A client moves from this
+/// machine to another machine. The client must still receive changes, although it drops every list that looks older
+/// than its current list.
 #[test]
 fn client_from_node_with_fast_clock_receives_changes() {
     let mut world = World::cluster(seeded(12), 3, WorldSettings::default(), false);
@@ -76,8 +76,8 @@ fn client_from_node_with_fast_clock_receives_changes() {
     world.run(Duration::from_secs(4));
     world.plan_on(0, world.now(), Fault::ClockJump(3_600_000));
     world.run(Duration::from_millis(1));
-    // The first machine owns no record, so the others do not learn its time. It only lists records
-    // of others.
+    // Machine 0 only lists records that other machines own. It owns no record itself, so the other machines do not
+    // learn its time.
     world.register(registrants[1], "orders");
     world.run(Duration::from_secs(4));
     assert_eq!(world.received_list(watcher, "orders").len(), 2);
@@ -132,17 +132,17 @@ fn forgotten_deregistration_lists_instance_as_orphan() {
     assert_sound(&world, "old snapshot");
 }
 
-/// A forgotten deregistration, as in the previous test, found by a drill. The machine with the old snapshot crashed
-/// three times, each time before it had stored the changes of the others. Then all machines crashed.
+/// A drill found the same situation as in the previous test. The machine with the old snapshot crashed three times,
+/// each time before it had stored the changes from its peers. Then all machines crashed.
 #[test]
 fn forgotten_deregistration_after_repeated_crashes_passes() {
     let report = run_drill(20_041, 3, &Drill::CRASHES, None, false);
     assert!(report.passed(), "{report}");
 }
 
-/// The machine of a client crashes, and the client moves to a partitioned one. The client's content is newer than that
-/// of the new machine. The new machine must report a difference, because it cannot know which content is newer, and
-/// mark the reply as stale. When the machine has caught up, the client reads its newer content again.
+/// The machine of a client crashes, and the client moves to a cut-off machine that has older content than the client.
+/// That machine cannot know which content is newer, so it must report a difference and mark the reply as stale. When
+/// the machine has caught up, the client reads the newer content again.
 #[test]
 fn listen_after_partition_reports_change_as_stale() {
     let is_stale_change = |(_, event): &(Instant, Event)| {
@@ -207,7 +207,7 @@ fn stale_reads(seed: u64, latency_max: Duration) -> usize {
             ConfigWorkload { keys: keys(2), ..workload.clone() },
         );
     }
-    // Long enough that faults at the start no longer justify a stale read.
+    // Runs until the checker `stale` no longer accepts the start of the cluster as a reason for a stale read.
     world.run(Duration::from_secs(30));
     assert_sound(&world, &format!("seed {seed}"));
     let is_stale = |(_, event): &&(Instant, Event)| {

@@ -1,4 +1,5 @@
-//! Rollouts of a config in a cluster: the leader dies in between, and the guard fails.
+//! Gradual rollouts of a config in a cluster. The leader dies during a rollout, and a guard rolls the config back
+//! because too many instances are unhealthy.
 
 use base::Duration;
 use http::{Method, StatusCode};
@@ -82,7 +83,8 @@ fn rollout_continues_after_death_of_leader() {
     }
 }
 
-/// The first leader counts one lost instance, and the second leader another one.
+/// The guard tolerates one lost instance. One instance is lost under the first leader, and another under the second
+/// leader.
 #[test]
 fn guard_rolls_back_after_change_of_leader() {
     let mut world = cluster(5);

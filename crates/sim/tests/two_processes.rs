@@ -25,7 +25,7 @@ fn same_seed_in_two_processes_gives_same_run() {
     assert!(hashes[0] != hashes[1] && hashes[1] != hashes[2], "different seeds gave the same run");
 }
 
-/// Checks that the command in a failed report repeats the report in a separate process.
+/// Runs the replay command of a failed report in a separate process, and checks that it prints the same report.
 fn assert_replays(report: &Report) {
     let text = report.to_string();
     let command = text.lines().find_map(|line| line.trim().strip_prefix("replay: cargo sim "));

@@ -15,7 +15,8 @@ use std::{
 /// = Mark { index: 7 }
 /// ```
 ///
-/// `UPDATE_GOLDENFILES=1` only adds records. If a name in the source has changed, correct the values by hand.
+/// `UPDATE_GOLDENFILES=1` only adds records. After renaming a type, field or variant, edit the `=` lines by hand,
+/// because they contain `Debug` output.
 #[derive(Clone, Copy, Debug)]
 pub struct Format<T> {
     /// Name of the file.

@@ -3,7 +3,7 @@
 use super::{Release, binary::Binaries, output, run_command};
 use std::{fs, path::Path, process::Command};
 
-/// Files of the repository. They keep their names.
+/// Repository files that are copied to the top level of the archive, without their directories.
 const FILES: &[&str] = &[
     "LICENSE",
     "deploy/README.md",

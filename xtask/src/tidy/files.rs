@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-/// Folders with build output, for a copy of the sources without git.
+/// Build output folders that `walk` skips. `walk` is the fallback when git cannot list the files.
 const BUILT: &[&str] = &["target", "node_modules", "__pycache__"];
 
 /// Returns the text of each file by its path from the root. Files that are not UTF-8 are left out,

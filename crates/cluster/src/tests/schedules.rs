@@ -208,7 +208,8 @@ fn machine(
     Bootstrap::new(now, me, disk.clone(), seeds, Some(expect))
 }
 
-/// Runs all schedules of a setting. Returns how many of them formed a cluster.
+/// Runs one random schedule per seed, and checks that no run forms two clusters. Returns the number of runs that formed
+/// a cluster.
 fn run(nodes: usize, expect: u32, wipes: bool) -> usize {
     let mut formed = 0;
     for seed in testkit::seeds(0..SEEDS) {

@@ -196,8 +196,8 @@ impl ExplainInstance {
         Ok(respond(cx, &timeline, &explanation, &arguments, nodes.into_values().collect()))
     }
 
-    /// Finds the same address in a service with the same name, under another cluster name, group or namespace. Prefers
-    /// the same namespace and group, and then the same namespace, because this is the most likely mistake.
+    /// Looks for the instance's address under another cluster name, group or namespace, with the service name
+    /// unchanged. Prefers the most likely mistake: a wrong cluster name, then a wrong group, then a wrong namespace.
     fn find_elsewhere(&self, cx: &Context<'_>) -> Option<MissingCause> {
         let wanted = &self.instance.service;
         let access = cx.views.access();

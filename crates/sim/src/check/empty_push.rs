@@ -1,5 +1,5 @@
-//! Checks that a push is empty only if no instance is registered. Callers stop sending requests
-//! after an empty push, which makes it worse than a missing one. So it has a checker of its own.
+//! Checks that a pushed list is empty only if no instance is registered. This case has its own checker, because an
+//! empty push is worse than a lost push: callers stop sending requests to the service.
 
 use super::{Findings, instances::InstanceHistory, seconds};
 

@@ -1,19 +1,20 @@
-//! Times in which machines may have different data, because one of them was down or paused, or the
-//! network between them was cut.
+//! Periods in which machines may have different data, because a machine was down or paused, or the network between
+//! machines was cut.
 
 use super::History;
 use crate::{history::Event, world::Endpoint};
 use base::{Duration, Instant};
 use std::collections::BTreeMap;
 
-/// Maximum age of a pushed list without network faults: longest push window, one network latency, margin.
+/// Maximum age of a pushed list on arrival, without network faults. It is the sum of the server's longest delay before
+/// a push, one network latency and a margin.
 const PUSH_AGE: Duration = Duration::from_secs(2);
 /// Time from the end of a fault until two nodes have the same data again: reconnecting (at most 5 s
 /// between attempts), then two rounds of digests and their deltas.
 pub(crate) const CONVERGE_TIME: Duration = Duration::from_secs(12);
 
-/// Minimum latency of a slow direction. A read must be confirmed within 500 ms, which takes up to four messages in
-/// sequence: to the leader, to a quorum, and back.
+/// One-way latency from which a link counts as slow. A linearizable read must be confirmed within 500 ms, and needs up
+/// to four messages in sequence: to the leader, to a quorum, and both replies.
 const SLOW: Duration = Duration::from_millis(125);
 
 /// A span of time; `to` is `None` if it has not ended.
@@ -158,8 +159,8 @@ impl FaultPeriods {
         self.outages.get(&machine).into_iter().flatten().copied()
     }
 
-    /// Faults of two machines, and cuts between them and any other machine. Cuts to other machines count, because a
-    /// third machine may be responsible for their HTTP clients.
+    /// Outages and pauses of `a` and `b`, and all cuts between either of them and any machine. Cuts to a third machine
+    /// count, because that machine may be responsible for HTTP clients of `a` or `b`.
     pub(crate) fn near(&self, a: usize, b: usize) -> Vec<Span> {
         self.around(a).into_iter().chain(self.around(b)).collect()
     }
@@ -171,8 +172,7 @@ impl FaultPeriods {
         self.of(a).chain(self.of(b)).chain(cuts.copied()).collect()
     }
 
-    /// Faults that keep this machine out of date: its own, and cuts between it and any other
-    /// machine.
+    /// Faults that keep this machine out of date: its outages and pauses, and cuts between it and any other machine.
     pub(crate) fn around(&self, machine: usize) -> Vec<Span> {
         if !self.is_cluster {
             return Vec::new();
@@ -181,7 +181,7 @@ impl FaultPeriods {
         self.of(machine).chain(cuts.flat_map(|(_, spans)| spans.iter().copied())).collect()
     }
 
-    /// Faults of all machines.
+    /// Outages, pauses and full disks of all machines, and all cuts between machines.
     pub(crate) fn all(&self) -> Vec<Span> {
         if !self.is_cluster {
             return Vec::new();
@@ -191,8 +191,8 @@ impl FaultPeriods {
         spans.flatten().copied().collect()
     }
 
-    /// Faults that may keep this machine from showing committed writes. A committed entry is
-    /// applied once it is on the machine's own disk, so a full disk delays only its own machine.
+    /// Faults that may keep this machine from showing committed writes. Full disks of other machines do not count,
+    /// because a machine needs only its own disk to apply a committed entry.
     pub(crate) fn delaying_reads(&self, machine: usize) -> Vec<Span> {
         if !self.is_cluster {
             return Vec::new();
@@ -218,8 +218,8 @@ impl FaultPeriods {
             .collect()
     }
 
-    /// Whether any machine knew about a change at `until`, and had no recent fault that kept it from sending the change
-    /// to the others. `change` is the time span in which the change was made.
+    /// Whether, at the time `until`, some machine still knew about a change and could send it to the others. A machine
+    /// with a recent fault does not count. `change` is the time span in which the change was made.
     pub(crate) fn any_node_remembers(&self, change: (Instant, Instant), until: Instant) -> bool {
         let lately = instant_before(until, CONVERGE_TIME);
         let is_connected = |machine: usize| none_during(&self.around(machine), lately, until);
@@ -228,8 +228,9 @@ impl FaultPeriods {
             .any(|machine| self.remembers(*machine, change, until) && is_connected(*machine))
     }
 
-    /// End of a pause that overlaps a change, if no other machine still knew about the change when the pause ended. The
-    /// resumed machine then spreads its outdated records, and no machine can correct them.
+    /// Finds a machine that missed a change during a pause, and resumed when no other machine knew about the change.
+    /// Returns the end of the latest such pause. The resumed machine spreads its outdated records, and no machine can
+    /// correct them.
     pub(crate) fn end_of_pause_that_outlived_all(
         &self,
         change: (Instant, Instant),
@@ -245,8 +246,9 @@ impl FaultPeriods {
         ends.max()
     }
 
-    /// Whether this machine knew about a change at `until`. The machine must not have restarted since the change. If it
-    /// was paused during the change, another machine must have informed it after the pause.
+    /// Whether `machine` still knew about a change at the time `until`. `change` is the time span in which the change
+    /// was made. A restart erases this knowledge. A machine that was paused during the change knows about it only if a
+    /// peer could send the change after the pause.
     fn remembers(&self, machine: usize, change: (Instant, Instant), until: Instant) -> bool {
         let informed =
             self.pause_end(machine, change).map_or(change.0, |end| end.after(CONVERGE_TIME));
@@ -258,7 +260,7 @@ impl FaultPeriods {
             && self.outages.iter().any(could_inform)
     }
 
-    /// End of the last pause of this machine that overlaps with this time.
+    /// End of this machine's last pause that overlaps the span from `from` to `to`.
     fn pause_end(&self, machine: usize, (from, to): (Instant, Instant)) -> Option<Instant> {
         let pauses = self.pauses.get(&machine).into_iter().flatten();
         pauses.filter(|span| span.overlaps(from, to)).filter_map(|span| span.to).max()
@@ -283,8 +285,8 @@ impl FaultPeriods {
         self.client_cuts.iter().copied()
     }
 
-    /// Earliest time at which a list that a client receives as a push at `at` can have been current. A cut holds a push
-    /// back until it is mended.
+    /// Earliest time at which the server can have created a push that reaches a client at `at`. A cut delays a push
+    /// until the cut is mended.
     pub(crate) fn oldest_push(&self, at: Instant) -> Instant {
         self.client_cuts.iter().rev().fold(instant_before(at, PUSH_AGE), |oldest, cut| {
             if cut.overlaps(oldest, at) {
@@ -301,7 +303,7 @@ impl FaultPeriods {
     }
 }
 
-/// Whether no span touches this time.
+/// Whether no span overlaps the time from `from` to `to`.
 pub(crate) fn none_during(spans: &[Span], from: Instant, to: Instant) -> bool {
     !spans.iter().any(|span| span.overlaps(from, to))
 }

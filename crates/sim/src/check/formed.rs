@@ -1,4 +1,4 @@
-//! Checks that exactly one cluster forms, and that a node outside of it acknowledges no write.
+//! Checks that exactly one cluster forms, and that no node acknowledges a write before it has joined the cluster.
 
 use super::{Findings, History, seconds};
 use crate::history::{ClientEvent, Event, Outcome};

@@ -1,5 +1,5 @@
-//! Checks that no list or push shows an instance for too long after its end, or one that was never registered. How long
-//! is allowed depends on how the instance ended (`InstanceEnd`).
+//! Checks that no list or push contains an instance that ended too long ago or was never registered. The time limit
+//! depends on how the instance ended (`InstanceEnd`).
 
 use super::{Findings, instances::InstanceHistory, seconds};
 use crate::history::Instance;

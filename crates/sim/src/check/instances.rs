@@ -2,11 +2,12 @@
 //! received, it decides whether the list must, may or must not contain an instance. The relevant time is the span from
 //! the request of the list to its arrival.
 //!
-//! * A list must contain an instance that was registered before the request, and whose client did not deregister it or
-//!   disconnect until the arrival. After `kill -9` of a single machine, this only applies if the registration was early enough
-//!   for the warm-start snapshot. After a power loss, or any crash in a cluster, the instance must first be registered again.
-//! * A list must not contain an instance that was never registered, or that ended too long ago. How long is allowed
-//!   depends on how the instance ended, and on restarts and pauses of the host.
+//! * A list must contain an instance that was registered before the request, unless its client deregistered it or
+//!   disconnected before the list arrived. After `kill -9` of a single machine, this only applies if the registration
+//!   was early enough for the warm-start snapshot. After a power loss, or any crash in a cluster, the instance must
+//!   first be registered again.
+//! * A list must not contain an instance that was never registered, or that ended too long ago. The time limit depends
+//!   on how the instance ended, and on restarts and pauses of the host.
 //! * A restarted machine may list an ended instance again as an orphan, if its warm-start snapshot is older than the
 //!   end. If no running node knew about the end, all other machines may list the instance again, too.
 
@@ -24,7 +25,8 @@ const WARM_START_TIME: Duration = Duration::from_secs(7);
 pub(crate) const ORPHAN_TIME: Duration = Duration::from_secs(18);
 /// Maximum time to detect a closed connection.
 const DISCONNECT_TIME: Duration = Duration::from_secs(3);
-/// Maximum time to detect a client that disappeared: silence, detection, margin.
+/// Maximum time to detect a client that disappeared without closing its connection: idle timeout, an unanswered
+/// detection request, and a margin.
 const SILENCE_TIME: Duration = Duration::from_secs(28);
 /// Maximum time that an instance is listed after its last beat: removal timeout, a beat in transit,
 /// margin.
@@ -33,8 +35,7 @@ const NO_BEATS_TIME: Duration = Duration::from_secs(34);
 const SPREAD_TIME: Duration = Duration::from_secs(2);
 /// Minimum time that a node lists the records of an unreachable node.
 const UNREACHABLE_OWNER_TIME_MIN: Duration = Duration::from_secs(9);
-/// Maximum time that a node lists the records of an unreachable node: orphan time and one digest
-/// round.
+/// Maximum time that a node lists the records of an unreachable node: the lifetime of an orphan and one digest round.
 const UNREACHABLE_OWNER_TIME_MAX: Duration = Duration::from_secs(18);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,7 +72,7 @@ pub(crate) struct InstanceHistory {
     pauses: BTreeMap<usize, Vec<(Instant, Duration)>>,
     /// Machines with a damaged warm-start snapshot. After a restart, the host writes a new snapshot.
     damaged_snapshots: BTreeSet<usize>,
-    /// Times at which the disk became full or free. A full disk keeps no new warm-start snapshot.
+    /// Times at which the disk became full or free. A full disk cannot store a new warm-start snapshot.
     full: BTreeMap<usize, Vec<(Instant, bool)>>,
     /// Services with persistent instances. Another checker covers them.
     persistent: BTreeSet<String>,
@@ -89,7 +90,7 @@ struct Outage {
 
 /// A service list that was received or scanned.
 pub(crate) struct ObservedList {
-    /// `None` for a scan, which reads the lists without a client.
+    /// Client that received the list; `None` for a scan, in which the simulator reads the lists directly.
     client: Option<usize>,
     machine: usize,
     pub(crate) is_push: bool,
@@ -305,9 +306,9 @@ impl InstanceHistory {
         })
     }
 
-    /// Whether a list from one machine must contain a registration that was made at another. Both machines must have
-    /// been healthy for long enough to send the registration. If a fault began after that, the list must have been read
-    /// so soon that the records of an unreachable machine are still in it.
+    /// Whether a list from one machine must contain a registration that was made at another machine. Both machines must
+    /// have been healthy for long enough to replicate the registration. After a later fault, the registration is
+    /// required only for `UNREACHABLE_OWNER_TIME_MIN`.
     fn is_surely_known(&self, registration: &Registration, observed: &ObservedList) -> bool {
         let Registration { machine, requested, confirmed } = *registration;
         let faults = self.faults.near(machine, observed.machine);
@@ -377,9 +378,9 @@ impl InstanceHistory {
             || (!self.faults.any_node_remembers(removal, observed.from) && may_be_orphan(None))
     }
 
-    /// Latest time until which the instance may be listed again, because of a warm-start snapshot from before its end.
-    /// `of` selects the machine with the snapshot; `None` means any. Each restart can add the time for which an orphan
-    /// is listed.
+    /// Time until which an ended instance may reappear in lists, because a machine restarted with a warm-start snapshot
+    /// that still contains the instance. `of` selects that machine; `None` means any machine. Each restart can extend
+    /// the time by `ORPHAN_TIME`.
     fn listed_again_until(
         &self,
         of: Option<usize>,
@@ -398,8 +399,8 @@ impl InstanceHistory {
         }
         outages.sort_by_key(|(_, outage, _)| outage.from);
         let mut until = removed_at;
-        // The instance is also listed as an orphan if it ended after the restart, but before its client registered it
-        // again.
+        // A restart shortly before the end of the instance also counts. The instance stays listed as an orphan if it
+        // ends before its client has registered it again.
         let matters = |ready: Instant| ready.after(ORPHAN_TIME) >= ended;
         for (machine, outage, ready) in outages.into_iter().filter(|(.., ready)| matters(*ready)) {
             let shown = until.after(WARM_START_TIME + self.pause_time(machine, ended, outage.from));
@@ -413,8 +414,8 @@ impl InstanceHistory {
         until
     }
 
-    /// Latest time at which an unacknowledged registration took effect. A paused host processes it
-    /// after the pause.
+    /// Latest time at which an unacknowledged registration may have taken effect. A pause or a cut delays the request
+    /// until the fault ends.
     fn late_registration(&self, events: &[InstanceEvent], until: Instant) -> Option<Instant> {
         let entries = events.iter().filter(|event| event.at <= until);
         let mut pending: BTreeMap<usize, Instant> = BTreeMap::new();

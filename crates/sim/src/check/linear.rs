@@ -1,10 +1,10 @@
-//! Checks that the requests of each config key are linearizable, with the search of Wing and Gong, and Lowe's cache of
-//! visited states (2017).
+//! Checks that the requests of each config key are linearizable. Uses the search algorithm of Wing and Gong, with
+//! Lowe's cache of visited states (2017).
 //!
-//! Contents are unique in a run, so a read identifies the write that it returns. An acknowledged
-//! write takes effect between request and reply. A write without a reply takes effect at any later
-//! time, or never. Crashes change nothing about that. So lost writes, reads of uncommitted writes
-//! and reads of old content all have the same result: no valid order exists.
+//! Contents are unique in a run, so a read identifies the write that it returns. An acknowledged write takes effect
+//! between request and reply. A write without a reply takes effect at any later time, or never. These rules also hold
+//! across crashes. So lost writes, reads of uncommitted writes and reads of old content all have the same result: no
+//! valid order exists.
 
 use super::{
     Findings, History,
@@ -21,13 +21,13 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Maximum number of states that one search visits. At the limit, the checker reports the key as undecided.
 const STATES_MAX: usize = 400_000;
 
-/// Number of a content; `None` if the config does not exist.
+/// State of a key: the number that `Key` assigns to its content, or `None` if the config does not exist.
 type State = Option<usize>;
 
 #[derive(Clone, Debug)]
 enum Effect {
-    /// `only_over` is the content that the CAS condition requires. `Some(None)` means an md5 that no published content
-    /// has.
+    /// `only_over` is the content that the CAS condition requires; `None` without a condition. `Some(None)` means that
+    /// the required md5 matches no published content.
     Publish {
         content: usize,
         only_over: Option<State>,
@@ -125,8 +125,8 @@ impl<'a> Key<'a> {
         };
         let known = |md5: &str| self.md5s.get(md5).copied();
         let effect = match (request.op, outcome) {
-            // A stale read may return old content. The checker `stale` decides whether it may be
-            // stale.
+            // A read that is marked as stale may return old content. The checker `stale` verifies that the mark is
+            // justified.
             (ConfigOp::Query, Outcome::Unknown | Outcome::FoundStale(_)) => return Ok(None),
             (ConfigOp::Query, Outcome::Found(None)) => Effect::Read(None),
             (ConfigOp::Query, Outcome::Found(Some(content))) => {
@@ -157,8 +157,8 @@ impl<'a> Key<'a> {
     }
 }
 
-/// Removes publishes that have no reply and whose content was never read, because they may never have happened. Removes
-/// nothing if there is a CAS conflict, because such a publish may have caused it.
+/// Removes publishes without a reply whose content was never read, because they may never have taken effect. Removes
+/// nothing if there is a CAS conflict, because such a publish may have caused the conflict.
 fn drop_unread(ops: &mut Vec<Op>) {
     let mut read: BTreeSet<usize> = BTreeSet::new();
     let mut conflicts = false;
@@ -210,8 +210,8 @@ struct Search<'a> {
 impl Search<'_> {
     /// Whether the operations that have a reply and are not in `done` have a valid order that starts from `state`.
     fn linearize(&mut self, mut done: OpSet, state: State) -> bool {
-        // Reads and conflicts that are valid now can always come first, because they change
-        // nothing.
+        // Reads and conflicts that match the current state can always be ordered first, because they do not change the
+        // state.
         while let Some(n) = self.enabled(&done).into_iter().find(|n| match &self.ops[*n].effect {
             Effect::Read(read) => *read == state,
             Effect::Conflict { expected } => state.is_some() && *expected != state,
@@ -254,8 +254,8 @@ impl Search<'_> {
         self.ops.iter().enumerate().filter(|(_, op)| op.replied_at.is_some()).map(|(n, _)| n)
     }
 
-    /// Operations that can come next: requested before the first reply to an operation outside of
-    /// `done`.
+    /// Operations that can be next in the order. Such an operation is not in `done`, and was requested before any
+    /// remaining operation received its reply.
     fn enabled(&self, done: &OpSet) -> Vec<usize> {
         let left = |(n, _): &(usize, &Op)| !done.has(*n);
         let first_reply =

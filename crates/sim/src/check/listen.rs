@@ -1,12 +1,13 @@
 //! Checks the guarantees for a listener of a config key:
 //!
 //! ```text
-//! order   it never reads older content after newer content (older: acknowledged before the newer write was requested)
-//! notify  it is notified within `NOTIFY_TIME` of a change that was requested after it started to listen and was
-//!         acknowledged, unless its connection or the host ended in between. Pauses and recent faults extend this time.
-//!         In a cluster, a listener is not checked if its own machine had a recent fault or network cut
-//! read    after a notification it does not read the content it already had. If the machine marks its reply as stale,
-//!         this is not guaranteed, because the client may have newer content from another machine
+//! order   The listener never reads older content after newer content. Content is older if its write was acknowledged
+//!         before the other write was requested.
+//! notify  The listener is notified within `NOTIFY_TIME` of each acknowledged change that was requested after it began
+//!         to listen, unless its connection or the host ends first. Pauses and recent faults extend this time.
+//!         In a cluster, a listener is not checked if its own machine had a recent fault or network cut.
+//! read    After a notification, the listener does not read the content that it already had. Replies marked as stale
+//!         are exempt, because the client may have newer content from another machine.
 //! ```
 
 use super::{
@@ -185,7 +186,7 @@ impl Listeners {
         self.notified.remove(&reader);
     }
 
-    /// A change of which this listener should have been notified.
+    /// Describes a change for which this listener received no notification in time, if there is such a change.
     fn missed_change(&self, listener: &Listener, epochs: &[Epoch<'_>]) -> Option<String> {
         let requests = epochs.iter().flat_map(|epoch| &epoch.requests);
         let around = self.faults.around(listener.machine);

@@ -1,9 +1,9 @@
-//! Checks the guarantees of locks. A later grant has a greater token. A lock is not granted while
-//! its holder relies on it. A lease that was renewed in time is not lost. A register that rejects
-//! tokens smaller than the greatest one received never rejects the holder.
+//! Checks the guarantees of locks. A later grant has a greater token. A lock is not granted while its holder relies on
+//! it. A lease that was renewed in time is not lost. The holder's writes to a fenced register are never rejected. Such
+//! a register rejects every token that is smaller than the greatest token it has received.
 //!
-//! A holder counts its lease from the request, the servers count it from the time they apply it. So the lease always
-//! ends first for the holder.
+//! A lease always ends earlier for its holder than for the servers. The holder counts from the time it sends the
+//! request, and the servers count from the time they apply the request.
 
 use super::{Findings, History, seconds};
 use crate::history::{ClientEvent, Event, LockEvent};
@@ -33,7 +33,7 @@ pub(crate) fn check(history: &History) -> Findings {
     let mut locks: BTreeMap<&str, Lock> = BTreeMap::new();
     for (at, event) in history {
         let (client, key, violation) = match event {
-            // Grants after the restored state are lost.
+            // The restored disk has lost all grants that were made after its state.
             Event::DiskRestored { .. } => {
                 locks.clear();
                 continue;
@@ -94,8 +94,8 @@ impl Lock {
         }
     }
 
-    /// Describes another client that relied on the lock at the same time as the holder of this token, if there is one:
-    /// the client with the greater token received the lock before the lease of the smaller token ended.
+    /// Describes an overlap between the lease of this token and another lease, if there is an overlap. Two leases
+    /// overlap if the greater token was received before the lease of the smaller token ended.
     fn shared_lease(&self, token: u64) -> Option<String> {
         let grant = self.grants[&token];
         let describe = |older: (u64, Grant), newer: (u64, Grant)| {

@@ -1,5 +1,4 @@
-//! Checks that a machine without a connection to a majority acknowledges no write requested in that
-//! time.
+//! Checks that a machine acknowledges no write if it is cut off from the majority from the request until the reply.
 
 use super::{Findings, History, fault_periods::FaultPeriods, requests::epochs, seconds};
 use crate::history::Event;
@@ -31,8 +30,8 @@ pub(crate) fn check(history: &History) -> Findings {
     findings
 }
 
-/// Number of machines that this one can reach, including itself. Connections through other machines count, because one
-/// of these may be a leader with a majority.
+/// Number of machines that `machine` can reach directly or indirectly, including itself. Indirect paths count, because
+/// `machine` can forward a write to a leader that reaches a majority.
 fn reachable_count(machine: usize, count: usize, is_cut: impl Fn(usize, usize) -> bool) -> usize {
     let mut reached = BTreeSet::from([machine]);
     let mut pending = vec![machine];
@@ -54,8 +53,8 @@ mod tests {
         world::Endpoint,
     };
 
-    /// Violations for a write at m0 of three machines from 10 to 12 s. From `from` on, m0 receives
-    /// nothing from the machines in `cut_from`.
+    /// Number of violations in a cluster of three machines, for a write that m0 receives at 10 s and acknowledges at 12
+    /// s. From second `from` on, m0 receives nothing from the machines in `cut_from`.
     fn found(cut_from: &[usize], from: u64) -> usize {
         let mut history: Vec<_> = (0..3).map(|machine| (at(0), Event::Up { machine })).collect();
         for other in cut_from {

@@ -1,5 +1,5 @@
-//! Checks that a persistent instance is listed from its acknowledgement until it is deregistered,
-//! across all crashes, and not after that.
+//! Checks that a persistent instance is listed from its acknowledged registration until its deregistration, and no
+//! longer. This must hold across all crashes.
 
 use super::{
     Findings, History,
@@ -10,7 +10,7 @@ use crate::history::{ClientEvent, Event, Instance, PersistentStep, ServiceList};
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum time from an acknowledgement to the lists of all other nodes.
+/// Maximum time until an acknowledged change appears in the lists of all other nodes.
 const SPREAD_TIME: Duration = Duration::from_secs(2);
 
 /// Whether an instance is listed, and the time since which that is certain.
@@ -118,7 +118,8 @@ impl<'a> PersistentHistory<'a> {
     }
 }
 
-/// State of an instance that is certain for the whole time between these moments.
+/// Expected state of an instance in a list that was read between `from` and `to`. `Either` if the state is uncertain at
+/// any moment of this span.
 fn expected(events: &[(Instant, Change)], from: Instant, to: Instant) -> Expected {
     let mut expected = Expected::Absent(Instant::START);
     for (at, change) in events.iter().filter(|(at, _)| *at <= to) {

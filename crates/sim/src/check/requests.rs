@@ -58,8 +58,8 @@ pub(crate) struct Epoch<'a> {
 }
 
 impl<'a> Epoch<'a> {
-    /// Possible contents of the key at this moment, if no acknowledged write was lost. A write is
-    /// ruled out if another acknowledged write was requested after it had been acknowledged.
+    /// Possible contents of the key at the time `at`, if no acknowledged write was lost. A write A is ruled out if an
+    /// acknowledged write B was requested after the acknowledgement of A.
     pub(crate) fn possible(&self, at: Instant) -> BTreeSet<Content<'a>> {
         let acknowledged: Vec<(Instant, Instant)> = self
             .requests
@@ -82,7 +82,7 @@ impl<'a> Epoch<'a> {
         possible
     }
 
-    /// Possible contents after the disk returned to a state from this moment or later.
+    /// Possible contents after the disk returned to a state that it had at `at` or later.
     fn possible_since(&self, at: Instant) -> BTreeSet<Content<'a>> {
         let mut possible = self.possible(at);
         let later = self.requests.iter().filter(|request| request.requested > at);

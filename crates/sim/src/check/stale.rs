@@ -57,8 +57,8 @@ mod tests {
         history::{ClientEvent, Event},
     };
 
-    /// Violations for a stale read of `content` at 30 s, while a machine was down between the given
-    /// seconds.
+    /// Number of violations for a stale read of `content` at 30 s. `down` is the span, in seconds, in which another
+    /// machine was down.
     fn found(content: &str, down: Option<(u64, u64)>) -> usize {
         let down = down.into_iter().flat_map(|(from, to)| {
             [
@@ -69,7 +69,7 @@ mod tests {
         found_after(content, down.collect())
     }
 
-    /// Same as `found`, with any events instead of a machine that was down.
+    /// Same as `found`, but takes arbitrary fault events instead of one outage.
     fn found_after(content: &str, faults: Vec<(base::Instant, Event)>) -> usize {
         let mut history = vec![(at(0), Event::Up { machine: 1 })];
         history.extend(configs(&format!("1-2 set a; 30-31 get {content}")));

@@ -1,8 +1,10 @@
-//! Checks that the version of a list (`lastRefTime`) never decreases from one push to the next, and
-//! that no list with instances is older than any list shown before, also across restarts. SDKs drop
-//! older lists and would keep outdated instances forever. After a client has moved to another node,
-//! an older list is harmless if it has the same content. An older reply is also harmless if a newer list
-//! follows soon: over HTTP, the server first replies to a list request, and then adds the client as a subscriber.
+//! Checks that the version of a list (`lastRefTime`) never decreases from one push to the next. A list with instances
+//! must also not be older than any list that the client received before. Both rules hold across restarts. They matter
+//! because SDKs drop older lists, and would keep outdated instances forever.
+//!
+//! There are two exceptions after a client has moved to another node. An older list is harmless if it has the same
+//! content. An older reply is harmless if a newer list follows soon. This happens over HTTP, where the server first
+//! replies to a list request, and then adds the client as a subscriber.
 
 use super::{
     Findings, History,
@@ -13,8 +15,8 @@ use crate::history::{ClientEvent, Event, ServiceList};
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum time until a new subscriber over HTTP has a newer list: by a push or, if that is lost, by its
-/// next request.
+/// Maximum time until a new HTTP subscriber receives a newer list. The list arrives in a push or, if the push is lost,
+/// in the reply to the next request.
 const SUBSCRIBE_TIME: Duration = Duration::from_secs(10);
 
 /// Lists of one service that a client has received.

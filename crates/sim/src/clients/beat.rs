@@ -26,9 +26,9 @@ const BEAT_ACCEPTED: u16 = 10_200;
 
 #[derive(Clone, Debug)]
 pub struct BeatWorkload {
-    /// Services in which the client may have an ephemeral instance, one in each.
+    /// Services in which the client may register an ephemeral instance, at most one per service.
     pub services: Vec<String>,
-    /// Services in which the client may have a persistent instance, one in each.
+    /// Services in which the client may register a persistent instance, at most one per service.
     pub persistent: Vec<String>,
     /// Mean time between two actions.
     pub pause: Duration,

@@ -16,7 +16,8 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, VecDeque};
 
 const RECONNECT_DELAY: Duration = Duration::from_millis(300);
-/// Maximum time in the queue of a lock. The reply must come before `CALL_TIMEOUT`.
+/// Maximum time that an acquire request waits for the lock. It is shorter than `CALL_TIMEOUT`, so that the reply
+/// arrives in time.
 const WAIT: Duration = Duration::from_millis(1_500);
 const WRITE_INTERVAL: Duration = Duration::from_millis(400);
 
@@ -51,7 +52,7 @@ struct Grant {
     /// End of the lease, as the client counts it: from the time of its request.
     until: Instant,
     next_write: Instant,
-    /// Time of the next renewal; `None` if the client hangs, but continues to write.
+    /// Time of the next renewal; `None` if the client simulates a hang. It then stops renewing, but continues to write.
     next_renewal: Option<Instant>,
     /// Time at which the client releases the lock.
     release_at: Instant,
@@ -142,7 +143,8 @@ impl LockClient {
             .expect("a write")
     }
 
-    /// Requires at least one more grant, to verify that locks still work. From now on the client releases each grant at once.
+    /// Makes the client acquire its lock at least once more, to verify that locks still work. From now on the client
+    /// releases each grant at once.
     pub(crate) fn faults_ended(&mut self, now: Instant) {
         self.faults_ended = true;
         self.must_acquire = true;

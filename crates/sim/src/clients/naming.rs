@@ -81,8 +81,8 @@ impl NamingClient {
         }
     }
 
-    /// Drops all lists, as if the client had restarted. The disk has also lost the latest time of the clock, so new
-    /// lists can look older than the dropped ones (see "Known limits" in `docs/faults.md`).
+    /// Drops all lists, as if the client had restarted. New lists can look older than the dropped lists, because the
+    /// restored disk has lost the latest time of the server's hybrid clock. See "Known limits" in `docs/faults.md`.
     pub(crate) fn disk_restored(&mut self) {
         self.lists.clear();
     }

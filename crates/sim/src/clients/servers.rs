@@ -1,5 +1,5 @@
-//! The machines that a client knows, and its current one. The client switches to the next one when
-//! a machine is down, silent or requests a reconnect, as SDKs do.
+//! The machines that a client knows, and the machine that it currently uses. Like an SDK, the client switches to the
+//! next machine when the current machine is down, does not reply, or requests a reconnect.
 
 #[derive(Clone, Debug)]
 pub(crate) struct Servers {
@@ -9,12 +9,12 @@ pub(crate) struct Servers {
 }
 
 impl Servers {
-    /// A client that knows all machines. Clients with successive numbers start with different machines.
+    /// Creates a list of all machines. Clients with successive numbers start with different machines.
     pub(crate) fn new(machines: usize, client: usize) -> Self {
         Self { known: (0..machines).collect(), index: client % machines }
     }
 
-    /// Only these machines, in this order.
+    /// Creates a list of only these machines, in this order.
     pub(crate) fn only(known: Vec<usize>) -> Self {
         assert!(!known.is_empty(), "a client knows a machine");
         Self { known, index: 0 }

@@ -15,8 +15,8 @@ pub(crate) struct Backup {
 }
 
 impl World {
-    /// Copies the disk before it is damaged. An existing copy stays, because the earlier damage may
-    /// not have been detected yet.
+    /// Copies the disk of a single machine before it is damaged. An existing copy is kept, because the disk may still
+    /// have undetected earlier damage. In a cluster, only marks the disk as suspect.
     pub(crate) fn back_up_disk(&mut self, machine: usize) {
         let as_of = self.now;
         let alone = self.machines.len() == 1;

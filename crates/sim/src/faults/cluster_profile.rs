@@ -1,5 +1,6 @@
-//! Plan of a run with a cluster. Adds faults of the network between machines: partitions, one-way
-//! cuts, bridges, stalls and slow directions.
+//! Plan of a run with a cluster. Adds faults of the network between machines: partitions, one-way cuts, stalls, high
+//! latency in one direction, and bridges. In a *bridge*, two machines are cut off from each other, but both still reach
+//! the others.
 
 use crate::{
     faults::{
@@ -143,13 +144,13 @@ impl ClusterProfile {
         profile
     }
 
-    /// Plans a drill: busy clients, and the drill's faults in a short time.
+    /// Plans a drill: the clients send many requests, and all faults of the drill occur within a short time.
     pub(crate) fn drill(rng: &mut Rng, machines: usize, drill: &Drill) -> Self {
         let mut base = Profile::with_busy_clients();
         base.lock = Profile::lock_clients(drill.lock_clients);
         let starts = vec![Instant::START; machines];
         let kinds = drill.kinds.to_vec();
-        // Not drawn at random, because an additional random number would change the runs of all other drills.
+        // The bad disk is fixed, because drawing another random number would change the runs of all other drills.
         let bad_disk = 0;
         let mut profile = Self { machines, base, starts, faults: Vec::new(), kinds, bad_disk };
         let from = Duration::from_secs(drill.from_secs);
@@ -263,8 +264,8 @@ impl ClusterProfile {
         self.faults.push((at, planned));
     }
 
-    /// Creates the two sides of a partition. In half of the cases, each client is on one side as
-    /// well.
+    /// Creates the two sides of a partition. With a probability of one half, the clients are also divided between the
+    /// sides.
     fn sides(&self, rng: &mut Rng) -> Vec<Vec<Endpoint>> {
         let mut sides = vec![Vec::new(), Vec::new()];
         let minority = rng.below(self.machines as u64) as usize;

@@ -12,8 +12,8 @@ pub enum NetworkFault {
     Cut(Endpoint, Endpoint),
     /// Mends the direction from the first endpoint to the second.
     Mend(Endpoint, Endpoint),
-    /// Cuts all connections between different groups. A listed client can reach only the machines
-    /// of its group.
+    /// Cuts all connections between different groups. A client that is in a group can reach only the machines of that
+    /// group.
     Split(Vec<Vec<Endpoint>>),
     /// Cuts both directions between two endpoints for this time.
     Stall(Endpoint, Endpoint, Duration),

@@ -1,5 +1,5 @@
-//! Bugs planted on purpose, to test the checkers. Each one changes what passes between a host and its disk or node, or
-//! the settings of the host. The components contain no code for them.
+//! Bugs planted on purpose, to test the checkers. Each bug changes the settings of a host, or the data that passes
+//! between the host and its disk or node. The production crates contain no code for these bugs.
 
 mod disk_bug;
 mod node_bug;
@@ -8,7 +8,7 @@ mod peer_messages;
 pub(crate) use disk_bug::{DiskBug, completions};
 pub(crate) use node_bug::NodeBug;
 
-/// A planted bug. Each description begins with the crate that seems to have the bug.
+/// A planted bug. Each description begins with the crate whose failure the bug imitates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PlantedBug {
     /// `storage`: a log write is reported as durable before it is written.
@@ -31,7 +31,7 @@ pub enum PlantedBug {
     SnapshotRowsLost,
     /// `host`: the node's identity and its progress of joining a cluster are not written.
     IdentityNotWritten,
-    /// `host`: the hybrid clock does not start above the times of earlier generations.
+    /// `host`: after a restart, the hybrid clock ignores the times that it issued before.
     ClockMarkIgnored,
     /// `cluster`: each machine forms its own cluster.
     OneClusterPerNode,
@@ -57,9 +57,9 @@ pub enum PlantedBug {
     CasCheckedEarly,
     /// `config`: every third notification is lost.
     NotificationsLost,
-    /// `config`: a follower loses every third change of its views.
+    /// `config`: on a follower, every third config change does not reach the views that serve reads.
     FollowerViewsLost,
-    /// `config`: a follower does not notify every third listener.
+    /// `config`: a follower drops every third notification to a listener.
     FollowerNotificationsLost,
     /// `naming`: instances without beats are not removed.
     MissingBeatsIgnored,

@@ -26,7 +26,7 @@ pub struct Profile {
     kinds: Vec<&'static str>,
 }
 
-/// Kinds of faults. A run has a random selection.
+/// Kinds of faults. Each run uses a random subset.
 const KINDS: [&str; 12] = [
     "stop",
     "kill",
@@ -97,7 +97,7 @@ impl Profile {
         Self { settings, naming, beat, operators, config, lock: Vec::new(), faults, kinds }
     }
 
-    /// A few clients with short pauses.
+    /// Creates a profile with a few clients that send requests at short intervals.
     pub(crate) fn with_busy_clients() -> Self {
         let millis = Duration::from_millis;
         let services = names("service", 2);
@@ -206,8 +206,8 @@ pub(crate) fn random_lost_fsyncs(rng: &mut Rng) -> Fault {
     Fault::LoseSyncs(Duration::from_millis(50 + rng.below(4_000)), random_survivors(rng))
 }
 
-/// Creates a flipped bit and a restart after it. Pages in memory are not read again, so only a
-/// restart finds the damage.
+/// Plans a bit flip and a later restart. Only a restart reveals the damage, because a running host does not read cached
+/// pages from the disk again.
 pub(crate) fn random_bit_flip(at: Instant, rng: &mut Rng) -> ((Instant, Fault), Fault) {
     let restart = at.after(Duration::from_millis(1 + rng.below(5_000)));
     let restart = (restart, if rng.below(2) == 0 { Fault::Kill } else { Fault::Stop });
@@ -237,8 +237,8 @@ fn add(
         "pause" => Fault::Pause(Duration::from_millis(100 + rng.below(20_000))),
         "clock-jump" => {
             if rng.below(2) == 0 {
-                // Half of the clock jumps are followed by a power loss. The node's time must not go backwards after it,
-                // even if no recent data was kept.
+                // Half of the clock jumps are followed by a power loss. The node's hybrid clock must not go backwards
+                // after the restart, even if all non-durable data is lost.
                 let crash = at.after(Duration::from_millis(500 + rng.below(10_000)));
                 faults.push((crash, Fault::PowerLoss(Survivors::None)));
             }

@@ -47,7 +47,7 @@ impl World {
         self.add(Client::Lock(Box::new(client)))
     }
 
-    /// The machines that this client knows: all of them. Clients with successive numbers start with different machines.
+    /// Server list of a client, with all machines. Clients with successive numbers start with different machines.
     fn servers(&self, client: usize) -> Servers {
         Servers::new(self.machines.len(), client)
     }
@@ -178,7 +178,8 @@ impl World {
             .push(at, QueuedEvent::Machine(machine, MachineEvent::Arrives { link: id, message }));
     }
 
-    /// Records a lost connection whose instances may disappear, if the host that knew the connection is still running.
+    /// Records the loss of a connection on which instances were registered, because these instances may now disappear.
+    /// Does nothing if the host that accepted the connection is no longer running.
     pub(crate) fn record_lost_connection(&mut self, id: LinkId) {
         let Some(link) = self.client_links.get(&id) else { return };
         let (client, machine) = (link.client, link.machine);

@@ -49,7 +49,7 @@ impl World {
     }
 
     pub(crate) fn deliver_datagram(&mut self, machine: usize, client: usize, bytes: &Bytes) {
-        // A client ignores datagrams of machines that it has left.
+        // A client accepts datagrams only from the machine that it currently uses.
         let listens = |entry: &ClientEntry| entry.alive && entry.machine == machine;
         if self.clients.get(client).is_some_and(listens) {
             let length = bytes.len();

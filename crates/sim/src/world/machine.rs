@@ -13,15 +13,15 @@ use storage::{Location, SimDisk, Survivors};
 const WALL_START_MS: u64 = 1_790_000_000_000;
 
 pub(crate) struct Machine {
-    /// The host may halt, because its disk was made to fail.
+    /// Whether the host may halt, because a failing fsync was injected.
     pub(crate) halt_expected: bool,
     /// Copy of the disk from before the damage.
     pub(crate) backup: Option<Backup>,
-    /// The disk of a cluster member lost fsyncs or was damaged. There is no copy, because the other nodes
-    /// have the data.
+    /// Whether the disk of this cluster member lost fsyncs or was damaged. Such a disk has no backup, because the other
+    /// nodes have the data.
     pub(crate) disk_suspect: bool,
     pub(crate) syncs_lost_since: Option<Instant>,
-    /// The host may fail to start, because the disk was damaged.
+    /// Whether the host may halt or fail to start, because a test has damaged the disk.
     pub(crate) damage_expected: bool,
     /// True from a crash to the next start.
     pub(crate) is_down: bool,
@@ -89,8 +89,8 @@ impl Machine {
         }
     }
 
-    /// Clocks of the machine. `instant` counts from its start; the wall clock may have been
-    /// changed.
+    /// Clocks of the machine at the virtual time `world`. `instant` counts from the last start of the host. The wall
+    /// clock includes all injected jumps.
     pub(crate) fn now(&self, world: Instant) -> Now {
         let wall = WALL_START_MS + world.as_nanos() / 1_000_000;
         Now {
@@ -104,7 +104,7 @@ impl Machine {
         self.started_at.after(Duration::from_nanos(instant.as_nanos()))
     }
 
-    /// Removes the addresses of other nodes and all secrets from the settings, from the next start on.
+    /// Removes the addresses of other nodes and all secrets from the settings. Takes effect at the next start.
     pub(crate) fn clear_cluster_settings(&mut self) {
         let advertise = self.settings.cluster.advertise.clone();
         self.settings.cluster =
@@ -172,8 +172,7 @@ impl Machine {
         self.crash(Survivors::All);
     }
 
-    /// Ends the host without notice. `survivors` selects the non-durable data that remains on the
-    /// disk.
+    /// Ends the host without a shutdown. `survivors` selects the non-durable data that remains on the disk.
     pub(crate) fn crash(&mut self, survivors: Survivors) {
         // The disk crashes first. Otherwise the database would close normally, and save data that the crash must lose.
         self.disk.crash(survivors);

@@ -19,7 +19,8 @@ pub enum Endpoint {
 pub(crate) enum Channel {
     ToMachine(LinkId),
     ToClient(LinkId),
-    /// Part of a link between machines: 0 and 1 are its lanes, 2 is the handshake, 3 are the replies to the dialer.
+    /// Id of a link between machines, and a channel number. Channels 0 and 1 are the lanes, 2 carries the handshake,
+    /// and 3 carries the replies to the dialer.
     Peer(u64, u8),
 }
 

@@ -1,6 +1,8 @@
-//! Links between machines, as TCP carries them. A dialed link is up after a few round trips for connection,
-//! authentication and introduction. Then frames travel in order on each lane, until a crash, a reset or a long stall
-//! ends the link.
+//! Links between machines, with the behavior of TCP. The *dialer* opens a link, and the *receiver* accepts it. A link
+//! has two *lanes*: one connection for urgent frames and one for bulk frames.
+//!
+//! A link is up after a few round trips for connection, authentication and introduction. Then frames travel in order on
+//! each lane, until a crash, a reset or a long stall ends the link.
 
 use crate::world::{
     MachineEvent, QueuedEvent, World,
@@ -17,7 +19,7 @@ use std::{collections::VecDeque, sync::Arc};
 pub(crate) const PEER_PORT: u16 = 7848;
 /// Maximum time until a new link is up.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Maximum time until the receiver takes a frame of a lane. After that, the link is closed.
+/// Maximum time from sending a frame until the receiver reads it. After that, the link is closed.
 const FRAME_TIMEOUT: Duration = Duration::from_secs(10);
 /// Number of one-way messages for connection, TLS and authentication.
 const HANDSHAKE_MESSAGES: u32 = 5;
@@ -67,7 +69,7 @@ pub(crate) enum PeerLinkEvent {
     LaneClosed { link: u64, lane: Lane },
     /// At the receiver: these connections are closed.
     ConnectionsClosed { inbounds: Vec<InboundId>, generation: u64 },
-    /// At the dialer: the receiver took a frame, so more can be sent.
+    /// At the dialer: the receiver has read a frame, so more can be sent.
     FrameTaken,
     /// At the dialer: timeout of the handshake.
     HandshakeTimeout { link: u64 },
@@ -379,8 +381,7 @@ impl World {
         self.send_peer(at, from, PeerLinkEvent::FrameTaken);
     }
 
-    /// Delivers unread frames once the receiver reads again. Closes a link whose receiver has
-    /// closed it.
+    /// Delivers unread frames once the receiver reads again. If the receiver has closed a lane, notifies the dialer.
     fn resume_reading(&mut self, link: u64, host: &Arc<Host>) {
         for lane in LANES {
             let Some(peer) = self.peer_links.get_mut(&link) else { return };
@@ -471,8 +472,7 @@ impl World {
         }
     }
 
-    /// Removes the links of a dead process. Its kernel notifies the peers, unless the power failed
-    /// as well.
+    /// Removes the links of a dead process. The machine's kernel notifies the peers, unless the power has failed.
     pub(crate) fn remove_links_of(&mut self, machine: usize, kernel_runs: bool) {
         for link in self.links_where(|peer| peer.from == machine) {
             self.remove_link(link, kernel_runs);

@@ -1,4 +1,5 @@
-//! Reads of an operator: single requests, and everything that a host serves at one moment.
+//! Requests that an operator sends to a host: single HTTP requests, and scans. A *scan* reads all configs and service
+//! lists that a host serves at one moment.
 
 use crate::{
     clients::parse_list,

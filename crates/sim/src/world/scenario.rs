@@ -1,5 +1,4 @@
-//! Tools for hand-written scenarios: clients that act on command, and views of what a machine
-//! shows.
+//! Tools for hand-written scenarios: clients that act on command, and functions that inspect machines and clients.
 
 use crate::{
     clients::{
@@ -99,7 +98,7 @@ impl World {
         }
     }
 
-    /// md5 of a config as a client has it. Empty if the config does not exist.
+    /// md5 of the client's copy of a config. Empty if the config does not exist.
     #[must_use]
     pub fn held_config(&self, client: usize, key: &str) -> Option<&str> {
         match &self.clients[client].client {
@@ -153,12 +152,12 @@ impl World {
         self.inject_network(NetworkFault::Heal);
     }
 
-    /// Starts the machine without cluster settings from now on. It must rejoin with the data on its disk.
+    /// Removes the machine's cluster settings. At its next start, it must rejoin with only the data on its disk.
     pub fn clear_cluster_settings(&mut self, machine: usize) {
         self.machines[machine].clear_cluster_settings();
     }
 
-    /// Stops a machine and gives it an empty disk.
+    /// Kills the process of a machine and gives the machine an empty disk.
     pub fn replace_disk(&mut self, machine: usize) {
         self.kill_process(machine);
         let disk = SimDisk::new(self.rng.fork());

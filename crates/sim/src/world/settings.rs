@@ -7,10 +7,10 @@ use crate::{
 use base::{Duration, Rng};
 use host::Settings;
 
-/// Delays, and the planted bug.
+/// Settings of a simulated world: its delays, the planted bug, and whether requests need a login.
 #[derive(Clone, Debug)]
 pub struct WorldSettings {
-    /// Time of one way through the network, minimum and maximum.
+    /// One-way network latency, minimum and maximum.
     pub latency: (Duration, Duration),
     /// Time for one batch of disk jobs, minimum and maximum.
     pub disk: (Duration, Duration),
@@ -19,7 +19,7 @@ pub struct WorldSettings {
     /// Time from a crash to the next start, minimum and maximum.
     pub restart: (Duration, Duration),
     pub planted: Option<PlantedBug>,
-    /// Whether `World::request` and its variants need a login. Simulated clients and the reads of `World::scan` never do.
+    /// Whether `World::request` and its variants need a login. Simulated clients and `World::scan` never need a login.
     pub login: bool,
 }
 

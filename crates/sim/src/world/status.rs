@@ -13,7 +13,7 @@ pub struct NodeStatus {
     pub cluster: Option<u64>,
     /// Voters that the node knows.
     pub voters: Vec<u64>,
-    /// Peers with a link to this node.
+    /// Peers to which this node has a link.
     pub links: Vec<u64>,
 }
 

@@ -1,4 +1,4 @@
-//! One line per event. Two runs are equal if their lines are.
+//! The trace of a run, with one line per event. Two runs are equal if their traces are equal.
 
 use base::Instant;
 use std::fmt;

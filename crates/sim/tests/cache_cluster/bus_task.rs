@@ -1,4 +1,4 @@
-//! The task that connects the cluster bus of a store, as in the server.
+//! Simulates the server's task that connects the cluster bus of a store to the network, the disk and the store.
 
 use crate::{
     machine::{NODE_TIMEOUT, address},

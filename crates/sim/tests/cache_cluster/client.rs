@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 
 pub const KEYS: usize = 16;
 
-/// Each number is written at most once, so a repeated or missing number is visible in the list.
+/// Appends `number` to the list of `key`. Each number is written at most once, so a repeated or lost write is visible
+/// in the list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Write {
     pub key: usize,
@@ -24,7 +25,7 @@ pub struct Client {
     pub owners: BTreeMap<usize, usize>,
     /// Open connections by machine.
     pub connections: BTreeMap<usize, usize>,
-    /// Write without a reply, its connection, and the time at which it was sent.
+    /// The pending write, its connection, and the time at which it was sent.
     pub request: Option<(Write, usize, Instant)>,
     /// Confirmed writes.
     pub ledger: Vec<Write>,
@@ -62,7 +63,7 @@ impl Client {
         Some((write, Reply::Moved))
     }
 
-    /// Forgets a connection. Nobody knows whether its last write was executed.
+    /// Removes a closed connection. The outcome of a pending write on this connection stays unknown.
     pub fn close(&mut self, connection: usize) {
         self.connections.retain(|_, other| *other != connection);
         if let Some((write, _, _)) = self.request.take_if(|(_, used, _)| *used == connection) {

@@ -11,7 +11,7 @@ use base::Duration;
 const REPAIR_TIME_MAX: Duration = Duration::from_secs(60);
 
 impl World {
-    /// Lets time pass with faults, then repairs everything and waits until the cluster works again.
+    /// Injects `count` random faults over time, then repairs everything and waits until the cluster works again.
     pub fn survive_faults(&mut self, count: usize) {
         for _ in 0..count {
             self.cause_fault();
@@ -37,7 +37,7 @@ impl World {
         self.process(0).bus.step(|bus| bus.info().current_epoch)
     }
 
-    /// As [`Self::check_all`], and prints the totals of the run.
+    /// Runs [`Self::check_all`], and prints the totals of the run.
     pub fn check_and_print(&mut self, name: &str) -> usize {
         let (lost, epochs, shards) = (self.check_all(), self.epochs(), self.machines.len() / 2);
         let laws = &self.laws;
@@ -124,7 +124,7 @@ impl World {
         first.0 && views.all(|view| view == first)
     }
 
-    /// Machine whose keys a store copies.
+    /// Number of the machine that runs this machine's primary; `None` unless this machine runs a replica.
     fn primary_of(&self, machine: &Machine) -> Option<usize> {
         let id = |machine: &Machine| machine.process.as_ref().map(|it| it.bus.step(|bus| bus.id()));
         let process = machine.process.as_ref()?;

@@ -1,4 +1,4 @@
-//! Rules that must hold in every run.
+//! Invariants that must hold in every run.
 
 use crate::{
     client::{KEYS, Write},
@@ -29,13 +29,13 @@ pub struct Laws {
     /// Writes that a replaced store has confirmed after a forced failover.
     pub contradictions: usize,
     confirmed: Vec<Confirmed>,
-    /// For each replication stream id, the earlier stream that it continues, and at which offset.
+    /// Maps the id of each replication stream to its predecessor, with the offset at which the predecessor ended.
     former: BTreeMap<String, Former>,
 }
 
 impl Laws {
-    /// At any time, at most one store confirms writes of a key: once a promoted store has confirmed one, the earlier
-    /// primary must not confirm another one.
+    /// Records a confirmed write, and checks that only one store at a time confirms writes of its key. Once a promoted
+    /// store has confirmed a write, the former primary must not confirm any further write of that key.
     pub fn confirm(&mut self, write: Write, machine: usize, position: &Position, time: Instant) {
         let (previous, previous_time) =
             self.writers.get(&write.key).copied().unwrap_or((machine, Instant::START));
@@ -54,9 +54,9 @@ impl Laws {
         self.confirmed.push(Confirmed { write, machine, time, position: position.clone() });
     }
 
-    /// A vote is durable before it is sent, so that a restarted store does not vote again in the same epoch.
+    /// Checks that a vote is durable before it is sent, so that a restarted store cannot vote again in the same epoch.
     pub fn check_vote(&self, frame: &[u8], nodes_file: &str) {
-        // The type is at a fixed position, which saves decoding most messages.
+        // Skips all messages except votes without decoding them. Bytes 12 and 13 contain the message type.
         if frame[12..14] != [0, 6] {
             return;
         }
@@ -67,7 +67,7 @@ impl Laws {
         assert!(file.last_vote_epoch >= epoch, "the vote in epoch {epoch} is not durable");
     }
 
-    /// Checks a store that has received its keys from another one or from its files, or that was promoted.
+    /// Checks the keys of a store after a synchronization with its primary, a restart from its files, or a promotion.
     pub fn check_stream(
         &mut self,
         machine: usize,
@@ -81,8 +81,8 @@ impl Laws {
         self.check_content(machine, position, content);
     }
 
-    /// Checks that a store has all writes up to its position, and none of them twice. Returns the number of lost
-    /// writes.
+    /// Checks that a store has all confirmed writes up to its position, and no write twice. Returns the number of
+    /// confirmed writes that the store does not have.
     pub fn check_content(&self, machine: usize, position: &Position, content: &Content) -> usize {
         let mut found = BTreeSet::new();
         for (key, numbers) in content {
@@ -116,7 +116,7 @@ impl Laws {
         self.writers.len() == KEYS && self.writers.values().all(|(_, time)| *time > start)
     }
 
-    /// Machines that have confirmed writes after a time.
+    /// Machines that have confirmed writes after `start`.
     pub fn writers_since(&self, start: Instant) -> BTreeSet<usize> {
         self.confirmed.iter().filter(|it| it.time > start).map(|it| it.machine).collect()
     }

@@ -11,7 +11,8 @@ use testkit::RETRANSMISSION;
 const LATENCY_MAX: Duration = Duration::from_millis(2);
 
 impl World {
-    /// Present end of a connection at a node. Clients have the numbers after the machines.
+    /// Creates a connection end for the current process of a machine, or for a client. `node` counts the machines
+    /// first, then the clients.
     fn end(&self, node: usize) -> End {
         let generation = self.machines.get(node).map_or(0, |machine| machine.generation);
         End { node, generation }
@@ -82,7 +83,7 @@ impl World {
         }
     }
 
-    /// Drops a packet for an end of a connection that no process uses, and replies with `Packet::Close`.
+    /// Drops a packet whose receiving process no longer exists, and replies with `Packet::Close`.
     fn refuse(&mut self, connection: usize, end: usize) {
         let packet = self.connections[connection].packets[end].receive();
         if !matches!(packet, Some(Packet::Close) | None) {
@@ -105,7 +106,7 @@ impl World {
         self.wake_store(machine);
     }
 
-    /// Ends the process of a machine. Without a power failure, the other ends of its connections notice it.
+    /// Ends the process of a machine. Its connections are closed, unless the power has failed.
     pub fn kill(&mut self, machine: usize, is_power_failure: bool) {
         self.machines[machine].kill(is_power_failure);
         if is_power_failure {

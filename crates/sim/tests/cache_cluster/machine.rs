@@ -18,7 +18,7 @@ pub struct Position {
     pub offset: u64,
 }
 
-/// Files of a store. The log is durable before the replies of its turn are sent, as with `persist = always`.
+/// Files of a store. Changes are durable in the log before their replies are sent, as with `persist = always`.
 #[derive(Default)]
 pub struct Disk {
     /// Content of the nodes file at the latest `fsync`. `nodes_cached` is the newest content, in the page cache.
@@ -26,7 +26,7 @@ pub struct Disk {
     pub nodes_cached: String,
     pub base: Vec<u8>,
     pub log: Vec<u8>,
-    /// End of the log that is only in the page cache.
+    /// Tail of the log that is only in the page cache.
     log_cached: Vec<u8>,
     /// Point of the replication stream up to which the files contain all changes.
     pub position: Position,
@@ -37,13 +37,13 @@ pub struct Machine {
     /// Number of starts, so that events for an earlier process are recognized.
     pub generation: u64,
     pub process: Option<Process>,
-    /// Whether the power is off. Then the other ends of its connections do not notice that they have ended.
+    /// Whether the power is off. In that case, peers are not notified that their connections have ended.
     pub is_off: bool,
     /// End of a pause of the bus. Until then, received packets wait in its sockets.
     pub bus_stopped_until: Instant,
     /// End of a pause of the store's thread.
     pub store_stopped_until: Instant,
-    /// Stops the process before this step of a turn, for this time.
+    /// Planned pause of the process: the step of a turn before which the pause begins, and its duration.
     pub stops_at: Option<(Step, Duration)>,
     pub disk: Disk,
     rng: Rng,
@@ -93,7 +93,7 @@ impl Machine {
         self.process = Some(Process::new(now, bus, clients));
     }
 
-    /// Stops the process, as `SIGSTOP` does. Its threads continue in any order.
+    /// Pauses the process, as `SIGSTOP` does. Afterwards its threads resume in random order.
     pub fn stop(&mut self, now: Instant, duration: Duration) {
         let mut resumed = || now.after(duration + Duration::from_micros(self.rng.below(1000)));
         (self.bus_stopped_until, self.store_stopped_until) = (resumed(), resumed());
@@ -134,8 +134,8 @@ impl Disk {
         self.log.append(&mut self.log_cached);
     }
 
-    /// Writes the changes of a turn. Returns the new position in the replication stream, unless the files still contain
-    /// earlier keys.
+    /// Writes the changes of a turn to the files. Returns the new replication offset, or `None` while a full sync is in
+    /// progress and the files still contain the old keys.
     pub fn write(&mut self, clients: &mut Clients, bug: Option<PlantedBug>) -> Option<u64> {
         self.sync();
         let mut log = Vec::new();

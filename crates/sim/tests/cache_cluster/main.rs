@@ -1,9 +1,10 @@
-//! Whole stores in a Redis Cluster, with clients, in virtual time.
+//! Simulates a Redis Cluster of complete stores, with clients, in virtual time. A *store* is Trine's equivalent of one
+//! Redis server.
 //!
-//! Laws, checked in every run:
+//! Invariants, checked in every run:
 //! * At any time, at most one store confirms writes of a slot.
 //! * A confirmed write is lost only if the promoted replica had not received it.
-//! * Elections do not use up epochs without need.
+//! * The number of epochs stays bounded: there are no needless elections.
 //! * After the last fault, each slot is served, and replicas equal their primaries.
 #![allow(missing_docs)]
 
@@ -59,7 +60,7 @@ fn cluster_keeps_its_promises_under_faults() {
     testkit::seeds(0..5).for_each(|seed| run_with_faults(seed, None));
 }
 
-/// Runs seeds until a law is broken. To save time, `first_seed` is a seed that has found the bug before.
+/// Runs seeds until the bug violates an invariant. To save time, `first_seed` is a seed that has found the bug before.
 fn find(bug: PlantedBug, first_seed: u64) {
     let breaks_law =
         |seed: &u64| catch_unwind(AssertUnwindSafe(|| run_with_faults(*seed, Some(bug)))).is_err();
@@ -128,7 +129,7 @@ fn planted_files_not_replaced_is_found() {
     find(PlantedBug::FilesNotReplaced, 12);
 }
 
-/// The primary fails while its restarted replica receives the keys. The replica has only a part of them.
+/// The primary fails during the full sync of its restarted replica, so the replica has only a part of the keys.
 #[test]
 fn replica_with_partial_keys_is_not_promoted() {
     let mut world = World::new(5, 3, CLIENTS, None);
@@ -183,7 +184,8 @@ fn same_seed_gives_same_trace() {
     assert_eq!(trace(), trace());
 }
 
-/// Machines 3 and 4 replicate machine 0. Machine 4 is cut off when machine 0 restarts, so it misses the latest writes.
+/// Machines 3 and 4 replicate machine 0. Machine 4 misses the latest writes, because it is cut off from machine 0 when
+/// machine 0 restarts.
 #[test]
 fn newest_replica_wins_after_restart_of_primary() {
     let mut world = World::new(8, 3, CLIENTS, None);

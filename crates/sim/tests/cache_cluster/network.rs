@@ -17,15 +17,15 @@ pub enum Packet {
     Close,
 }
 
-/// One end of a connection. Machines have the first numbers, and clients follow.
+/// One end of a connection. `node` counts the machines first, then the clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct End {
     pub node: usize,
-    /// Number of the process. Always 0 for clients.
+    /// Generation of the machine's process at this end. Always 0 for clients.
     pub generation: u64,
 }
 
-/// A connection. End 0 has opened it.
+/// A connection. `ends[0]` is the end that opened it.
 pub struct Connection {
     pub port: Port,
     pub ends: [End; 2],

@@ -41,7 +41,8 @@ fn cut_off(world: &mut World, side: &[usize]) -> Outcome {
     outcome
 }
 
-/// Neither side has most stores. The same cut is made twice, and planned failovers move the primaries in between.
+/// Each side has three stores, so only the primaries decide which side keeps working. The same cut is made twice.
+/// Between the cuts, planned failovers move all primaries to the other side.
 #[test]
 fn slots_3_plus_3() {
     let mut world = cluster(9);
@@ -65,8 +66,8 @@ fn slots_3_plus_3() {
     assert_eq!(world.check_and_print("slots_3_plus_3"), 0);
 }
 
-/// The other nodes have most of the stores, but not most of the primaries, so they must not replace the two primaries.
-/// No side has all slots, so both sides stop.
+/// Stores 0 and 1 stand for one node with two primaries, which is cut off. The other side has a majority of the stores,
+/// but not of the primaries, so it must not replace the two primaries. Both sides stop, because neither has all slots.
 #[test]
 fn cut_off_node_with_two_primaries_is_not_replaced() {
     let mut world = cluster(10);
@@ -74,8 +75,8 @@ fn cut_off_node_with_two_primaries_is_not_replaced() {
     assert_eq!(world.check_and_print("two primaries on one node"), 0);
 }
 
-/// The cut-off node also runs the replica of the third primary. The lease of that primary must end before the replica
-/// takes over.
+/// The cut-off node runs two primaries, and also the replica of the third primary. The write lease of the third primary
+/// must end before its replica takes over.
 #[test]
 fn cut_off_node_with_two_primaries_replaces_third() {
     let mut world = cluster(11);

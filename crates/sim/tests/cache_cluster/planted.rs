@@ -1,19 +1,19 @@
-//! Bugs planted on purpose, to test the laws. Each one changes what passes between a store and its disk, clock, bus or
-//! connections. The stores contain no code for them.
+//! Bugs planted on purpose, to test the invariant checks. Each bug changes the data that passes between a store and its
+//! disk, clock, bus or connections. The production crates contain no code for these bugs.
 
 use crate::world::World;
 use slots::{Body, Message, Output};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PlantedBug {
-    /// A vote leaves before it is durable.
+    /// A vote is sent before it is durable.
     VoteNotDurable,
     /// The write lease is checked with the time at the beginning of the turn, so a pause during the turn goes
     /// unnoticed.
     LeaseUncheckedAfterPause,
     /// The clock of the lease stands still while the process is suspended.
     ClockStopsInPause,
-    /// The store does not receive every second slot map, and uses the previous one for longer.
+    /// The store misses every second slot map, and keeps using the previous map.
     SlotMapLate,
     /// A promoted store claims its slots with an old epoch.
     ClaimWithOldEpoch,
@@ -21,15 +21,15 @@ pub enum PlantedBug {
     StreamPartLost,
     /// The store does not learn that it was promoted.
     PromotionLost,
-    /// The store does not learn that it must follow another one.
+    /// The store does not learn that it must become the replica of another store.
     DemotionLost,
-    /// Writes during the copy of all keys arrive twice at a new replica.
+    /// Writes made during a full sync arrive twice at the new replica.
     FullSyncRepeatsWrites,
-    /// Writes during the copy of all keys do not arrive at a new replica.
+    /// Writes made during a full sync do not arrive at the new replica.
     FullSyncMissesWrites,
-    /// Replies leave before the log is durable.
+    /// Replies are sent before the log is durable.
     LogWrittenLate,
-    /// After a copy of all keys, the log continues the old files.
+    /// After a full sync, the replica appends to its old files instead of replacing them.
     FilesNotReplaced,
 }
 
@@ -38,7 +38,7 @@ impl World {
         self.bug == Some(bug)
     }
 
-    /// Whether the store does not receive this message of its bus.
+    /// Whether the planted bug drops this message from the cluster bus to the store.
     pub fn is_lost(&mut self, output: &Output) -> bool {
         match self.bug {
             Some(PlantedBug::PromotionLost) => *output == Output::Lead,
@@ -59,7 +59,8 @@ impl World {
         }
         let mut message = Message::decode(frame).expect("own messages are valid");
         message.header.config_epoch = 0;
-        // An `UPDATE` about the store itself is a claim, too. The old primary would pass its true epoch on.
+        // An `UPDATE` about the sender also claims slots, so it gets the old epoch too. Otherwise the old primary would
+        // learn the true epoch and spread it.
         if let Body::Update(update) = &mut message.body
             && update.owner == message.header.sender
         {

@@ -22,11 +22,12 @@ pub enum Mail {
     Report,
 }
 
-/// Point of an earlier replication stream at which another one begins.
+/// Predecessor of a replication stream, with the position at which the new stream begins.
 #[derive(Clone, Debug)]
 pub struct Former {
     pub position: Position,
-    /// Whether both streams have the same offsets. False after a restart with keys from disk.
+    /// Whether the new stream continues the offsets of its predecessor. False after a restart that loads the keys from
+    /// disk.
     pub is_continued: bool,
 }
 
@@ -39,7 +40,7 @@ pub struct Process {
     /// Connections of the bus.
     pub links: BTreeMap<LinkId, usize>,
     pub clients: Clients,
-    /// Connection that reads the state of the replication.
+    /// Connection on which the test sends `INFO replication`.
     admin: ClientId,
     /// Connection of an operator. `order` is the next command to send on it.
     operator: ClientId,
@@ -50,16 +51,16 @@ pub struct Process {
     pub connections: BTreeMap<usize, ClientId>,
     /// Connection to the primary.
     pub primary: Option<usize>,
-    /// Parts of the files for new replicas.
+    /// Unsent parts of the RDB snapshot for each replica in a full sync.
     pub transfers: BTreeMap<ClientId, VecDeque<Vec<u8>>>,
-    /// Beginning of the next turn, or of the running one.
+    /// Start time of the next turn, or of the turn in progress.
     pub next_turn: Option<Instant>,
     pub is_in_turn: bool,
     /// Whether clients or the primary have sent something in this turn.
     pub has_input: bool,
     /// Time of the clock at the beginning of the turn.
     pub turn_began: Instant,
-    /// Replicas that have received all keys, but not the writes since then. For planted bugs.
+    /// Replicas that have received their RDB snapshot, but not yet the later writes. Only planted bugs use this set.
     pub new_replicas: BTreeSet<ClientId>,
     /// Time of the last check of the write lease at the end of a turn.
     pub confirmed_at: Instant,
@@ -100,7 +101,7 @@ impl Process {
         }
     }
 
-    /// Clocks of this process at the true time `now`.
+    /// Clocks of this process at the simulation time `now`.
     pub fn clock(&self, now: Instant) -> Now {
         Now {
             instant: Instant::from_nanos(now.since(self.boot).as_nanos() as u64),
@@ -108,7 +109,7 @@ impl Process {
         }
     }
 
-    /// True time at which the clock of this process shows `time`.
+    /// Simulation time at which the clock of this process shows `time`.
     pub fn true_time(&self, time: Instant) -> Instant {
         self.boot.after(time.since(Instant::START))
     }

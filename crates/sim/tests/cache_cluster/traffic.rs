@@ -7,13 +7,13 @@ use crate::{
 };
 use base::Duration;
 
-/// Time after which a client gives up.
+/// Time after which a client stops waiting for a reply.
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum interval between two writes of a client.
 const INTERVAL_MAX: Duration = Duration::from_millis(40);
 
 impl World {
-    /// Lets a client continue after this time.
+    /// Wakes a client after `delay`. Replaces the client's previous timer.
     pub fn set_timer(&mut self, client: usize, delay: Duration) {
         self.clients[client].timer += 1;
         let timer = self.clients[client].timer;
@@ -36,7 +36,7 @@ impl World {
         self.request(client, Write { key, number: self.last_write });
     }
 
-    /// Sends a write to the machine that owns its key, or to any machine if the client does not know it.
+    /// Sends a write to the machine that owns its key, or to a random machine if the client does not know the owner.
     fn request(&mut self, client: usize, write: Write) {
         let any = self.rng.below(self.machines.len() as u64) as usize;
         let target = self.clients[client].owners.get(&write.key).copied().unwrap_or(any);

@@ -1,4 +1,5 @@
-//! The thread of a store. Its turns have the steps of the server's event loop, and can be suspended between all of them.
+//! The thread of a store. A *turn* is one iteration of its event loop, with the same steps as in the server. The thread
+//! can be suspended before any step.
 
 use crate::{
     network::{Packet, Port},
@@ -12,9 +13,9 @@ use resp::{FullSync, LinkRequest};
 
 /// Maximum duration of a step.
 const STEP_TIME_MAX: Duration = Duration::from_micros(100);
-/// Maximum interval between two parts of a file for a replica.
+/// Maximum interval between two parts of the RDB snapshot in a full sync.
 const PART_INTERVAL_MAX: Duration = Duration::from_millis(200);
-/// Number of parts of a file for a replica.
+/// Number of parts in which a full sync sends the RDB snapshot.
 const FILE_PARTS: usize = 8;
 const NEVER: Instant = Instant::from_nanos(u64::MAX);
 
@@ -23,7 +24,7 @@ const NEVER: Instant = Instant::from_nanos(u64::MAX);
 pub enum Step {
     /// Reads the clock and the messages of the bus.
     Begin,
-    /// Runs the commands of clients, and the stream of the primary.
+    /// Runs the commands from clients and from the primary's replication stream.
     Receive,
     /// Writes the log, and passes it to the replicas.
     Write,
@@ -34,7 +35,7 @@ pub enum Step {
 }
 
 impl World {
-    /// Begins a turn soon, unless one is running.
+    /// Schedules a turn, unless a turn is in progress.
     pub fn wake_store(&mut self, machine: usize) {
         let time = self.now.after(self.random(STEP_TIME_MAX));
         if self.process(machine).next_turn.is_none_or(|next| next > time) {
@@ -151,7 +152,7 @@ impl World {
         self.serve_primary(machine);
     }
 
-    /// Connects to the primary as the store requests.
+    /// Opens or closes the connection to the primary at the store's request, and sends the store's output on it.
     fn serve_primary(&mut self, machine: usize) {
         while let Some(request) = self.process(machine).clients.take_link_request() {
             if let Some(connection) = self.process(machine).primary.take() {
@@ -184,7 +185,7 @@ impl World {
         self.begin_files(machine);
     }
 
-    /// Begins the files for new replicas.
+    /// Creates the RDB snapshot for each replica that begins a full sync.
     fn begin_files(&mut self, machine: usize) {
         let process = self.process(machine);
         while let Some(FullSync { client, mut snapshot, mark }) = process.clients.begin_full_sync()
@@ -251,7 +252,7 @@ impl World {
         if is_first && self.has(PlantedBug::FullSyncRepeatsWrites) {
             self.send_from(machine, connection, Packet::Bytes(output.clone()));
         }
-        // The store has decided to confirm the write, even if the client does not wait any more.
+        // The write counts as confirmed, even if the client no longer waits for the reply.
         let write = self.connections[connection].write.filter(|_| output.starts_with(b":"));
         if let Some(write) = write {
             let confirmed_at = self.process(machine).confirmed_at;
@@ -261,7 +262,7 @@ impl World {
         self.send_from(machine, connection, Packet::Bytes(output));
     }
 
-    /// Sends the next part of each file with all keys.
+    /// Sends the next part of the RDB snapshot to each replica in a full sync.
     fn send_files(&mut self, machine: usize) {
         let process = self.process(machine);
         let mut parts = Vec::new();

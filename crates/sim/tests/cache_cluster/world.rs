@@ -21,7 +21,7 @@ pub enum Event {
     Turn { machine: usize, generation: u64, step: Step },
     /// The next packet of a connection arrives.
     Deliver { connection: usize, end: usize },
-    /// A client sends its next write, or gives up.
+    /// A client sends its next write, or its pending write times out.
     Client { client: usize, timer: u64 },
 }
 
@@ -36,7 +36,7 @@ pub struct World {
     pub bug: Option<PlantedBug>,
     pub rng: Rng,
     pub trace: DefaultHasher,
-    /// Whether clients begin no further writes.
+    /// Whether the clients have stopped sending new writes.
     pub has_ended: bool,
     /// Number of messages about new slot maps, for [`PlantedBug::SlotMapLate`].
     pub slot_maps: u64,

@@ -1,4 +1,4 @@
-//! A directory that loses what was not synced when the power fails.
+//! A simulated directory that loses unsynced changes when the power fails.
 
 use aof::{Directory, LogFile};
 use base::Rng;
@@ -21,7 +21,7 @@ struct State {
     /// Files by name, as running programs see them.
     names: BTreeMap<String, usize>,
     durable_names: BTreeMap<String, usize>,
-    /// Changes of names that are not durable, in their order.
+    /// Changes of directory entries that are not durable yet, oldest first.
     unsynced: Vec<(String, Option<usize>)>,
     operations: u64,
     fault: Option<(u64, Fault)>,
@@ -78,7 +78,7 @@ impl SimDirectory {
         self.lock().has_crashed
     }
 
-    /// Starts the machine again. Only what was durable is certain to exist.
+    /// Restarts the machine. Durable data remains, and a random part of the unsynced data is lost.
     pub fn restart(&self) {
         let mut state = self.lock();
         let unsynced = state.unsynced.len() as u64;
@@ -118,7 +118,7 @@ fn apply(names: &mut BTreeMap<String, usize>, (name, file): (String, Option<usiz
     }
 }
 
-/// Keeps a random part of the bytes that were not synced. Lost sectors in between contain zeros.
+/// Keeps a random prefix of the unsynced bytes. Some sectors of this prefix may also be lost; they then contain zeros.
 fn lose_unsynced(file: &mut FileState, rng: &mut Rng) {
     let tail = file.bytes.len() - file.durable;
     let kept = rng.below(tail as u64 + 1) as usize;
@@ -134,7 +134,7 @@ fn lose_unsynced(file: &mut FileState, rng: &mut Rng) {
 }
 
 impl State {
-    /// Counts a change of the disk, which may fail.
+    /// Counts an operation that changes the disk. Fails if a fault is due, or if the power has failed.
     fn change(&mut self, generation: u64) -> io::Result<()> {
         if self.has_crashed || generation != self.generation {
             return Err(io::Error::other("the power has failed"));
@@ -233,7 +233,7 @@ impl LogFile for SimFile {
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
         let mut state = self.directory.lock();
         let result = state.change(self.generation);
-        // A failed write may have written a part.
+        // A failed write may still store a part of its bytes.
         let written = if result.is_ok() { bytes.len() } else { bytes.len() / 2 };
         if self.generation == state.generation {
             state.files[self.file].bytes.extend_from_slice(&bytes[..written]);

@@ -1,6 +1,6 @@
 //! Power failures and disk errors at every write to the files of the cache.
 //!
-//! Law: a restart restores the keys of one earlier moment, and this moment is not before the last successful sync.
+//! Invariant: a restart restores all keys as they were at one single moment, no earlier than the last successful sync.
 #![allow(missing_docs)]
 
 #[path = "../../../cache/tests/common/mod.rs"]
@@ -58,7 +58,8 @@ struct Machine {
     store: Store,
     writer: Option<LogWriter>,
     base: Option<BaseWriter>,
-    /// Keys after each turn of the event loop, oldest first. The first entry is the last certainly durable state.
+    /// State of the keys after each turn of the event loop, oldest first. The first entry is the newest state that is
+    /// certain to be durable.
     contents: VecDeque<Content>,
     appended: usize,
 }
@@ -82,7 +83,7 @@ impl Machine {
         machine
     }
 
-    /// Restores the keys, and checks the law.
+    /// Restores the keys from the files, and checks that they match a state since the last successful sync.
     fn start(&mut self) -> Result<(), Error> {
         let mut store = Store::new(self.now, self.rng.fork());
         store.is_loading = true;
@@ -127,7 +128,7 @@ impl Machine {
             let line = command.replace('K', &format!("key{key}")).replace('V', &value.to_string());
             run(&mut self.store, &line);
             if self.rng.below(3) > 0 {
-                // Ends the transaction. Without this call, the next command belongs to it, too.
+                // Ends the transaction. Without this call, the next command is part of the same transaction.
                 self.store.serve_waiting();
             }
         }
@@ -153,7 +154,7 @@ impl Machine {
         Ok(())
     }
 
-    /// Begins, continues or ends a new base.
+    /// Runs one step of an AOF rewrite: begins, continues or finishes the new base file.
     fn write_base(&mut self) -> Result<(), Error> {
         let Some(writer) = &mut self.writer else { return Ok(()) };
         let Some(base) = &mut self.base else {
@@ -187,11 +188,12 @@ impl Machine {
 }
 
 const STEPS: usize = 80;
-/// Number of seeds. The run of seed 0 is repeated with a fault at each of its about 130 writes, the other runs have one
-/// fault each.
+/// Number of seeds. Seed 0 runs once for each of its about 130 writes, with a fault at that write. Every other seed
+/// runs once, with one fault.
 const RUNS: u64 = 100;
 
-/// Runs until the fault and some steps longer, then restarts the machine twice.
+/// Runs `STEPS` steps with a fault at the disk operation `operation`, then restarts the machine twice. A power failure
+/// ends the steps early. Returns the number of disk operations before the restarts.
 fn run_with_fault(seed: u64, operation: u64, fault: Fault) -> u64 {
     let mut machine = Machine::new(seed);
     machine.directory.fail_at(operation, fault);
@@ -213,7 +215,7 @@ fn run_with_fault(seed: u64, operation: u64, fault: Fault) -> u64 {
     operations
 }
 
-/// Injects a fault at every write of one run, and at one write of many others.
+/// Injects a fault at every write of the run with seed 0, and at one write of each other run.
 fn sweep(fault: Fault) {
     let operations = run_with_fault(0, 0, fault);
     assert!(operations > 50, "{operations}");
@@ -260,7 +262,8 @@ fn damage_is_refused_with_its_position() {
         machine
     };
     let length = stopped().directory.read(LOG).len();
-    // The last line of the log is left intact, because it only serves to detect damage before it.
+    // The last line of the log is not damaged here. A clean stop writes this line only to make earlier damage
+    // detectable.
     for position in (0..length - 50).step_by(7) {
         let mut machine = stopped();
         machine.directory.damage(LOG, position);
@@ -271,8 +274,8 @@ fn damage_is_refused_with_its_position() {
     }
 }
 
-/// Redis removes an incomplete command at the end of a log, and appends its own commands. Recovery must not remove
-/// those.
+/// Redis removes an incomplete command at the end of a log, and appends its own commands. Recovery must keep the
+/// commands that Redis appended.
 #[test]
 fn log_that_redis_has_continued_is_not_cut() {
     let machine = machine_with_log();
@@ -306,7 +309,7 @@ fn files_without_manifest_are_refused() {
     machine.start().expect_err("the log has a key");
 }
 
-/// A dump of another server becomes the base of the log, and stays where it is.
+/// An RDB dump from another server becomes the base of the log. The dump file itself is kept.
 #[test]
 fn dump_without_log_is_loaded() {
     let mut machine = machine_with_log();

@@ -14,7 +14,7 @@ pub fn settings() -> WorldSettings {
     }
 }
 
-/// Disk of a host that was started once and stopped.
+/// Copy of a host's disk, taken when the host first becomes ready.
 pub fn started_disk() -> SimDisk {
     let mut world = World::new(1, settings(), false);
     assert!(world.run_until(Duration::from_secs(10), World::is_ready), "the first start");

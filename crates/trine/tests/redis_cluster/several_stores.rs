@@ -75,7 +75,7 @@ fn node_with_three_stores_serves_all_slots() {
     check_keys(stores[1]);
 }
 
-/// The first node has two primaries. The second has the third one, and a replica.
+/// The first node runs two primaries. The second node runs one primary and one replica.
 #[test]
 fn commands_cover_stores_of_all_nodes() {
     if !store::has_redis() {

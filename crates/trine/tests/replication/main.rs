@@ -131,7 +131,7 @@ fn live_redis_moves_to_the_cache_and_back() {
     let (trine, cache) = start_trine(&data);
     assert_eq!(ask(cache, "set old 1"), "+OK");
     follow_during_writes(redis, cache);
-    // The reply comes when the keys of the other server are on disk, too.
+    // Trine acknowledges this write only after the keys replicated from Redis are also on its disk.
     assert_eq!(ask(cache, "set late 1"), "+OK");
     trine.kill();
     let (trine, cache) = start_trine(&data);

@@ -438,7 +438,7 @@ impl Net {
         host.deliver(self.now, connection, Arrival::Http { call, forwarded: None, request });
     }
 
-    /// Number of snapshots sent by the current generations of all hosts.
+    /// Total number of snapshots that the running hosts have sent, each since its last start.
     pub(crate) fn snapshots_sent(&self) -> u64 {
         let running = self.machines.iter().filter_map(|machine| machine.running.as_ref());
         running.map(|(host, _)| host.counters.links.counts().snapshots_sent).sum()

@@ -15,11 +15,11 @@ pub(crate) struct DiskBug {
     count: u64,
     /// Whether a row was already damaged in this run of the host.
     damaged: bool,
-    /// Whether an installed snapshot has not been read completely.
+    /// True from the installation of a Raft snapshot until all its rows have been read.
     installed: bool,
-    /// Log writes that wait until their rows are written.
+    /// Log writes that are held back until the table rows of their entries are written.
     held: Vec<QueuedJob>,
-    /// Log writes whose rows are durable.
+    /// Log writes whose table rows are durable. They run with the next batch of jobs.
     due: Vec<QueuedJob>,
 }
 
@@ -154,7 +154,7 @@ impl DiskBug {
         }
     }
 
-    /// Delays log writes until the rows that follow from them are durable.
+    /// Delays log writes until the table rows that result from their entries are durable.
     fn tables_first(&mut self, jobs: Vec<QueuedJob>) -> Vec<QueuedJob> {
         let (log, mut rest): (Vec<_>, Vec<_>) = jobs.into_iter().partition(QueuedJob::is_log_write);
         let mut jobs = std::mem::take(&mut self.due);

@@ -14,13 +14,13 @@ use std::{
     sync::Arc,
 };
 
-/// One of this many notifications or pushes is lost.
+/// One in this many notifications or pushes is lost.
 const LOST_EVERY: u64 = 3;
 
 /// Number of inputs that are processed before a delayed warm-start snapshot.
 const WARM_START_DELAY: u64 = 12;
 
-/// Connection that no client has.
+/// Connection id that belongs to no client.
 const NO_CONNECTION: ConnectionId =
     ConnectionId { node: NodeId(0), boot: HybridTime(0), counter: 0 };
 
@@ -45,10 +45,10 @@ pub(crate) struct NodeBug {
     pub(super) peer_changed: bool,
     /// Requests whose replies are changed or dropped.
     altered: BTreeSet<(ConnectionId, RequestId)>,
-    /// Deletion of each record received from other nodes, by owner and key. `UnlistedRecordsDeleted` uses it when a
-    /// peer does not list the record.
+    /// A prepared deletion for each record that was received from other nodes, by owner and key.
+    /// `UnlistedRecordsDeleted` injects the deletion when a peer does not list the record.
     pub(super) deletions: BTreeMap<(NodeId, RegistrationKey), super::peer_messages::Registration>,
-    /// Real fencing tokens by the tokens that clients received.
+    /// Maps each token that clients received to the real fencing token.
     tokens: BTreeMap<u64, Token>,
 }
 
@@ -289,7 +289,7 @@ impl NodeBug {
         }
     }
 
-    /// Token that clients receive instead of the one of the log.
+    /// Node-local token that clients receive instead of the real token from the Raft log.
     fn own_token(&mut self, real: Token) -> Token {
         let known = self.tokens.iter().find(|(_, token)| **token == real);
         let own = known.map_or(self.tokens.len() as u64 + 1, |(own, _)| *own);

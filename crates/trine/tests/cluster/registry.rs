@@ -30,8 +30,11 @@ const GRPC_PORT: u16 = 100;
 /// Maximum time that an SDK may take to reconnect. After that its instance may be missing. An
 /// orphan is listed for 15 s, and some of that time passes before the SDK gives up its connection.
 const RECONNECT_MAX: Duration = Duration::from_secs(10);
+/// Maximum time from a reconnect until the SDK registers its instance again. Its redo task runs every 3 s.
+const REDO_MAX: Duration = Duration::from_secs(4);
 
-/// Times of the last replies to the gRPC clients, by port of their instance.
+/// Times of the last replies to the gRPC clients, by port of their instance. After a reconnect that took longer than
+/// `RECONNECT_MAX`, replies are not recorded for `REDO_MAX`, because the orphan can expire before the SDK registers again.
 type Contacts = Arc<Mutex<BTreeMap<u16, Instant>>>;
 
 /// A node, the ports of the instances that it did not list, and the time.
@@ -174,12 +177,21 @@ async fn connect(nodes: &[SocketAddr], port: u16) -> NamingService {
 /// only after some ten seconds, when a restart of three nodes is already over.
 async fn resolve(naming: NamingService, port: u16, contacts: Contacts) {
     let mut pace = tokio::time::interval(PACE);
+    let (mut last_reply, mut record_from) = (Instant::now(), Instant::now());
     loop {
         pace.tick().await;
         // Errors are expected while the SDK is disconnected.
         let answer = naming.get_all_instances(SERVICE.to_owned(), None, Vec::new(), false).await;
-        if answer.is_ok() {
-            contacts.lock().expect("nobody panics").insert(port, Instant::now());
+        if answer.is_err() {
+            continue;
+        }
+        let now = Instant::now();
+        if now - last_reply > RECONNECT_MAX {
+            record_from = now + REDO_MAX;
+        }
+        last_reply = now;
+        if now >= record_from {
+            contacts.lock().expect("nobody panics").insert(port, now);
         }
     }
 }

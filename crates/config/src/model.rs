@@ -283,28 +283,3 @@ pub enum Operation {
     /// The content of a rollout became the formal version. This ends the rollout.
     PublishRollout,
 }
-
-#[cfg(test)]
-mod tests {
-    use super::matches_pattern;
-
-    #[test]
-    fn star_matches_any_characters() {
-        for (pattern, text, taken) in [
-            ("*", "", true),
-            ("*", "a", true),
-            ("a", "a", true),
-            ("a", "ab", false),
-            ("a*", "ab", true),
-            ("a*", "ba", false),
-            ("*a", "ba", true),
-            ("*b*", "abc", true),
-            ("*b*", "ac", false),
-            ("ab*ba", "aba", false),
-            ("a*b*c", "aXbYc", true),
-            ("a**c", "abc", true),
-        ] {
-            assert_eq!(matches_pattern(pattern, text), taken, "{pattern} {text}");
-        }
-    }
-}

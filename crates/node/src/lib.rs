@@ -114,7 +114,7 @@ enum Phase {
     Forming,
     /// Consensus runs; the replicated state is not yet known to be current and initialized.
     Joining,
-    /// Has applied the log up to the read index that it requested while joining.
+    /// The node has caught up: it has applied the log up to the read index that it requested while joining.
     Ready,
     /// Stopped by `Output::Halt`. Further inputs are ignored.
     Halted,

@@ -215,7 +215,7 @@ fn run_with_fault(seed: u64, operation: u64, fault: Fault) -> u64 {
     operations
 }
 
-/// Injects a fault at every write of the run with seed 0, and at one write of each other run.
+/// For seed 0, tries the fault at every write in turn. For every other seed, tries it at one write.
 fn sweep(fault: Fault) {
     let operations = run_with_fault(0, 0, fault);
     assert!(operations > 50, "{operations}");

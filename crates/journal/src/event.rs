@@ -19,7 +19,7 @@ pub struct EventId {
 pub enum Cause {
     /// A request or message on this connection.
     Connection(ConnectionId),
-    /// A message of another node, whose journal can contain the original cause.
+    /// A message from another node. The journal of that node may contain the original cause.
     Peer(NodeId),
     /// A deadline passed.
     Timer,
@@ -100,8 +100,8 @@ pub enum Kind {
     /// The instance lost its owner node. It stays listed for up to 15 s, so that its client can
     /// contact another node.
     Orphaned,
-    /// This node took over the instance: its client came back after the owner was lost, or a stopping node handed it
-    /// over.
+    /// This node became the owner of the instance. Either the client reconnected here after losing
+    /// its node, or a stopping node handed the instance over.
     Adopted,
     /// An orphaned instance expired and is no longer listed.
     OrphanHidden,
@@ -135,7 +135,8 @@ pub enum Kind {
         /// Log index of the change.
         revision: u64,
     },
-    /// A request was refused for this reason. If the subject is `Node`, the text is a warning about the node instead.
+    /// A request was refused; the text is the reason. With the subject `Node`, the text is instead
+    /// a warning about the node.
     Refused(Arc<str>),
     /// This connection was notified that the config has changed.
     Notified(ConnectionId),
@@ -156,10 +157,11 @@ pub enum Kind {
     },
     /// The node stopped, for this reason.
     Halted(Arc<str>),
-    /// An operator changed the service, or removed the override of the instance. With the subject `Node`: an operator
-    /// changed the switches of the registry.
+    /// An operator made a change. Depending on the subject, the operator changed a service, removed
+    /// the override of an instance, or changed the registry's switches (`Node`).
     Edited,
-    /// A member is being replaced automatically, for this reason.
+    /// A lost member is being removed, because a new node has taken over its address. The text
+    /// names both nodes.
     Replaced(Arc<str>),
     /// The lock was granted. Renewals are not recorded.
     Granted {
@@ -170,14 +172,16 @@ pub enum Kind {
     },
     /// The client with this owner name waits for the lock.
     Queued(Arc<str>),
-    /// This owner no longer waits: its timeout passed, it withdrew the request, or its connection was closed.
+    /// The client with this owner name stopped waiting for the lock: it timed out, withdrew the
+    /// request, or disconnected.
     WaitEnded(Arc<str>),
     /// The lock was released by its owner or by an authorized user.
     Released {
         /// Fencing token of the lease.
         token: u64,
     },
-    /// The lease ended without a release: it expired, its connection closed, or its client no longer waited for the grant.
+    /// The lease ended without a release: it expired, the holder's connection closed, or the client
+    /// had stopped waiting before the lock was granted.
     LeaseEnded {
         /// Fencing token of the lease.
         token: u64,
@@ -203,7 +207,7 @@ pub enum Kind {
         /// Hash of the new content, in hex.
         md5: Arc<str>,
     },
-    /// The rollout ended: its content is the formal version.
+    /// The rollout completed: its content became the formal version.
     RolloutPublished {
         /// Index of the log entry that ended the rollout.
         revision: u64,
@@ -217,7 +221,8 @@ pub enum Kind {
     RolledBack {
         /// Index of the log entry that ended the rollout.
         revision: u64,
-        /// Number of unhealthy instances, if the guard has rolled it back. 0 if a client did.
+        /// Number of unhealthy instances that made the guard roll back. 0 if a client requested the
+        /// rollback.
         unhealthy: u32,
     },
     /// An operator changed these values of the instance.

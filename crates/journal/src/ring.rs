@@ -7,8 +7,8 @@ use base::{HybridClock, HybridTime, NodeId, Now};
 /// Estimated size of an event in bytes, without its texts.
 const EVENT_BYTES: usize = 160;
 
-/// A ring of events. At the limit the oldest ones are dropped. `dropped` counts them, so readers
-/// can tell that the history is incomplete.
+/// A ring buffer of events. When it is full, the oldest events are dropped. `dropped` counts them,
+/// so readers can tell that the history is incomplete.
 #[derive(Debug)]
 pub struct Journal {
     node: NodeId,
@@ -16,7 +16,7 @@ pub struct Journal {
     bytes: usize,
     bytes_max: usize,
     dropped: u64,
-    /// Position from which on no event is missing.
+    /// The journal contains every event after this time.
     complete_since: HybridTime,
 }
 
@@ -40,7 +40,7 @@ impl Journal {
         let id = EventId { at: clock.tick(now), node: self.node };
         let event = Event { id, unix_ms: now.unix_ms, cause, kind, subject };
         if self.events.is_empty() && self.dropped == 0 {
-            // Events of earlier runs of the node are unknown.
+            // The history starts with this event, because the journal does not survive a restart.
             self.complete_since = id.at;
         }
         self.bytes += bytes_of(&event);
@@ -62,8 +62,8 @@ impl Journal {
         found
     }
 
-    /// Returns the first `len_max` events after a position, oldest first. The flag tells whether
-    /// events between the position and the first one are missing.
+    /// Returns the first `len_max` events after `position`, oldest first. The flag is true if
+    /// events may be missing between `position` and the first returned event.
     #[must_use]
     pub fn after(&self, position: HybridTime, len_max: usize) -> (Vec<Event>, bool) {
         let start = self.events.partition_point(|event| event.id.at <= position);

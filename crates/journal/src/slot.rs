@@ -11,7 +11,7 @@ pub enum OwnerCause {
     ManualFailover,
     /// `CLUSTER SETSLOT` has moved the slot.
     Migration,
-    /// Another store has claimed the slot on the bus. Its message contains no reason.
+    /// Another store has claimed the slot on the cluster bus. Bus messages do not carry a reason.
     Claim,
 }
 
@@ -22,8 +22,8 @@ pub enum FailoverObstacle {
     NoMajority,
     /// The primary has no replica.
     NoReplica,
-    /// Each replica does not answer, or has `cluster-replica-no-failover`.
+    /// Every replica is either unreachable or has `cluster-replica-no-failover` set.
     NoCandidate,
-    /// The only candidate lacks the keys of the primary, or its keys are too old.
+    /// The only replica that could take over has no complete and recent copy of the primary's keys.
     CandidateOutdated,
 }

@@ -1,7 +1,8 @@
 //! Safe access to files whose paths come from an operator, or can be guessed by another user.
 //!
-//! Such a path can lead to a FIFO, which blocks its reader forever, or to an endless device. It can also be a symbolic
-//! link with which another user chooses the file that root overwrites. These functions accept regular files only.
+//! Such a path can lead to a FIFO, which blocks its reader forever, or to an endless device.
+//! Another user can also put a symbolic link there, to make root overwrite a file of that user's
+//! choice. These functions accept regular files only.
 #![forbid(unsafe_code)]
 
 mod new_file;
@@ -36,7 +37,7 @@ pub fn read_to_string(path: &Path) -> io::Result<String> {
     text.map_err(|_| io::Error::new(ErrorKind::InvalidData, "it is not a text in UTF-8"))
 }
 
-/// Reads a file like [`read`], but follows no symbolic link at the end of the path.
+/// Reads a file like [`read`], but fails if the last component of the path is a symbolic link.
 ///
 /// # Errors
 /// Like [`read`], and for a symbolic link.
@@ -44,7 +45,7 @@ pub fn read_unlinked(path: &Path) -> io::Result<Vec<u8>> {
     read_opened(open_unlinked(path, OpenOptions::new().read(true))?)
 }
 
-/// Opens a file, but follows no symbolic link at the end of the path.
+/// Opens a file, but fails if the last component of the path is a symbolic link.
 ///
 /// # Errors
 /// If it cannot be opened, or is not a regular file.
@@ -59,10 +60,11 @@ pub fn open_unlinked(path: &Path, options: &mut OpenOptions) -> io::Result<File>
     })
 }
 
-/// Gives a file to the owner of its directory, so that a service can use what root has created for it.
+/// Changes the owner of `file` to the owner of `directory`, so that a service can use a file that
+/// root has created for it.
 ///
 /// # Errors
-/// If the owners differ, and this process may not change them.
+/// If the owners differ, and this process is not allowed to change the file's owner.
 pub fn give_to_owner_of(directory: &Path, file: &File) -> io::Result<()> {
     let (owner, own) = (fs::metadata(directory)?, file.metadata()?);
     if owner.uid() == own.uid() {
@@ -90,7 +92,8 @@ fn read_opened(file: File) -> io::Result<Vec<u8>> {
     Ok(content)
 }
 
-/// Adds the user of this process to a permission error, because a service often runs as another user than its operator.
+/// Adds the user id of this process to a permission error, because a service often does not run as
+/// its operator's user.
 fn explain(error: io::Error) -> io::Error {
     if error.kind() != ErrorKind::PermissionDenied {
         return error;

@@ -1,4 +1,5 @@
-//! A file that appears when it is complete.
+//! Atomic creation of a file: it is written under a temporary name, and renamed when it is
+//! complete.
 
 use crate::{kind, not_regular};
 use std::{
@@ -34,7 +35,7 @@ impl NewFile {
         let name = path.file_name().ok_or(ErrorKind::IsADirectory)?;
         let name = format!("{}.{}.partial", name.display(), std::process::id());
         let temporary = path.with_file_name(name);
-        // An earlier process with the same id may have been killed, and have left its file.
+        // A killed process with the same pid may have left a file with this name behind.
         let _ = fs::remove_file(&temporary);
         let file = OpenOptions::new().write(true).create_new(true).mode(MODE).open(&temporary)?;
         Ok(Self { file, path: path.to_owned(), temporary })
@@ -46,7 +47,8 @@ impl NewFile {
         &self.file
     }
 
-    /// Makes the content durable, and gives the file its name. It replaces an existing file.
+    /// Makes the content durable, and renames the file to its final path. Replaces any existing
+    /// file there.
     ///
     /// # Errors
     /// If the disk reports an error.
@@ -57,7 +59,8 @@ impl NewFile {
         File::open(directory.unwrap_or(Path::new(".")))?.sync_all()
     }
 
-    /// Like [`Self::publish`], but after a power failure, the file may have its former content.
+    /// Like [`Self::publish`], but does not sync the directory. After a power failure, the path may
+    /// therefore still have its former content.
     ///
     /// # Errors
     /// If the disk reports an error.

@@ -19,12 +19,13 @@ pub struct ClientIdentity {
     pub key: PathBuf,
 }
 
-/// TLS of a client.
+/// TLS configuration for outgoing connections.
 #[derive(Clone)]
 pub struct TlsClient(TlsConnector);
 
 impl TlsClient {
-    /// Trusts the authorities in this PEM file; without a file, those of the operating system.
+    /// Creates a client that trusts the certificate authorities in the PEM file `authority`.
+    /// Without that file, it trusts those of the operating system.
     ///
     /// # Errors
     /// If one of the files is invalid.
@@ -57,7 +58,8 @@ impl TlsClient {
     }
 }
 
-/// Authorities that the operating system trusts. Unreadable ones are skipped; without any, no server is trusted.
+/// Root certificates of the operating system. Unreadable certificates are skipped. If none remains,
+/// no server is trusted.
 fn system_roots() -> RootCertStore {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);

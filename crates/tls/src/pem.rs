@@ -26,14 +26,15 @@ pub enum TlsError {
 }
 
 impl TlsError {
-    /// Converts an error about this file.
+    /// Returns a function that wraps an error in [`Self::File`] with this path, for use with
+    /// `map_err`.
     pub fn of_file<E: fmt::Display>(path: &Path) -> impl Fn(E) -> Self {
         let path = path.to_owned();
         move |error| Self::File { path: path.clone(), problem: error.to_string() }
     }
 }
 
-/// Certificate of this side with all intermediate certificates, and its private key.
+/// Certificate chain and private key with which a server or client authenticates itself.
 pub struct Identity {
     /// The certificate, then the intermediate ones.
     pub chain: Vec<CertificateDer<'static>>,

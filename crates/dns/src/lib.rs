@@ -15,8 +15,9 @@
 //!
 //! # Differences from Nacos 3.3
 //!
-//! * A service without instances that take traffic gets an empty answer instead of NXDOMAIN, and so do other record
-//!   types. After NXDOMAIN, a resolver may treat all names below as missing (RFC 8020).
+//! * If a service exists but has no matching records, the answer is empty instead of NXDOMAIN. This
+//!   happens if no instance takes traffic, or if the query asks for another record type. After
+//!   NXDOMAIN, a resolver may treat all subdomains as missing (RFC 8020).
 //! * Negative answers contain an SOA record, which limits the time for which resolvers keep them (RFC 2308).
 //! * Names outside of the zone are refused, so that a resolver asks its next server. Nothing is forwarded.
 //!
@@ -44,12 +45,13 @@ pub struct Zone {
     pub namespace: Arc<str>,
     /// Group that is used if a queried name has no group label, as in `orders.nacos`.
     pub default_group: Arc<str>,
-    /// Seconds for which resolvers may keep an answer, also a negative one.
+    /// Time for which resolvers may cache an answer, in seconds. Also applies to negative answers.
     pub ttl_s: u32,
 }
 
 impl Zone {
-    /// Maximum length of a domain. It leaves room for the longest target of an SRV record.
+    /// Maximum length of `domain`. It leaves room for the longest label that an SRV target puts in
+    /// front of the domain.
     pub const DOMAIN_BYTES_MAX: usize = 128;
 
     /// Whether a text consists of labels with letters, digits and `-`, without a final dot.
@@ -69,7 +71,8 @@ impl Default for Zone {
             domain: "nacos".to_owned(),
             namespace: "public".into(),
             default_group: "DEFAULT_GROUP".into(),
-            // Nacos uses 60 s, so resolvers can return the address of a dead instance for that long.
+            // Much shorter than the 60 s of Nacos, because resolvers can return the address of a
+            // dead instance until the TTL ends.
             ttl_s: 5,
         }
     }

@@ -10,9 +10,10 @@ const SPELLINGS_MAX: usize = 16;
 
 /// Read access to the registry.
 pub trait Registry {
-    /// Whether the service lists are complete. Until then, a service that is not found may still exist.
+    /// Whether the service lists are complete. While this is false, a service that is not found may
+    /// still exist.
     fn is_ready(&self) -> bool;
-    /// The service with the smallest key that is not below `key`.
+    /// Returns the first service whose key is greater than or equal to `key`.
     fn first_service_from(&self, key: &ServiceKey) -> Option<Arc<ServiceView>>;
 }
 
@@ -51,7 +52,8 @@ impl Zone {
         }
     }
 
-    /// The service with exactly this group and name, or else the only one that differs in letter case.
+    /// Finds the service with exactly this group and name. Otherwise ignores letter case, and
+    /// returns a service only if exactly one matches.
     fn service(&self, registry: &dyn Registry, group: &str, name: &str) -> Option<Target> {
         let exact = |group: &str, name: &str| {
             let view = self.first_from(registry, group, name)?;
@@ -86,8 +88,8 @@ impl Zone {
     }
 }
 
-/// Entries of an ordered set that equal `text` apart from ASCII letter case. `first_from` returns the smallest entry that
-/// is not below its argument.
+/// Entries of an ordered set that equal `text` apart from ASCII letter case. `first_from` returns
+/// the smallest entry that is greater than or equal to its argument.
 ///
 /// Tries each character of `text` in upper and lower case, and keeps only the prefixes with which some entry starts.
 /// So the search needs neither a case-insensitive index nor a pass over all entries.

@@ -15,7 +15,8 @@ const TARGET_PREFIX: &str = "_nacos-ip-";
 
 pub(crate) type Record = ResourceRecord<'static>;
 
-/// Record of the answer section, and for SRV the address of its target.
+/// One record for the answer section. An SRV record comes with the A or AAAA record of its target,
+/// for the additional section.
 pub(crate) struct Answer {
     pub(crate) record: Record,
     pub(crate) additional: Option<Record>,
@@ -94,7 +95,7 @@ impl Zone {
         ResourceRecord::new(name.clone(), CLASS::IN, self.ttl_s, data)
     }
 
-    /// The domain, or a name directly below it.
+    /// Returns `label.domain`, or the domain alone if `label` is `None`.
     fn name(&self, label: Option<&str>) -> Name<'static> {
         let labels = label.into_iter().chain(self.domain.split('.'));
         let labels: Vec<_> = labels.map(|label| Label::new_unchecked(label.as_bytes())).collect();
@@ -102,8 +103,9 @@ impl Zone {
     }
 }
 
-/// Factor for the weights of a service. SRV records have only whole weights, so fractions are scaled up to keep their
-/// proportions. Nacos cuts them off, which gives a canary with the weight 0.01 an equal share.
+/// Factor that converts the instance weights of a service to SRV weights. SRV weights are integers,
+/// so fractional weights are scaled up to keep their proportions. Nacos drops the fraction, so a
+/// canary with weight 0.01 gets the same share of the traffic as the other instances.
 fn weight_scale(weights: impl Iterator<Item = f64> + Clone) -> f64 {
     const LARGEST_SCALED: f64 = 10_000.0;
     let are_whole = weights.clone().all(|weight| weight.fract() == 0.0);

@@ -11,7 +11,8 @@ use simple_dns::{
     header_buffer, rdata::OPT,
 };
 
-/// Maximum size of a query, and of a response by UDP with EDNS. Larger datagrams can be fragmented.
+/// Maximum size of a query, and of a UDP response with EDNS. Larger datagrams risk IP
+/// fragmentation.
 pub const QUERY_BYTES_MAX: usize = 1_232;
 /// Maximum size of a response by UDP without EDNS (RFC 1035 §4.2.1).
 const UDP_BYTES_MAX: usize = 512;
@@ -19,15 +20,17 @@ const UDP_BYTES_MAX: usize = 512;
 /// Transport of a query. It limits the size of the response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Transport {
-    /// A long response is cut and marked, so that the client can repeat the query by TCP.
+    /// A response that is too long is truncated and gets the TC flag, so that the client can retry
+    /// over TCP.
     Udp,
     /// Every response fits.
     Tcp,
 }
 
 impl Zone {
-    /// Returns the response to a query. Returns none if the message has no header or is itself a response, because two
-    /// servers could otherwise answer each other forever.
+    /// Returns the response to a query, or `None` if the message has no complete header or is
+    /// itself a response. Responses are ignored because two servers could otherwise answer each
+    /// other forever.
     #[must_use]
     pub fn respond(
         &self,
@@ -130,7 +133,8 @@ fn encode(mut response: Packet<'_>, answers: Vec<Answer>, bytes_max: usize) -> O
         if bytes.len() <= bytes_max {
             return Some(bytes);
         }
-        // Missing additional records do not make a response incomplete (RFC 2181 §9).
+        // Additional records are dropped first, because omitting them does not require the TC flag
+        // (RFC 2181 §9).
         if response.additional_records.pop().is_none() {
             response.set_flags(PacketFlag::TRUNCATION);
             response.answers.pop().or_else(|| response.name_servers.pop())?;

@@ -61,9 +61,10 @@ pub(crate) fn request(principal: &Principal, by: QuotaOwner, uri: Arc<str>) -> e
     edge::Request::Read { by, from: None, read }
 }
 
-/// Merges the responses of all nodes. If this node itself answered with a problem, for example about an unknown
-/// service, returns that response as an error for the client. Status 410 is an exception: this node no longer stores
-/// the requested time, so only the responses of the other nodes are merged.
+/// Merges the responses of all nodes. If this node answered with a problem, such as an unknown
+/// service, returns that response as the error. Status 410 is an exception: it means that this node
+/// no longer stores the state at the requested time. The responses of the other nodes are then
+/// merged, if there are any.
 pub(crate) fn merge<T: Merge>(
     own: NodeId,
     responses: Vec<(NodeId, NodeResponse)>,

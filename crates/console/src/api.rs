@@ -102,7 +102,7 @@ pub struct Problem {
     /// The request, and the node that received it.
     #[serde(rename = "where")]
     pub location: String,
-    /// Reason of the failure.
+    /// Reason for the failure.
     pub why: String,
     /// Advice for the user.
     pub next: String,
@@ -112,7 +112,8 @@ pub struct Problem {
 }
 
 impl Problem {
-    /// Creates a report. `code` is short and stable; `location` names the request and the node.
+    /// Creates an error response. `code` is short and stable; `location` names the request and the
+    /// node.
     pub fn new(
         status: u16,
         code: &str,

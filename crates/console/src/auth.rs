@@ -44,7 +44,8 @@ pub(crate) fn identify(
     Ok((token, principal))
 }
 
-/// Returns the user of a token.
+/// Returns the user that a token identifies. If the listener requires no login, a missing or
+/// invalid token yields `Principal::Open`.
 pub(crate) fn authenticate(
     now: Now,
     facts: &ConsoleFacts,

@@ -1,7 +1,8 @@
 //! Differences between two contents of a config: by key if the content type has keys, otherwise by line.
 //!
-//! Keys are paths such as `server.port` or `items.0.name`. Comments and formatting have no keys, so the comparison by
-//! key ignores them. The exception is a YAML comment behind a value, which counts as part of the value.
+//! Keys are paths such as `server.port` or `items.0.name`. Comments and formatting have no keys, so
+//! the comparison by key ignores them. The exception is a YAML comment after a value on the same
+//! line, which counts as part of the value.
 
 mod budget;
 mod keys;
@@ -20,13 +21,15 @@ const CHANGES_MAX: usize = 500;
 const TEXT_CHARS_MAX: usize = 1_000;
 /// Maximum size of a content that is compared by key, in bytes.
 const KEYED_BYTES_MAX: usize = 2 << 20;
-/// Maximum depth of keys. Deeper values of JSON are compared as text, deeper YAML and TOML by line.
+/// Maximum nesting depth of keys. In JSON, a deeper subtree is compared as one text value. Deeper
+/// YAML and TOML contents are compared by line.
 const DEPTH_MAX: usize = 16;
 
 /// Values by path.
 type Keys = BTreeMap<String, String>;
 
-/// Compares contents of configs. Takes up to some hundred milliseconds, so only worker threads call it.
+/// Compares contents of configs. Can take several hundred milliseconds, so only worker threads call
+/// it.
 #[must_use]
 pub fn compare_contents(pairs: &[ContentPair]) -> Vec<ContentDiff> {
     let mut budget = Budget::default();
@@ -63,8 +66,8 @@ fn differences(
     };
     if let Some((before, after)) = keys(before).and_then(|before| Some((before, keys(after)?))) {
         let changes = changed_keys(&before, &after);
-        // Contents with equal keys can still differ in comments or in the notation of a value. Then the lines are
-        // compared.
+        // If no key has changed, the contents can still differ in comments or in the notation of a
+        // value. In that case, fall back to comparing lines.
         if is_equal || !changes.first.is_empty() {
             return Some((ComparedBy::Keys, changes));
         }

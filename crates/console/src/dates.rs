@@ -4,8 +4,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 const YEAR_9999_END_MS: u64 = 253_402_300_799_999;
 
-/// Formats a Unix time in milliseconds by RFC 3339: `2026-11-21T03:44:55.824Z`. Times after the year 9999 are shown as
-/// its end.
+/// Formats a Unix time in milliseconds as RFC 3339: `2026-11-21T03:44:55.824Z`. Later times than
+/// the end of the year 9999 are clamped to it.
 #[must_use]
 pub fn rfc3339(unix_ms: u64) -> String {
     let time = UNIX_EPOCH + Duration::from_millis(unix_ms.min(YEAR_9999_END_MS));

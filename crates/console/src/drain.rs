@@ -30,7 +30,8 @@ impl Progress {
         Self { accepts_sent, ..Self::default() }
     }
 
-    /// Processes the newest state of all nodes. Returns the subscribers whose state has changed.
+    /// Updates the progress with the latest subscriber lists from all nodes. Returns the
+    /// subscribers whose state has changed.
     pub(crate) fn update(&mut self, newest: Subscribers) -> Vec<DrainingSubscriber> {
         self.unlisted = newest.count.saturating_sub(newest.items.len());
         self.behind = newest.silent;
@@ -76,7 +77,8 @@ impl Progress {
         changed
     }
 
-    /// Records that the state of the nodes could not be read. `node` is the local node.
+    /// Records that the subscribers could not be read. Reports the local `node` as behind, so the
+    /// instance does not count as drained.
     pub(crate) fn update_failed(&mut self, node: NodeId) {
         self.behind = vec![node.to_string()];
     }
@@ -93,8 +95,9 @@ impl Progress {
         }
     }
 
-    /// Finds a connection that ended without a confirmation and probably belongs to the same client as the new
-    /// subscriber. Removes and returns it.
+    /// Detects a reconnect. Looks for a subscriber that disconnected without confirming, and has
+    /// the same application, SDK and IP as `new`. Removes that subscriber, and returns it as
+    /// `Reconnected`.
     fn forget_former_connection(&mut self, new: &Subscriber) -> Option<DrainingSubscriber> {
         let ip = |address: &str| address.rsplit_once(':').map(|(ip, _)| ip.to_owned());
         let former = self.subscribers.values().find(|known| {
@@ -159,7 +162,7 @@ mod tests {
         Subscribers { count: items.len(), items, lists, silent: Vec::new() }
     }
 
-    /// Runs an update and returns the changed states, with the result.
+    /// Runs an update. Returns the changed states, and whether the instance is drained.
     fn update(progress: &mut Progress, newest: Subscribers) -> (Vec<(String, DrainState)>, bool) {
         let changed = progress.update(newest).into_iter();
         let changed = changed.map(|subscriber| (subscriber.connection, subscriber.state)).collect();

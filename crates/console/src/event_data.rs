@@ -1,4 +1,4 @@
-//! Journal events in the form of the API.
+//! Converts journal events to their API types.
 
 use crate::{
     api::{self, Trigger},
@@ -8,7 +8,7 @@ use crate::{
 use journal::{Cause, Event, Kind, Subject};
 use serde_json::{Value, json};
 
-/// Converts journal events, which must be in causal order, to the form of the API.
+/// Converts journal events to the API type. The events must be in causal order.
 pub(crate) fn events(events: &[&Event]) -> Vec<api::Event> {
     let converted = events.iter().enumerate().map(|(index, event)| {
         let (kind, values) = kind(&event.kind);
@@ -60,8 +60,9 @@ fn cause_of<'a>(events: &[&'a Event], index: usize) -> Option<&'a Event> {
             is_same(other)
                 && matches!(other.kind, Kind::Listed { version, .. } if version == *pushed)
         }),
-        // The cause is an event of one of the service's instances: from the same step, or from the node whose message
-        // changed the list.
+        // The cause is the latest event about one of the service's instances. That event was
+        // recorded either in the same step on this node, or by the node whose message changed the
+        // list.
         Kind::Listed { .. } => newest(&|other| {
             let is_same_step =
                 is_here(other) && (other.cause, other.unix_ms) == (event.cause, event.unix_ms);
@@ -72,7 +73,7 @@ fn cause_of<'a>(events: &[&'a Event], index: usize) -> Option<&'a Event> {
     }
 }
 
-/// Whether some clients see another content of the config after this event.
+/// Whether some clients see a different content of the config after this event.
 fn changes_config(kind: &Kind) -> bool {
     matches!(
         kind,
@@ -96,7 +97,7 @@ pub(crate) fn is_instance_of(instance: &Subject, service: &Subject) -> bool {
     }
 }
 
-/// Type of an event and its data.
+/// Returns the fields `kind` and `values` of an API event.
 fn kind(kind: &Kind) -> (&'static str, Value) {
     match kind {
         Kind::Registered => ("registered", json!({})),

@@ -72,7 +72,7 @@ pub(crate) fn kind(kind: &Kind) -> String {
     }
 }
 
-/// Values of an instance that an operator has changed.
+/// Describes an operator's changes to an instance, such as `disabled, weight 2`.
 fn changed_values(enabled: Option<bool>, weight: Option<&str>, metadata: bool) -> String {
     let enabled = enabled.map(|enabled| if enabled { "enabled" } else { "disabled" }.to_owned());
     let weight = weight.map(|weight| format!("weight {weight}"));

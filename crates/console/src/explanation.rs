@@ -1,5 +1,6 @@
-//! Explains the state of an instance, config, lock or hash slot by its causes, from its events and its current state. The causes
-//! are data; `text` writes the English sentence.
+//! Explains why an instance, config, lock or hash slot is in its state. Derives the causes from
+//! journal events and the current state. Causes are plain data; the module `text` turns them into
+//! English.
 
 mod advice;
 mod config;
@@ -48,8 +49,8 @@ pub(crate) struct Explanation {
 }
 
 impl Explanation {
-    /// Position of the main cause in `causes`. For an existing subject, the first cause only explains why it exists. A
-    /// second cause explains a problem, so it is the main one.
+    /// Index of the main cause in `causes`. If the subject exists, the first cause only says why it
+    /// exists, so a second cause is more relevant and becomes the main one.
     fn main(&self) -> usize {
         usize::from(self.exists && self.causes.len() > 1)
     }
@@ -127,9 +128,9 @@ impl Timeline<'_> {
         }
     }
 
-    /// Latest restart that may have cleared the events of the subject. For an instance this can be a restart of any
-    /// node, because its removal is recorded only by the node of its client. Changes of configs and locks are recorded
-    /// by every node, so for them only restarts of this node matter.
+    /// Latest restart that may have erased events of the subject. For an instance, a restart of any
+    /// node counts, because only its client's node records the removal. For configs and locks, only
+    /// restarts of this node count, because every node records their changes.
     fn last_start(&self) -> Option<&Event> {
         let is_instance = matches!(self.subject, Subject::Instance { .. });
         self.events.iter().rev().find(|event| {

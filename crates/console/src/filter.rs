@@ -1,8 +1,8 @@
-//! Selection of names in lists.
+//! Filter for lists of services and configs.
 
 use std::sync::Arc;
 
-/// Matches names that satisfy every part.
+/// Filter by group and name. An item must meet both conditions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Filter {
     /// Exactly this group; `None` for all groups.

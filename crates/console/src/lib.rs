@@ -9,8 +9,9 @@
 //!
 //! * `Session`: one connection, as a state machine without sockets. HTTP requests and replies of the node are inputs.
 //!   HTTP responses and requests to the node are outputs.
-//! * Operation: one file per operation under `op/`. It parses an HTTP request into a plan: the required right, and the
-//!   required freshness of the views. Then it runs as a state machine, from reply to reply.
+//! * Operation: one file per operation under `op/`. It parses an HTTP request into a plan, which
+//!   names the required permission and how fresh the views must be. Then it runs as a state machine
+//!   that takes one step per reply from the node.
 //! * Route: method, path and parser of an operation, and its description in the OpenAPI document.
 //! * Stream: a response that stays open and sends events (server-sent events), for `watch=true` and for tasks.
 //! * Task: work that takes longer than a request, for example the drain of an instance.
@@ -31,18 +32,20 @@
 //!
 //! * `SessionEvent::Reply`: the call never ends. The host must send exactly one per request, at worst `Unavailable`.
 //! * `SessionEvent::Dropped`: the stream stays subscribed until the connection closes.
-//! * `Input::Sent`: this stream sends nothing more. It keeps one view in memory, and does not delay other streams.
-//! * `SessionEvent::Notification`: the watcher misses this state, and receives the next one.
+//! * `Input::Sent`: the stream stalls. It keeps one view in memory, and does not delay other
+//!   streams.
+//! * `SessionEvent::Notification`: the watching client misses this change, and catches up with the
+//!   next one.
 //!
 //! # Invariants
 //!
-//! * Each call gets exactly one `Http`, or one `StreamStart`, chunks, and at most one `StreamEnd`. A call that its
-//!   client has dropped gets no response.
+//! * Each call gets either exactly one `Http`, or a stream: one `StreamStart`, any number of
+//!   chunks, and at most one `StreamEnd`. A call that its client has dropped gets no response.
 //! * Each stream has at most one chunk in flight, except for the one that reports why the stream ends.
 //! * If the listener requires a login, a client without a token can only use `/livez`, `/readyz`, the login, the
 //!   OpenAPI document, and `GET /v1/me`, which then names neither users nor namespaces.
 //! * Each response has the four freshness headers (`FRESHNESS_HEADERS`).
-//! * The subscription of a service ends with the last call or stream that uses it, and not earlier.
+//! * A subscription to a service lasts exactly as long as some call or stream uses it.
 //!
 //! # What is left out
 //!

@@ -40,8 +40,8 @@ pub(crate) fn data_id(text: &str) -> Result<Arc<str>, Problem> {
     validate("data id", text, &NameRule::DATA_ID)
 }
 
-/// Refuses invisible characters in a new name. Nacos permits them, so names from SDKs can contain them, and can still
-/// be read and deleted here.
+/// Refuses invisible characters in a new name. Existing names are not checked: Nacos permits such
+/// characters, so SDKs can create these names, and this API must be able to read and delete them.
 pub(crate) fn visible(what: &str, text: &str) -> Result<(), Problem> {
     let Some(hidden) = text.chars().find(|c| edge::is_invisible(*c)) else { return Ok(()) };
     // The error shows the name without invisible characters, because some of them would reverse the text direction of
@@ -84,7 +84,7 @@ pub(crate) fn address(text: &str) -> Result<(Arc<str>, u16), Problem> {
 /// Parses a node name like `n1`, or its number alone.
 pub(crate) fn node(text: &str) -> Result<NodeId, Problem> {
     let digits = text.strip_prefix('n').unwrap_or(text);
-    // `parse` would accept a sign.
+    // The digits are checked separately, because `parse` would accept a leading `+`.
     let is_number = digits.bytes().all(|byte| byte.is_ascii_digit());
     digits.parse().ok().filter(|_| is_number).map(NodeId).ok_or_else(|| {
         Problem::invalid(
@@ -95,8 +95,8 @@ pub(crate) fn node(text: &str) -> Result<NodeId, Problem> {
     })
 }
 
-/// Finds a node by its name. The last digits are enough if at least two are given and only one member has them, because
-/// the web console shows generated names in this way.
+/// Finds a node by its name, or by the last two or more digits of its name if they match only one
+/// member. Suffixes are accepted because the web console abbreviates generated names in this way.
 pub(crate) fn member(text: &str, views: &dyn Views) -> Result<NodeId, Problem> {
     let named = node(text)?;
     let cluster = views.cluster();

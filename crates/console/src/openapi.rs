@@ -1,8 +1,11 @@
-//! Writes the OpenAPI document of the API, `openapi.json`. The server contains only the result.
+//! Writes the OpenAPI document of the API, `openapi.json`. This module is compiled only for tests;
+//! the server embeds the generated file.
 //!
-//! Parameters and permissions come from the parsers of the routes: each parser reads an example request. Schemas come
-//! from the types in `api`. So these parts cannot differ from the server. The type of each response is declared in
-//! `route`, and no check compares it with the operation.
+//! Parameters and permissions are found by running each route's parser on an example request.
+//! Schemas are derived from the types in `api`. So these parts always match the server. The
+//! response type of each route is declared by hand in `route`, and the compiler does not check it
+//! against the operation. The test in `tests/permissions.rs` checks the JSON response to each
+//! example request against its schema.
 
 mod parameters;
 mod tests;

@@ -39,7 +39,7 @@ impl HttpRequest {
         &self.segments[index]
     }
 
-    /// Path and query for `AllNodes`, or `None` if the client wants the state of this node only.
+    /// Path and query to forward to all nodes, or `None` if only this node must answer.
     pub(crate) fn all_nodes(&self) -> Option<Arc<str>> {
         (!self.node_only).then(|| self.uri.to_string().into())
     }
@@ -54,7 +54,8 @@ impl HttpRequest {
         })
     }
 
-    /// Parses the body as JSON that contains a password. The error does not quote the body, but shows the right `form`.
+    /// Parses a JSON body that contains a password. The error never quotes the body. It shows
+    /// `form`, the expected shape, instead.
     pub(crate) fn secret_json<T: DeserializeOwned>(&self, form: &str) -> Result<T, Problem> {
         serde_json::from_slice(&self.body).map_err(|error| {
             Problem::invalid(
@@ -136,8 +137,9 @@ pub(crate) enum Next {
 
 /// Operation in progress, as a state machine.
 pub(crate) trait Operation: Debug + Send {
-    /// Runs the next step. The first one has no `reply`. Later ones have the reply to the last `Next::Request`,
-    /// which is never `Unavailable`.
+    /// Runs the next step. In the first step, `reply` is `None`. Later steps get the reply to the
+    /// last `Next::Request`. That reply is never `Unavailable`, because the session handles that
+    /// case itself.
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem>;
 }
 

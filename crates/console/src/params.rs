@@ -68,7 +68,7 @@ impl Params {
         self.take("node").map(|text| names::member(&text, views)).transpose()
     }
 
-    /// Fails if the client wants a stream, which cannot come from another node.
+    /// Fails if the query asks for a watch, because nodes do not forward streams.
     pub(crate) fn refuse_watch(&self) -> Result<(), Problem> {
         if self.given.get("watch").is_none_or(|watch| watch == "false") {
             return Ok(());
@@ -100,7 +100,8 @@ impl Params {
         self.known.iter().map(|name| (*name, self.required.contains(name)))
     }
 
-    /// Fails if there are parameters left. Otherwise a misspelt parameter would be ignored.
+    /// Fails if the route has not taken all parameters, so that a misspelt parameter is not
+    /// silently ignored.
     pub(crate) fn finish(&self) -> Result<(), Problem> {
         let Some(name) = self.given.keys().next() else { return Ok(()) };
         if name == "at" {

@@ -6,12 +6,13 @@ use edge::Views;
 use naming::{ServiceKey, ServiceView};
 use std::sync::Arc;
 
-/// Length of a period whose start was not requested.
+/// Default length of a period, used if the request has no `since`.
 pub(crate) const PERIOD_MS_DEFAULT: u64 = 60 * 60 * 1_000;
 /// A requested time may be in the future by this much, because the clocks of clients differ.
 const CLIENT_CLOCK_SKEW_MAX_MS: u64 = 60_000;
 
-/// Checks the value of a parameter for a past time. A time slightly in the future means now.
+/// Checks that the time in the parameter `name` is not in the future. A time slightly in the future
+/// is treated as now.
 pub(crate) fn past_time(now_ms: u64, name: &str, time_ms: u64) -> Result<u64, Problem> {
     if time_ms <= now_ms + CLIENT_CLOCK_SKEW_MAX_MS {
         return Ok(time_ms.min(now_ms));
@@ -23,13 +24,13 @@ pub(crate) fn past_time(now_ms: u64, name: &str, time_ms: u64) -> Result<u64, Pr
     ))
 }
 
-/// Start of this node by its own clock, in Unix milliseconds. Its lists, events and agreements begin then. `None`
-/// before the node has read its disk.
+/// Start time of this node by its own clock, in Unix milliseconds. The node has no past service
+/// lists, events or disagreements from before that time. `None` until the node has read its disk.
 pub(crate) fn own_start_ms(views: &dyn Views) -> Option<u64> {
     views.cluster()?.members.iter().find(|member| member.is_self)?.started_ms
 }
 
-/// Nodes that have started after this time. They have forgotten what they listed and recorded before.
+/// Nodes that started after `at_ms`. They have lost their service lists and events from that time.
 pub(crate) fn started_after(views: &dyn Views, at_ms: u64) -> Vec<NodeId> {
     let Some(cluster) = views.cluster() else { return Vec::new() };
     let later = cluster.members.iter().filter(|member| member.started_ms > Some(at_ms));

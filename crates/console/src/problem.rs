@@ -138,7 +138,7 @@ impl Problem {
         Self::new(status, code, what, why, next)
     }
 
-    /// Problem in the form of the API. `location` is the request and the node.
+    /// Converts the problem to the API type. `location` names the request and the node.
     pub(crate) fn describe(&self, location: &str) -> api::Problem {
         let (what, why, next) = (&*self.what, &*self.why, &*self.next);
         let oldest = self.oldest_ms.map(|ms| rfc3339(ms.get()));

@@ -40,7 +40,8 @@ pub struct Session {
     opened: bool,
     pub(crate) draining: bool,
     pending: BTreeMap<RequestId, PendingReply>,
-    /// Number of calls and streams that use the subscription of a service. Without any, the subscription has ended.
+    /// Reference count of each service subscription: the number of calls and streams that use it.
+    /// The session unsubscribes when the count reaches 0.
     pub(crate) subscriptions: BTreeMap<ServiceKey, usize>,
     pub(crate) streams: BTreeMap<CallId, Stream>,
     pub(crate) outputs: VecDeque<Output>,
@@ -50,8 +51,9 @@ pub struct Session {
     seen: LogIndex,
     /// Limit that caused the refusal of a request. Kept until the host reads it.
     pub(crate) rejected: Option<Limit>,
-    /// Request and node of a read that another node has forwarded, such as `GET /v1/status on n1`, for problem reports.
-    /// If it is set, the response must fit into a message between nodes (`NODE_RESPONSE_BYTES_MAX`).
+    /// Set if this session answers a read that another node has forwarded. The text names the
+    /// request and the node for error responses, such as `GET /v1/status on n1`. The response must
+    /// then fit into a message between nodes (`NODE_RESPONSE_BYTES_MAX`).
     answered_read: Option<String>,
     /// Denied requests, until the host reads them.
     denied: Vec<DeniedRequest>,
@@ -62,9 +64,9 @@ pub struct Session {
 pub(crate) enum PendingReply {
     /// Call that waits for fresh views.
     Freshness(Box<Call>),
-    /// Call that waits for a reply to its operation.
+    /// Call whose operation has sent the request.
     Operation(Box<Call>),
-    /// Task of this stream.
+    /// The task of the stream with this id has sent the request.
     Task(CallId),
     /// A request that ends a subscription, such as `Unsubscribe`. Its reply is ignored.
     Ignored,
@@ -330,8 +332,9 @@ impl Session {
         let consistency =
             call.consistency.expect("only calls with a required consistency wait for fresh views");
         call.freshness = Some(if is_registry_right(&call.right) {
-            // The requested consistency only covers the replicated part of the registry. Client registrations are as
-            // fresh as Distro has delivered them.
+            // Reports the registry's own freshness. The requested consistency covers only the part
+            // of the registry that Raft replicates, while ephemeral instances arrive through
+            // Distro.
             views.registry_freshness()
         } else {
             freshness.satisfy(consistency, call.seen).unwrap_or(freshness)

@@ -20,7 +20,7 @@ use std::sync::Arc;
 /// Interval of keep-alive comments on an idle stream. They let both sides detect a broken connection.
 pub(crate) const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Maximum time for which the client of a download may accept nothing.
+/// A download is aborted if its client reads nothing for this long.
 pub(crate) const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Watched subject, and the state that the client has received.
@@ -38,7 +38,8 @@ pub(crate) enum Watch {
         key: ConfigKey,
         /// Whether the config may have changed since the last event.
         changed: bool,
-        /// Revision sent last. The inner `None` reports that the config does not exist.
+        /// Revision that was sent last. `None` before the first event. `Some(None)` if the last
+        /// event reported that the config does not exist.
         sent: Option<Option<u64>>,
     },
     Namespaces {
@@ -106,13 +107,15 @@ impl Watch {
         }
     }
 
-    /// Reads the newest state. Needed if no notification reports changes.
+    /// Marks the watch for another look at the views. For callers that poll instead of receiving
+    /// notifications.
     pub(crate) fn refresh(&mut self, views: &dyn Views) {
         match self {
             Self::Service { key, newest, sent, clusters: _ } => {
                 let view = service_or_empty(views, key);
                 if view.version == 0 && *sent != Some(0) {
-                    // The service was removed.
+                    // The service does not exist (version 0). `sent` is reset, because `next_event`
+                    // would otherwise skip this view as outdated.
                     *sent = None;
                 }
                 *newest = Some(view);
@@ -128,7 +131,8 @@ impl Watch {
         match self {
             Self::Service { clusters, newest, sent, key: _ } => {
                 let view = newest.take()?;
-                // The first view is read after the subscription began, so a push may contain it again.
+                // Skips a version that was already sent. The first view is read after subscribing,
+                // so a push can deliver the same view again.
                 if sent.is_some_and(|version| version >= view.version) {
                     return None;
                 }
@@ -189,8 +193,8 @@ impl Stream {
         matches!(&self.watch, Watch::Task(running) if running.has_ended())
     }
 
-    /// Time of the next step of a task. A task pauses while its client has not received everything, because its next
-    /// events would need memory, too.
+    /// Time of the next step of a task. A task pauses while a chunk is in flight, so that events do
+    /// not pile up in memory for a slow client.
     pub(crate) fn task_due(&self) -> Option<Instant> {
         match &self.watch {
             Watch::Task(running) if !self.sending => running.due(),

@@ -22,7 +22,7 @@ pub struct ConsoleFacts {
 /// Input of a session.
 #[derive(Debug)]
 pub enum Input {
-    /// HTTP request with its complete body, which is within the limit of its path.
+    /// HTTP request with its complete body, which is within the size limit for its path.
     Http {
         /// Id for the response: one `Output::Http`, or one `Output::StreamStart` … `Output::StreamEnd`.
         call: CallId,
@@ -87,14 +87,15 @@ pub enum Output {
     /// Start or stop sending `SessionEvent::AccessChanged`. After a start, the host sends one at once, because the
     /// tables may have changed since the session last read them.
     WatchAccess(bool),
-    /// The client has received this list of a service, as far as the transport knows.
+    /// The transport has accepted this version of a service's list, so the client is assumed to
+    /// have it.
     Acknowledged {
         /// Key of the service.
         service: ServiceKey,
         /// Version of the list.
         version: u64,
     },
-    /// Register the connection at the node (`Opened`), because the first subscription follows. At most once per
-    /// session.
+    /// Register the connection at the node (`Opened`). Emitted at most once per session, just
+    /// before its first subscription.
     Open,
 }

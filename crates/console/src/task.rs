@@ -23,14 +23,14 @@ pub(crate) trait Task: Debug + Send {
     ) -> Await;
 }
 
-/// Input that a task waits for.
+/// Condition that a task waits for before its next step.
 #[derive(Debug)]
 pub(crate) enum Await {
     /// The reply to this request.
     Reply(Box<edge::Request>),
-    /// This time.
+    /// The clock reaching this time.
     Time(Instant),
-    /// The client's receipt of all events so far.
+    /// The client having received all events so far.
     Sent,
     /// Nothing: the task has ended.
     Nothing,

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
 
-/// Client that sends the request, and its access.
+/// Identity and access rights of the client that sends the request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Me {
@@ -82,8 +82,10 @@ pub struct Role {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Permission {
-    /// Pattern `NAMESPACE:GROUP:TYPE/NAME`, such as `public:*:*`. `TYPE` is `naming` or `config`, and `*` matches any
-    /// text. For a lock, the whole pattern is `lock/NAME`; for all locks, `grpc/lock`.
+    /// Pattern `NAMESPACE:GROUP:TYPE/NAME`, such as `public:*:*`. `TYPE` is `naming` or `config`,
+    /// and `*` matches any text. Locks and the cache have other forms: `lock/NAME` for one lock,
+    /// `grpc/lock` for all locks, `cache/PATTERN` for keys of the cache, and `cache-acl/RULES` for
+    /// Redis ACL rules.
     pub resource: Arc<str>,
     /// `r`, `w` or `rw`.
     pub action: Arc<str>,

@@ -1,4 +1,4 @@
-//! Agreement of the nodes about the registered instances, over time.
+//! History of whether the nodes listed the same instances.
 
 use crate::{
     dates::{parse_rfc3339, rfc3339},
@@ -15,13 +15,14 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Agreement {
-    /// Start of the period.
+    /// Start of the time range that the response covers.
     pub since: String,
-    /// End of the period.
+    /// End of the time range that the response covers.
     pub until: String,
-    /// Whether all nodes agree at the end of the period.
+    /// Whether all nodes listed the same instances at `until`.
     pub agree: bool,
-    /// Each member, with the periods in which it was outside the main group of nodes that agreed with each other.
+    /// Each member, with the periods in which it differed from the main group. The main group is a
+    /// large set of nodes that all listed the same instances.
     pub nodes: Vec<NodeAgreement>,
     /// Pairs of nodes that differed.
     pub pairs: Vec<PairAgreement>,
@@ -29,7 +30,7 @@ pub struct Agreement {
     pub silent: Vec<String>,
 }
 
-/// Periods in which a node listed other instances than the main group of nodes.
+/// Periods in which a node's instance lists differed from those of the main group of nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct NodeAgreement {
@@ -37,8 +38,9 @@ pub struct NodeAgreement {
     pub node: String,
     /// The periods, oldest first.
     pub differed: Vec<Span>,
-    /// Time from which the node itself has recorded differences in this period. A node loses these records when it
-    /// restarts, so earlier differences come only from the records of other nodes. Absent if the node did not answer.
+    /// Time since which the node's own records are available. A node loses its records when it
+    /// restarts, so any earlier differences were reported by other nodes. Absent if the node did
+    /// not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub known_since: Option<String>,
 }
@@ -59,7 +61,7 @@ pub struct PairAgreement {
 pub struct Span {
     /// Start of the period.
     pub from: String,
-    /// End of the period. Absent if the nodes still differed at `until`, the end of the whole response.
+    /// End of the period. Absent if the nodes still differed at the response's `until`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
 }
@@ -151,7 +153,7 @@ fn ordered(a: NodeId, b: NodeId) -> Pair {
     (a.min(b), a.max(b))
 }
 
-/// Sorts periods, and unites those that overlap or touch each other.
+/// Sorts periods, and merges those that overlap or are adjacent.
 fn unite(periods: &mut Vec<Period>) {
     periods.sort_unstable();
     periods.dedup_by(|next, last| {
@@ -163,13 +165,13 @@ fn unite(periods: &mut Vec<Period>) {
     });
 }
 
-/// Periods in which each node was outside the group that agreed.
+/// For each node, the periods in which it was not in the group that `agreeing_group` finds.
 fn differing(
     members: &BTreeSet<NodeId>,
     pairs: &BTreeMap<Pair, Vec<Period>>,
     period: Period,
 ) -> BTreeMap<NodeId, Vec<Period>> {
-    // Pairs that begin or cease to differ, by time.
+    // For each point in time, the pairs that start to differ (`true`) or stop differing (`false`).
     let mut changes: BTreeMap<u64, Vec<(Pair, bool)>> = BTreeMap::from([(period.from_ms, vec![])]);
     for (pair, periods) in pairs {
         for one in periods {
@@ -241,7 +243,8 @@ mod tests {
 
     const HOUR: Period = Period { from_ms: 0, to_ms: 3_600_000 };
 
-    /// Agreement of `node` with `others`. Each disagreement is the other node, the start and the end in seconds.
+    /// Agreement of `node` with `others`. Each tuple in `differed` is (other node, start, end),
+    /// with times in seconds.
     fn part(node: u64, others: &[u64], differed: &[(u64, u64, Option<u64>)]) -> Agreement {
         let mut peers: BTreeMap<_, _> = others.iter().map(|id| (NodeId(*id), Vec::new())).collect();
         for (other, from, to) in differed {

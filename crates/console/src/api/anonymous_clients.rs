@@ -10,8 +10,8 @@ use std::{
     sync::Arc,
 };
 
-/// Clients that `--auth on` would refuse, while `--auth warn` accepts them. Each node remembers the 1 000 most recent
-/// clients, until it restarts.
+/// Clients that `--auth warn` accepts but `--auth on` would refuse. Each node remembers the 1 000
+/// most recent clients, until it restarts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct AnonymousClients {
@@ -29,17 +29,17 @@ pub struct AnonymousClient {
     pub address: Arc<str>,
     /// SDK or program, as the client reports it; may be empty.
     pub agent: Arc<str>,
-    /// User name of its newest request. Empty if there is none.
+    /// User name in the client's latest request. Empty if the request had none.
     pub user: Arc<str>,
-    /// `no_credential`, `wrong_password`, `token_expired`, `token_invalid`, `no_right` or `too_many_failures`, for its
-    /// newest request.
+    /// Reason why the client's latest request would be refused: `no_credential`, `wrong_password`,
+    /// `token_expired`, `token_invalid`, `no_right` or `too_many_failures`.
     pub reason: String,
     /// Operations that the client has used: `read configs`, `read services`, `use locks`, `write configs`,
     /// `write services`.
     pub uses: BTreeSet<String>,
-    /// Number of its requests.
+    /// Number of the client's requests.
     pub requests: u64,
-    /// Time of its newest request.
+    /// Time of the client's latest request.
     pub last: String,
 }
 
@@ -64,7 +64,8 @@ impl AnonymousClients {
         for mut client in parts.into_iter().flat_map(|part| part.items) {
             let key = (Arc::clone(&client.address), Arc::clone(&client.agent));
             if let Some(mut other) = merged.remove(&key) {
-                // The times are texts of one format, so they sort like the times themselves.
+                // All times have the same RFC 3339 format, so comparing the strings compares the
+                // times.
                 if other.last > client.last {
                     std::mem::swap(&mut other, &mut client);
                 }

@@ -1,4 +1,4 @@
-//! The cache and its keys. Bytes that are not UTF-8 are replaced in keys and values.
+//! The cache and its keys. Invalid UTF-8 in keys and values is shown as replacement characters.
 
 use super::CacheStore;
 #[cfg(test)]
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct CacheStatus {
     /// Node that runs the cache. In a Redis Cluster, the node that answers.
     pub node: String,
-    /// Number of keys, without the copies of replicas in a Redis Cluster.
+    /// Number of keys. In a Redis Cluster, the copies on replicas are not counted.
     pub keys: u64,
     /// Memory of keys and values.
     pub memory_bytes: u64,
@@ -19,23 +19,24 @@ pub struct CacheStatus {
     pub memory_bytes_max: u64,
     /// Eviction policy, named as in Redis. If the stores have different policies, all of them, separated by commas.
     pub eviction: String,
-    /// Whether the keys are on disk: `off`, `loading` after a start, `ok`, or `failing` while the disk refuses changes.
+    /// State of persistence: `off`, `loading` after a start, `ok`, or `failing` while writes to the
+    /// disk fail.
     pub disk: String,
-    /// Size of the files with the keys.
+    /// Size of the cache's files on disk.
     pub disk_bytes: u64,
-    /// Existing keys that commands have read.
+    /// Number of reads that found their key.
     pub hits: u64,
-    /// Missing keys that commands have tried to read.
+    /// Number of reads that did not find their key.
     pub misses: u64,
     /// Keys that were removed because their time to live ended.
     pub expired: u64,
     /// Keys that were removed because the memory was full.
     pub evicted: u64,
-    /// Commands of all clients.
+    /// Number of commands from all clients.
     pub commands: u64,
     /// Open connections.
     pub connections: u64,
-    /// All stores, including members of the Redis Cluster that belong to no node.
+    /// All stores, including members of the Redis Cluster that no Trine node runs.
     pub stores: Vec<CacheStore>,
     /// Nodes and stores that did not answer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -75,7 +76,7 @@ pub struct CacheKey {
     /// Time until the key expires, in milliseconds. Absent if it does not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl_ms: Option<u64>,
-    /// Bytes of a string, or elements of a collection.
+    /// Length of a string in bytes, or number of elements in a collection.
     pub length: usize,
     /// Memory of key and value.
     pub bytes: usize,
@@ -84,7 +85,7 @@ pub struct CacheKey {
     pub value: Option<String>,
 }
 
-/// New string for a key.
+/// Request to store a string under a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(deny_unknown_fields)]
@@ -100,7 +101,7 @@ pub struct CacheValue {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct HotKeys {
-    /// Number of sampled commands, at most 1024 of each store.
+    /// Number of sampled commands, at most 1024 per store.
     pub samples: usize,
     /// The most frequent keys in the sampled commands.
     pub keys: Vec<HotKey>,
@@ -129,18 +130,18 @@ pub struct HotKey {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct CacheSlots {
-    /// Slots by store. Slots without an owner are missing.
+    /// Slot ranges with their owners. Slots without an owner are left out.
     pub ranges: Vec<SlotRange>,
     /// Slots with the most keys.
     pub largest: Vec<SlotKeys>,
-    /// All stores, including members of the Redis Cluster that belong to no node.
+    /// All stores, including members of the Redis Cluster that no Trine node runs.
     pub stores: Vec<CacheStore>,
     /// Nodes and stores that did not answer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub silent: Vec<String>,
 }
 
-/// Successive slots of one store.
+/// Range of consecutive slots that one store owns.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct SlotRange {
@@ -163,6 +164,7 @@ pub struct SlotKeys {
     pub slot: u16,
     /// Number of its keys.
     pub keys: usize,
-    /// Name of the store with these keys. While a slot moves, two stores have some.
+    /// Name of the store with these keys. While a slot is being migrated, its keys are split
+    /// between two stores.
     pub store: String,
 }

@@ -4,7 +4,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A store of a node, or another member of its Redis Cluster.
+/// Store that a Trine node runs, or another member of the same Redis Cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct CacheStore {
@@ -20,11 +20,11 @@ pub struct CacheStore {
     pub address: String,
     /// Role in a Redis Cluster.
     pub role: StoreRole,
-    /// Id of the primary of a replica.
+    /// For a replica, the id of its primary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub primary: Option<String>,
-    /// Epoch of the store's claim to its slots; for a replica, that of its primary. If several stores claim a slot, the
-    /// highest epoch wins.
+    /// Config epoch of the store; for a replica, the epoch of its primary. If several stores claim
+    /// a slot, the highest epoch wins.
     pub epoch: u64,
     /// Whether the store answers on the cluster bus.
     pub health: StoreHealth,

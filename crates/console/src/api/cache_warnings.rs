@@ -6,7 +6,7 @@ use super::{CacheStore, StoreHealth, StoreNumbers, Warning};
 const SLOTS: usize = 16384;
 
 impl Warning {
-    /// Conditions of a Redis Cluster with these stores.
+    /// Returns the warnings for a Redis Cluster that consists of these stores.
     #[must_use]
     pub fn of_stores(stores: &[CacheStore]) -> Vec<Self> {
         let mut found = Vec::new();
@@ -33,8 +33,8 @@ impl Warning {
         found
     }
 
-    /// Warning about a store that does not answer. A suspicion counts too, because without a majority no store is ever
-    /// declared failed.
+    /// Warning about a store that does not answer. A store that is only suspected gets a warning
+    /// too, because a cluster that has lost its majority never declares a store failed.
     fn of_silent_store(store: &CacheStore) -> Option<Self> {
         let state = match store.health {
             StoreHealth::Ok => return None,

@@ -1,4 +1,4 @@
-//! Causes of a state, as data. Clients can show them in any language.
+//! Machine-readable causes that `explain` reports. Clients can render them in any language.
 
 use super::SlotCause;
 use crate::dates::{parse_rfc3339, rfc3339};
@@ -6,7 +6,7 @@ use crate::dates::{parse_rfc3339, rfc3339};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 
-/// Point in time. In JSON, a text by RFC 3339 in UTC.
+/// Point in time. In JSON, an RFC 3339 string in UTC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct Time {
@@ -86,8 +86,8 @@ pub enum ListedCause {
         /// Reason why the registration is missing in the journals.
         gap: EventGap,
     },
-    /// The owner of the listed instance, which is the node responsible for its client, is unreachable. The instance
-    /// will be hidden unless the owner or the client returns.
+    /// The node that owns the instance's registration is unreachable. The instance is still listed,
+    /// but will be hidden unless that node returns or the client reconnects.
     OwnerUnreachable {
         /// Time when the owner became unreachable.
         at: Time,
@@ -102,16 +102,18 @@ pub enum ListedCause {
         /// Time when the instance became unhealthy.
         since: Time,
     },
-    /// The listed instance is unhealthy: it was registered or set so, its client sent no beat, or its health checks
-    /// failed.
+    /// The listed instance is unhealthy, and the exact cause is unknown. It may have been
+    /// registered or marked as unhealthy, missed its beats, or failed its health checks.
     Unhealthy {},
-    /// The instance is unhealthy, but callers see it as healthy: too few instances of the service are healthy.
+    /// The instance is unhealthy, but callers see it as healthy, because the service has reached
+    /// its protect threshold.
     Protected {
         /// Number of enabled instances.
         instances: usize,
         /// Number of enabled instances that are healthy.
         healthy: usize,
-        /// Share of healthy instances up to which all are shown as healthy.
+        /// If the share of healthy instances is at or below this value, all instances are shown as
+        /// healthy.
         protect_threshold: f64,
     },
     /// The listed instance is disabled: callers do not see it.
@@ -141,7 +143,7 @@ pub enum MissingCause {
     RegistrationRefused {
         /// Time of the refusal.
         at: Time,
-        /// Reason of the refusal.
+        /// Reason for the refusal.
         reason: String,
     },
     /// The connection that had registered the instance closed.
@@ -167,8 +169,8 @@ pub enum MissingCause {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         silent: Vec<String>,
     },
-    /// The node has links to at most half of the nodes, so it has hidden the instances that were registered at other
-    /// nodes.
+    /// The node is cut off from most other nodes, so it has hidden the instances that were
+    /// registered there.
     LinkCut {
         /// The node that is cut off.
         node: String,
@@ -218,7 +220,8 @@ pub enum MissingCause {
         /// Reason why the connection closed.
         reason: String,
     },
-    /// The instance was registered. Its removal is unknown, because a node has restarted since.
+    /// The instance was registered, but the journals contain no removal. A node has restarted since
+    /// the registration, so the removal event may be lost.
     RemovalForgotten {
         /// Time of the registration.
         registered_at: Time,
@@ -236,7 +239,7 @@ pub enum MissingCause {
         /// Trigger of the registration.
         by: Trigger,
     },
-    /// The list of the service became shorter.
+    /// The service's instance list became shorter. This may be when the instance was removed.
     ListShrank {
         /// Node with this list.
         node: String,
@@ -249,7 +252,7 @@ pub enum MissingCause {
     },
 }
 
-/// Reason why callers may see another state of an instance than the nodes.
+/// Reason why callers may see an instance differently than the nodes do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(tag = "id", content = "values", rename_all = "kebab-case")]
@@ -260,7 +263,7 @@ pub enum CallerCause {
         count: usize,
         /// Application and address of the first few of these subscribers.
         subscribers: Vec<String>,
-        /// Time of the oldest list that was not confirmed.
+        /// Time of the oldest list change that is still unconfirmed.
         since: Time,
     },
 }
@@ -294,7 +297,7 @@ pub enum ConfigCause {
     WriteRefused {
         /// Time of the refusal.
         at: Time,
-        /// Reason of the refusal.
+        /// Reason for the refusal.
         reason: String,
     },
 }
@@ -379,7 +382,8 @@ pub enum EventGap {
     },
 }
 
-/// Advice for an operator. Each value is described by the situation in which the advice is given.
+/// Advice for an operator. The description of each value names the situation that leads to this
+/// advice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -428,7 +432,7 @@ pub struct Finding {
     /// Advice for this cause, if there is any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advice: Option<Advice>,
-    /// Commands to follow the advice.
+    /// Suggested `trine` commands that help to follow the advice.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub commands: Vec<String>,
 }

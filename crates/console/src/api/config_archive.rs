@@ -27,7 +27,8 @@ pub struct UnpublishedConfig {
     pub group: Arc<str>,
     /// Data id of the config.
     pub data_id: Arc<str>,
-    /// Reason. Empty if the config exists already, or the import was aborted.
+    /// Reason why the config was not published. Empty if the config already exists, or the import
+    /// was aborted.
     pub reason: String,
 }
 

@@ -11,7 +11,8 @@ use std::sync::Arc;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct GrayVersion {
-    /// `beta` for clients with certain addresses, or `tag_…` for clients that send this tag. Other versions have `labels`.
+    /// Name of the version: `beta` selects clients by address, and `tag_…` selects clients that
+    /// send this tag. Any other name belongs to a version that selects clients by `labels`.
     pub name: String,
     /// Addresses of the clients that see this version. Empty unless the name is `beta`.
     pub ips: Vec<Arc<str>>,
@@ -29,7 +30,7 @@ pub struct GrayVersion {
 pub struct GrayLabels {
     /// Condition in the syntax of Nacos, such as `region=east`.
     pub expression: Arc<str>,
-    /// Of several matching versions, a client sees the one with the highest priority.
+    /// If several versions match a client, the client sees the version with the highest priority.
     pub priority: i32,
 }
 

@@ -28,21 +28,22 @@ pub struct ConfigListener {
     pub sdk: Arc<str>,
     /// Node that the client uses.
     pub node: String,
-    /// md5 of the content that the client has, as reported by the client. Most SDKs report a new content at once, the
-    /// one for Rust within a minute. Empty if the client has no content.
+    /// md5 of the content that the client has, as reported by the client. Most SDKs report a new
+    /// md5 at once; the Rust SDK takes up to a minute. Empty if the client has no content.
     pub md5: Arc<str>,
     /// Whether the client has the newest content that is meant for it.
     pub current: bool,
-    /// Gray version that is meant for the client, as `beta`, `tag_…` or `rollout`. Absent for the formal version.
+    /// Gray version that applies to the client: `beta`, `tag_…`, `rollout` or the name of a label
+    /// rule. Absent if the client gets the formal version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gray: Option<String>,
 }
 
-/// Numbers of clients that listen to several configs.
+/// Listener counts of several configs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct ListenerCounts {
-    /// Numbers for each config, in the requested order.
+    /// Counts for each config, in the requested order.
     pub items: Vec<ListenerCount>,
     /// Nodes that did not answer. Their listeners are not counted.
     pub silent: Vec<String>,
@@ -62,7 +63,7 @@ pub struct ListenerCount {
     pub listeners: usize,
     /// Number of listeners that do not have the newest content yet.
     pub behind: usize,
-    /// Listeners of gray versions, which are part of `listeners`.
+    /// Number of listeners per gray version. They are included in `listeners`.
     pub gray: Vec<GrayListeners>,
 }
 
@@ -70,7 +71,7 @@ pub struct ListenerCount {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct GrayListeners {
-    /// Name of the gray version: `beta`, `tag_…` or `rollout`.
+    /// Name of the gray version: `beta`, `tag_…`, `rollout` or the name of a label rule.
     pub name: String,
     /// Number of clients that the version is meant for.
     pub listeners: usize,

@@ -36,7 +36,7 @@ pub struct ChangeEffect {
     /// md5 of the new content. Absent if the config is removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after_md5: Option<Arc<str>>,
-    /// Unit of the entries in `keys`.
+    /// Method of the comparison. It tells whether `keys` contains key paths or line numbers.
     pub compared_by: ComparedBy,
     /// Differences between the current and the new content.
     pub keys: Vec<KeyChange>,
@@ -51,14 +51,15 @@ pub struct ChangeEffect {
     pub ends_rollout: bool,
 }
 
-/// Unit in which two contents are compared.
+/// Method by which two contents are compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum ComparedBy {
-    /// Paths of values, such as `server.port`.
+    /// By key path, such as `server.port`.
     Keys,
-    /// Line numbers, because the content type has no keys, or a content is invalid or has too many or too deep keys.
+    /// By line. Used if the content type has no keys, or if a content is invalid or has too many or
+    /// too deeply nested keys. Also used if the contents differ only in comments or formatting.
     Lines,
     /// The contents are too large to be compared.
     Nothing,
@@ -68,7 +69,8 @@ pub enum ComparedBy {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct KeyChange {
-    /// Path of the value, or line number: in the old content for a removed line, in the new one for an added line.
+    /// Key path or line number. A removed line has its number in the old content, an added line its
+    /// number in the new content.
     pub key: String,
     /// `added`, `changed` or `removed`.
     pub kind: String,

@@ -13,7 +13,8 @@ use std::sync::Arc;
 pub struct RolloutStart {
     /// New content.
     pub content: Arc<str>,
-    /// Share of the listeners that have the content during each step, in percent. Must grow, and end with 100.
+    /// Share of the listeners that have the content during each step, in percent. The values must
+    /// increase, and the last must be 100.
     pub steps: Vec<u8>,
     /// Duration of each step in milliseconds, from 1 s to 7 days. After the last step, the content becomes the formal
     /// version.
@@ -30,7 +31,8 @@ pub struct RolloutStart {
 pub struct RolloutGuard {
     /// Service in the namespace of the config: its name, or `GROUP@@NAME`.
     pub service: Arc<str>,
-    /// Number of instances that may become unhealthy or disappear. With more of them, the rollout is rolled back.
+    /// Maximum number of instances that may become unhealthy or disappear. If it is exceeded, the
+    /// rollout is rolled back.
     #[serde(default)]
     pub max_unhealthy: u32,
 }
@@ -59,7 +61,8 @@ pub struct Rollout {
     /// read the service.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guard: Option<RolloutGuard>,
-    /// Guarded instances that have become unhealthy or disappeared since the first step.
+    /// Instances of the guard's service that have become unhealthy or disappeared since the first
+    /// step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unhealthy: Vec<Arc<str>>,
     /// Time of the start.
@@ -80,7 +83,8 @@ pub struct Rollout {
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum RolloutState {
-    /// No client has the content yet. The leader first reads the listeners and instances.
+    /// No client has the content yet, because the leader is still collecting the config's listeners
+    /// and the instances of the guard's service.
     Pending,
     /// Some clients have the content.
     Running,

@@ -53,7 +53,7 @@ pub struct Config {
     /// Fields that lists also show.
     #[serde(flatten)]
     pub summary: ConfigSummary,
-    /// Content of the formal version.
+    /// Content of this version of the config.
     pub content: Arc<str>,
     /// Time of the first publish.
     pub created_at: String,
@@ -109,7 +109,7 @@ pub struct ConfigChange {
     pub operation: String,
     /// md5 of the new content; for a removal, of the removed content.
     pub md5: Arc<str>,
-    /// Length of that content in bytes.
+    /// Length in bytes of the content that `md5` refers to.
     pub bytes: usize,
     /// Time of the change.
     pub modified_at: String,
@@ -117,7 +117,8 @@ pub struct ConfigChange {
     pub modified_by: Arc<str>,
     /// Address of the client that made the change.
     pub address: Arc<str>,
-    /// Changed gray version: `beta`, `tag_…`, or `rollout`. Absent for the formal version.
+    /// Gray version that was changed: `beta`, `tag_…`, `rollout` or the name of a label rule.
+    /// Absent for the formal version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gray: Option<String>,
     /// Event of a rollout, if this change belongs to one.
@@ -128,7 +129,7 @@ pub struct ConfigChange {
     pub content: Option<Arc<str>>,
 }
 
-/// Event of a rollout, as the history of a config contains it.
+/// Rollout event in the history of a config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -141,7 +142,7 @@ pub enum RolloutChange {
     RolledBack,
 }
 
-/// Past change of a config on another server.
+/// History entry of a config, to be imported from another server.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(deny_unknown_fields)]
@@ -178,7 +179,7 @@ pub struct PastChange {
 pub enum PastOperation {
     /// The config was created.
     Insert,
-    /// The config got another content.
+    /// The config's content was changed.
     Update,
     /// The config was removed.
     Delete,

@@ -28,7 +28,8 @@ pub enum TopicEvent {
     Config(Config),
     /// `absent`: the config does not exist.
     Absent(ConfigName),
-    /// `journal`: an event of the node's journal. Deliveries of changes to single clients are left out.
+    /// `journal`: an event of the node's journal. Pushes and notifications to individual clients
+    /// are left out.
     Journal(Box<Event>),
     /// `lost`: events of the journal are missing.
     Lost(LostEvents),

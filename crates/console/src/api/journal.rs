@@ -17,9 +17,9 @@ pub struct Event {
     pub node: String,
     /// Subject of the event.
     pub subject: String,
-    /// The event in words.
+    /// Human-readable description of the event.
     pub what: String,
-    /// The trigger in words.
+    /// Human-readable description of `trigger`.
     pub cause: String,
     /// Type of the event, such as `registered`.
     pub kind: String,
@@ -81,7 +81,8 @@ pub struct Explanation {
     pub history: History,
     /// Node whose state is explained.
     pub node: String,
-    /// Whether the node lists the instance, has the config, or knows a holder of the lock or an owner of the slot.
+    /// Whether the subject exists in the node's view: the instance is listed, the config exists,
+    /// the lock is held, or the slot has an owner.
     pub exists: bool,
     /// Main cause of the state. For a listed instance, the reason why callers do not use it, if there is one.
     pub cause: Finding,

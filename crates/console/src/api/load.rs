@@ -11,8 +11,8 @@ const MINUTE_MS: u64 = 60_000;
 /// Maximum number of steps: one day.
 const STEPS_MAX: u64 = 24 * 60;
 
-/// Numbers of events in each minute of a period. The lists begin with the first minute that a node has counted, so the
-/// period can be shorter than requested.
+/// Per-minute counts of registrations, pushes, config writes and requests. The lists begin with the
+/// first minute for which any node has counts, so the period can be shorter than requested.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Load {
@@ -28,20 +28,21 @@ pub struct Load {
     pub config_writes: Vec<u64>,
     /// Responses over HTTP and gRPC.
     pub requests: Vec<u64>,
-    /// Nodes that did not answer. Their events are missing.
+    /// Nodes that did not answer. Their load is not included.
     pub silent: Vec<String>,
 }
 
 impl Load {
-    /// Load of the complete minutes between two times, at most one day. Leaves out the minutes before the first counted
-    /// one, because the node was not running then.
+    /// Load of one node in the complete minutes from `from_ms` to `to_ms`, for at most one day.
+    /// Minutes before the first entry of `minutes` are left out, because the node was not running
+    /// then.
     pub(crate) fn of_node(minutes: &[edge::LoadMinute], from_ms: u64, to_ms: u64) -> Self {
         let first_known = minutes.first().map_or(u64::MAX, |one| one.minute);
         let known = minutes.iter().map(|one| (one.minute, one.load)).collect();
         Self::new(&known, first_known.max(from_ms / MINUTE_MS)..to_ms / MINUTE_MS, &[])
     }
 
-    /// Adds the numbers of several nodes.
+    /// Sums the counts of several nodes.
     pub(crate) fn of_parts(parts: &[Self], silent: &[NodeId]) -> Self {
         let mut minutes: BTreeMap<u64, edge::Load> = BTreeMap::new();
         for part in parts {
@@ -77,7 +78,7 @@ impl Load {
         start..start + self.requests.len() as u64
     }
 
-    /// Start of each step in Unix milliseconds, with its numbers.
+    /// Iterates over the steps, as pairs of start time in Unix milliseconds and counts.
     pub fn steps(&self) -> impl Iterator<Item = (u64, edge::Load)> + '_ {
         let number = |series: &[u64], at| series.get(at).copied().unwrap_or_default();
         let load = move |at| edge::Load {

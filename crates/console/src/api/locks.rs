@@ -31,7 +31,8 @@ pub struct Lock {
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Acquisition {
-    /// Name of the holder. Holders that must exclude each other need different names.
+    /// Name that identifies the holder. Clients that must exclude each other need different names,
+    /// because a request with the current holder's name renews the lock.
     pub owner: Arc<str>,
     /// Duration of the lease, in milliseconds. The default is 30 s.
     #[serde(default)]
@@ -62,7 +63,8 @@ pub struct Grant {
     /// Fencing token, to be sent with every write under the lock. A later holder has a greater token, so storage can
     /// reject a former holder.
     pub token: u64,
-    /// Duration of the lease in milliseconds. The client must count it from the time at which it sent the request.
+    /// Duration of the lease in milliseconds. The client must measure it from the moment it sent
+    /// the request.
     pub ttl_ms: u64,
 }
 

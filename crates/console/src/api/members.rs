@@ -13,9 +13,10 @@ use serde::{Deserialize, Serialize};
 pub struct Cluster {
     /// Id of the cluster. Absent if the node belongs to none.
     pub id: Option<String>,
-    /// Progress of the node: `fresh` (belongs to no cluster), `adopted` (has accepted the list of founding nodes),
-    /// `formed` (all founding nodes have accepted the list, so the cluster exists) or `joining` (joins an existing
-    /// cluster, or has joined it).
+    /// Progress of the node in forming or joining a cluster. `fresh`: it belongs to no cluster.
+    /// `adopted`: it has accepted the list of founding nodes. `formed`: all founding nodes have
+    /// accepted that list, so the cluster exists. `joining`: it is joining an existing cluster, or
+    /// has joined it.
     pub formation: String,
     /// Members, by node.
     pub members: Vec<Member>,
@@ -52,16 +53,16 @@ pub struct Member {
     /// Time by which the registry of the answering node may lag behind this member, in milliseconds. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag_ms: Option<u64>,
-    /// Time until a message to this member is answered, in microseconds, as measured by the answering node. Absent if
-    /// unknown.
+    /// Round-trip time from the answering node to this member, in microseconds. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round_trip_us: Option<u64>,
     /// Number of log entries that the member still lacks. The leader knows it for all members, other nodes only for
     /// themselves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log_behind: Option<u64>,
-    /// Number of clients that use this member: gRPC SDKs, and the addresses of old SDKs that wait for changes over HTTP
-    /// or UDP. Like the next two numbers, absent if it was not requested, or the member did not answer.
+    /// Number of clients that use this member: gRPC SDKs, and the addresses of old SDKs that wait
+    /// for changes over HTTP or UDP. `clients`, `streams` and `subscriptions` are present only with
+    /// `clients=true`, and only if the member answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<u32>,
     /// Number of gRPC SDKs among these clients. Only these can be asked to move to another member.
@@ -105,11 +106,12 @@ pub struct JoinTokenOptions {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct NewJoinToken {
-    /// The token, for the file of `--token-file`. It is shown only once.
+    /// The token, to be saved in the file that `--token-file` names. It is shown only once.
     pub token: String,
     /// Time at which the token expires.
     pub expires_at: String,
-    /// Command for the new node. Absent if the address of this node is unknown.
+    /// Shell command that starts a new node and joins it to the cluster. Absent if the address of
+    /// this node is unknown.
     pub join: Option<String>,
 }
 
@@ -129,7 +131,8 @@ pub struct Leadership {
 }
 
 impl Cluster {
-    /// Cluster in the form of the API. Without a view, the node belongs to no cluster yet.
+    /// Converts the cluster view to the API type. `None` means that the node belongs to no cluster
+    /// yet.
     pub(crate) fn of(view: Option<&View>) -> Self {
         let Some(view) = view else {
             let (id, formation) = (None, "fresh".to_owned());

@@ -10,7 +10,7 @@ use std::sync::Arc;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct ProvidedInstances {
-    /// Instances by IP, port and cluster name.
+    /// Instances, sorted by IP, port and cluster name.
     pub items: Vec<ProvidedInstance>,
     /// Nodes that did not answer.
     pub silent: Vec<String>,
@@ -30,8 +30,8 @@ pub struct ProvidedInstance {
     pub provider: Option<Provider>,
 }
 
-/// Client that registered an instance. Only the node responsible for the client knows its SDK, application and last
-/// beat. They are absent if that node did not answer.
+/// Client that registered an instance. Only the node responsible for the client knows its SDK,
+/// application and last beat. These fields are absent if that node did not answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Provider {

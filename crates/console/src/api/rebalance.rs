@@ -14,7 +14,7 @@ pub struct Rebalance {
     /// Percentage by which a node may exceed its share of the clients before any are moved. The default is 10.
     #[serde(default)]
     pub tolerance_percent: Option<u32>,
-    /// Whether to compute the moves without asking any client.
+    /// Whether to only plan the moves, without asking any client to move.
     #[serde(default)]
     pub dry_run: bool,
 }

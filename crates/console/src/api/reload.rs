@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Reload {
-    /// Changed settings that are now in effect. `tls.cert` and `peer_tls_cert` mean that the content of these files has
-    /// changed.
+    /// Changed settings that are now in effect. `tls.cert` and `peer_tls_cert` are listed if the
+    /// content of one of the corresponding TLS files has changed.
     pub applied: Vec<String>,
     /// Settings that need a restart.
     pub need_restart: Vec<String>,

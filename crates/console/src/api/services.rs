@@ -30,7 +30,8 @@ pub struct ServiceSummary {
     pub changed_at: String,
     /// Number of clients that subscribe to the service, on all nodes that answered. With `node`, on that node only.
     pub callers: usize,
-    /// Nodes that list other instances than the answering node. Only with `state=differs`.
+    /// Nodes whose instance list differs from that of the answering node. Only with
+    /// `state=differs`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub differs_on: Vec<String>,
 }
@@ -47,7 +48,8 @@ pub struct ServiceList {
     /// Nodes that did not answer. Their subscribers are not counted, and their lists are not compared.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub silent: BTreeSet<String>,
-    /// Whether more services may differ, because only the first 20 000 were compared.
+    /// Whether the list of differing services may be incomplete, for example because only the first
+    /// 20 000 services were compared.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub more_differences: bool,
 }
@@ -64,7 +66,7 @@ pub struct ServiceStates {
     pub empty: usize,
 }
 
-/// Numbers of subscribers of several services.
+/// Subscriber counts of several services.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct SubscriberCounts {
@@ -84,7 +86,8 @@ pub struct Service {
     pub group: Arc<str>,
     /// Name without the group.
     pub name: Arc<str>,
-    /// Share of healthy instances up to which all instances are shown as healthy. 0 turns this off.
+    /// If the share of healthy instances is at or below this value, all instances are shown as
+    /// healthy. 0 turns this off.
     pub protect_threshold: f64,
     /// Metadata of the service. Absent if it is empty.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -97,7 +100,8 @@ pub struct Service {
     pub instances: Vec<Instance>,
 }
 
-/// Metadata key of instances that `trine migrate --follow` copies. Its value is the address of the old server.
+/// Metadata key that marks an instance as copied by `trine migrate --follow`. Its value is the
+/// address of the source server.
 pub const COPIED_FROM: &str = "trine.copied-from";
 
 /// Instance of a service.
@@ -127,7 +131,8 @@ pub struct Instance {
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ServiceUpdate {
-    /// Share of healthy instances, from 0 to 1, up to which all instances are shown as healthy. 0 turns this off.
+    /// If the share of healthy instances is at or below this value, all instances are shown as
+    /// healthy. From 0 to 1; 0 turns this off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect_threshold: Option<f64>,
     /// Metadata of the service. Replaces the current metadata.
@@ -162,8 +167,8 @@ pub struct Registration {
     pub metadata: BTreeMap<Arc<str>, Arc<str>>,
 }
 
-/// Request to change an instance for its callers. The new values take precedence over those that the application
-/// registers. Absent values stay unchanged.
+/// Request to override properties of an instance. The new values take precedence over those that
+/// the application registers. Absent values stay unchanged.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(deny_unknown_fields)]

@@ -16,7 +16,7 @@ pub enum SlotCause {
         store: String,
         /// Address of the store for clients.
         address: String,
-        /// Epoch of its claim. Absent outside of a Redis Cluster.
+        /// Config epoch with which the store claims the slot. Absent outside of a Redis Cluster.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
         /// Time at which the store became the owner.
@@ -26,8 +26,8 @@ pub enum SlotCause {
         /// Address of the previous owner.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         previous: Option<String>,
-        /// Store that reports this, if it is not the owner. `since` is then the time at which this store learned of the
-        /// change.
+        /// Store that supplied this explanation, if it is not the owner. `since` is then the time
+        /// at which the reporting store learned of the new owner.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seen_by: Option<String>,
     },
@@ -35,26 +35,28 @@ pub enum SlotCause {
     SlotUnassigned {},
     /// The keys of the slot are being moved to another store.
     SlotMigrating {
-        /// Address of that store.
+        /// Address of the target store.
         to: String,
     },
     /// The owner does not answer on the cluster bus.
     OwnerSilent {
-        /// Whether a majority of the primaries agrees, so that a replica may replace the owner.
+        /// Whether a majority of the primaries considers the owner failed, so that a replica may
+        /// replace it.
         failed: bool,
         /// Reason why no replica replaces the owner. Absent if a failover is still possible.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         no_failover: Option<NoFailover>,
     },
-    /// Commands with keys are refused, because the cluster is down. If both numbers are 0, the store has just started
-    /// or rejoined.
+    /// Commands with keys are refused, because the cluster is down. If `unassigned` and
+    /// `unreachable` are both 0, the store has just started or rejoined.
     ClusterDown {
         /// Number of slots without an owner.
         unassigned: usize,
         /// Number of slots whose owner does not answer.
         unreachable: usize,
     },
-    /// Writes are refused, because a majority of the primaries has not answered the owner recently.
+    /// Writes are refused, because the owner has no write lease: a majority of the primaries has
+    /// not answered it recently.
     LeaseMissing {},
     /// Commands are refused while the owner loads its keys.
     StoreLoading {},
@@ -63,14 +65,15 @@ pub enum SlotCause {
         /// Error of the disk.
         reason: String,
     },
-    /// Writes that need memory are refused, because it is full and no key can be evicted.
+    /// Writes that need memory are refused, because the store has reached its memory limit and
+    /// cannot evict any key.
     MemoryFull {
-        /// Limit of the store.
+        /// Memory limit of the store.
         bytes_max: u64,
         /// Eviction policy.
         eviction: String,
     },
-    /// Writes are refused, because the store follows a primary after `REPLICAOF`.
+    /// Writes are refused, because `REPLICAOF` has made the store a replica.
     StoreFollows {
         /// Address of the primary.
         primary: String,
@@ -88,9 +91,9 @@ pub enum NoFailover {
     MajorityMissing,
     /// The primary has no replica.
     ReplicaMissing,
-    /// Each replica does not answer, or has `cluster-replica-no-failover`.
+    /// Every replica is either unreachable or has `cluster-replica-no-failover` set.
     ReplicasUnable,
-    /// The only replica that could take over lacks the keys of the primary, or its keys are too old.
+    /// The only replica that could take over has no complete and recent copy of the primary's keys.
     ReplicaOutdated,
 }
 
@@ -99,7 +102,7 @@ pub enum NoFailover {
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum SlotOrigin {
-    /// The owner has not changed since the start of the store that reports it.
+    /// The slot has had the same owner since the reporting store started.
     Start,
     /// The slot had no owner, and was assigned to the store.
     Assignment,

@@ -75,7 +75,7 @@ pub struct Disk {
     pub low: bool,
 }
 
-/// Node state in the form of the API.
+/// Name of a node state in the API.
 pub(crate) fn state_name(state: NodePhase) -> &'static str {
     match state {
         NodePhase::Starting => "starting",

@@ -14,7 +14,7 @@ pub(crate) const WATCH: &str = "watch";
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Subscribers {
-    /// Number of all subscribers. `items` has at most 10 000 of each node.
+    /// Total number of subscribers. `items` contains at most 10 000 per node.
     pub count: usize,
     /// Subscribers, by node.
     pub items: Vec<Subscriber>,
@@ -38,8 +38,9 @@ pub struct Subscriber {
     pub node: String,
     /// Id of the connection.
     pub connection: String,
-    /// Transport of the changes: `connection`, `udp` for an old SDK, which also polls the list, or `watch` for a watch
-    /// over HTTP, which cannot confirm a list.
+    /// Transport by which the client receives changes. `connection`: a gRPC connection. `udp`: UDP
+    /// pushes to an old SDK, which also polls the list. `watch`: a watch over HTTP, which cannot
+    /// confirm a list.
     pub by: String,
     /// Version of the newest list that the client has confirmed, or that was sent to a watch. 0 if none.
     pub version: u64,
@@ -55,10 +56,12 @@ pub struct NodeList {
     pub node: String,
     /// Version of the list. Each node counts its own versions.
     pub version: u64,
-    /// Whether callers see the instance in the parameter `instance`. Absent without this parameter.
+    /// Whether callers of this node see the instance that the parameter `instance` names. Absent
+    /// without that parameter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contains: Option<bool>,
-    /// Whether the node has restarted within the last 10 s. Its former subscribers may still connect again.
+    /// Whether the node has restarted within the last 10 s. If so, some of its former subscribers
+    /// may not have reconnected yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restarted: bool,
 }
@@ -75,8 +78,8 @@ pub struct Drain {
     /// Maximum time to wait for the confirmations, in milliseconds. The default is one minute.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout_ms: Option<u64>,
-    /// Whether to drain the instance even if no other instance takes traffic. Nacos's SDKs ignore an empty list, so the
-    /// callers continue to use the instance.
+    /// Whether to drain the instance even if no other instance takes traffic. Nacos SDKs ignore an
+    /// empty list, so in that case their callers continue to use the instance.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub last: bool,
 }
@@ -125,11 +128,12 @@ pub enum DrainState {
     Polls,
     /// The client disconnected before it confirmed such a list. It may still run, and use its old list.
     Gone,
-    /// The client has connected again. From now on only its new connection counts, which has an event of its own.
+    /// The client has connected again. From now on, the drain tracks only the new connection, and
+    /// reports it in a separate event.
     Reconnected,
 }
 
-/// Wait until the cached lists of callers have expired.
+/// Last phase of a drain, in which it waits for the callers' cached lists to expire.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Settling {
@@ -170,7 +174,8 @@ impl DrainEvent {
 }
 
 impl Subscriber {
-    /// `list_version` is the version of the first list with the current content.
+    /// Converts a subscriber of `node`. The subscriber is up to date if it has confirmed
+    /// `list_version`, the version in which the list last changed.
     pub(crate) fn of(node: NodeId, list_version: u64, client: &SubscribingClient) -> Self {
         let SubscribingClient { connection, subscriber, acknowledged } = client;
         Self {

@@ -13,7 +13,7 @@ pub struct Verification {
     pub services: usize,
     /// Services that another node lists differently.
     pub differences: Vec<ServiceDifference>,
-    /// Whether there are more differences on this page.
+    /// Whether this page of services has more differences than `differences` lists.
     pub more_differences: bool,
     /// Nodes that were compared with the answering node.
     pub answered: Vec<String>,
@@ -38,7 +38,7 @@ pub struct ServiceDifference {
     pub service: String,
     /// Number of instances that differ.
     pub instances: usize,
-    /// First of these instances, as `ip:port/cluster name`.
+    /// The first few of these instances, each as `ip:port/cluster name`.
     pub places: Vec<String>,
 }
 

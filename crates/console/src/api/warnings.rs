@@ -8,7 +8,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Maximum lag between the registries of two nodes without a warning, in milliseconds.
+/// A warning is reported if the registries of two nodes have differed for longer than this, in
+/// milliseconds.
 const LAG_MS_MAX: u128 = 5_000;
 
 /// Conditions that need the attention of an operator, as all nodes see them.
@@ -25,9 +26,11 @@ pub struct Warnings {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Warning {
-    /// `no-leader`, `node-down`, `link-down`, `other-cluster`, `key-refused`, `member-expected`, `join-ignored`,
-    /// `join-missing`, `registry-differs`, `disk-full`, `service-unhealthy` or `service-disabled`. For a Redis Cluster,
-    /// and only without the parameter `node`: `slots-unassigned`, `store-down`, `cache-down` or `replica-link-down`.
+    /// Kind of the warning: `no-leader`, `node-down`, `link-down`, `other-cluster`, `key-refused`,
+    /// `member-expected`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`,
+    /// `service-unhealthy` or `service-disabled`. A Redis Cluster adds `slots-unassigned`,
+    /// `store-down`, `cache-down` and `replica-link-down`, unless the request has the parameter
+    /// `node`.
     pub kind: String,
     /// Nodes with this condition.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -35,9 +38,9 @@ pub struct Warning {
     /// Service with this condition.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<ServiceName>,
-    /// The condition in words.
+    /// Human-readable description of the condition.
     pub text: String,
-    /// Command that shows more.
+    /// `trine` command that shows details.
     pub command: String,
 }
 
@@ -88,7 +91,7 @@ impl Warning {
         }
     }
 
-    /// Conditions of the cluster that a node sees.
+    /// Warnings about the cluster, derived from the status of one node.
     pub(crate) fn of_status(status: &edge::Status) -> Vec<Self> {
         let mut found = Vec::new();
         let this = status.node;
@@ -122,7 +125,8 @@ impl Warning {
         found
     }
 
-    /// Warnings for signs that the node has formed a separate cluster by mistake, or would do so after losing its disk.
+    /// Warns if the node seems to have formed a separate cluster by mistake, or would form one
+    /// after losing its disk.
     fn of_formation(this: NodeId, view: &cluster::View) -> Vec<Self> {
         let warn = |kind, text| Self::of_nodes(kind, &[this], text, "trine cluster members");
         let mut found = Vec::new();

@@ -1,16 +1,19 @@
 //! Limits the work and the memory for the comparisons of one request.
 
-/// Maximum size of all contents together, in bytes. Further contents are not compared.
+/// Maximum size of all contents together, in bytes. Contents that exceed the limit are not
+/// compared.
 const CONTENT_BYTES_MAX: usize = 8 << 20;
-/// Maximum memory for the keys of all contents, in bytes. Each key takes [`KEY_COST`] and the length of its path.
-/// Further contents are compared by line.
+/// Maximum memory for the keys of all contents, in bytes. Each key costs [`KEY_COST`] plus the
+/// length of its path. Contents that exceed the limit are compared by line.
 const KEY_BYTES_MAX: usize = 8 << 20;
 /// Memory of a key without its path, in bytes.
 const KEY_COST: usize = 64;
-/// Maximum number of lines in all contents that are compared by line. Further contents are not compared.
+/// Maximum number of lines in all contents that are compared by line. Contents that exceed the
+/// limit are not compared.
 const LINES_MAX: usize = 1_000_000;
-/// Maximum number of pairs of an old and a new line that are compared. In further contents, all lines between the first
-/// and the last difference count as removed and added.
+/// Maximum work of the line diff, counted as old lines times new lines. For contents that exceed
+/// the limit, all lines between the first and the last difference are reported as removed and
+/// added.
 const LINE_PAIRS_MAX: usize = 1_000_000;
 
 /// Remaining work and memory for the comparisons of one request.

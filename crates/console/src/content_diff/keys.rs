@@ -1,4 +1,4 @@
-//! Keys of properties, JSON and TOML.
+//! Flattens properties, JSON and TOML into values by key path.
 
 use super::{Budget, DEPTH_MAX, Keys};
 use serde_json::value::RawValue;
@@ -78,7 +78,8 @@ impl<'a> Reader<'a> {
     fn add_json(&mut self, value: &RawValue, depth: usize) -> Option<()> {
         let text = value.get();
         if depth < DEPTH_MAX && text.starts_with(['{', '[']) {
-            // The text of a nested value is parsed again at each level.
+            // The budget is charged at each level, because each level parses the text of its value
+            // again.
             self.budget.take_parser_memory(text.len())?;
             if let Ok(fields) = serde_json::from_str::<BTreeMap<String, &RawValue>>(text)
                 && !fields.is_empty()
@@ -144,10 +145,11 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Checks depth and size before the parser runs. The parser limits the depth of brackets, of dotted keys and of table
-/// headers separately. Together they can still be so deep that its recursion overflows the stack.
+/// Checks depth and size before the parser runs. The parser has separate depth limits for brackets,
+/// dotted keys and table headers. A content that combines all three can still overflow the parser's
+/// stack.
 fn check_toml(text: &str, budget: &mut Budget) -> Option<()> {
-    // Open brackets, each with the depth outside of it.
+    // Stack of open brackets, each with the value of `outer` to restore when it closes.
     let mut open = Vec::new();
     let (mut outer, mut depth) = (0, 0);
     for token in Source::new(text).lex() {

@@ -1,10 +1,10 @@
-//! Changed lines, by the longest common subsequence.
+//! Line diff, based on the longest common subsequence.
 
 use super::{Budget, Changes};
 use std::collections::BTreeMap;
 
-/// Removed lines with their number in the old text, and added ones with their number in the new text. `None` if there
-/// are too many lines.
+/// Returns the removed and added lines. A removed line is numbered as in the old text, an added
+/// line as in the new text. `None` if there are too many lines.
 pub(super) fn changed(before: &str, after: &str, budget: &mut Budget) -> Option<Changes> {
     budget.take_lines(before.lines().count() + after.lines().count())?;
     let (old, new): (Vec<&str>, Vec<&str>) = (before.lines().collect(), after.lines().collect());
@@ -28,9 +28,11 @@ pub(super) fn changed(before: &str, after: &str, budget: &mut Budget) -> Option<
     Some(changes)
 }
 
-/// Lengths of the longest common subsequences of all suffixes of two texts.
+/// Dynamic programming table: cell `(i, j)` is the length of the longest common subsequence of
+/// `old[i..]` and `new[j..]`.
 struct CommonLengths {
-    /// Rows of `width` lengths. Empty if there are no pairs of lines, or too many.
+    /// The cells, row by row, with `width` cells per row. Empty if one text has no lines, or if the
+    /// table would exceed the budget.
     lengths: Vec<u32>,
     width: usize,
 }

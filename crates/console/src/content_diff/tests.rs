@@ -38,7 +38,7 @@ fn yaml_keys_are_paths_of_maps_and_lists() {
     );
 }
 
-/// A block text can contain lines that look like keys or comments.
+/// A block scalar can contain lines that look like keys or comments.
 #[test]
 fn yaml_block_text_is_one_value() {
     let text = "run: |\n  #!/bin/sh\n\n  a: 1\nlist:\n  - >\n    folded\n  - b\nend: 1\n";
@@ -91,7 +91,8 @@ fn long_differences_are_cut() {
     assert_eq!(new_diff("text", &lines("a"), &lines("b")).more, 1_700);
 }
 
-/// The path of each level contains all outer ones, so its size grows with the square of the depth.
+/// Each path repeats the names of all outer levels, so the total size of the paths grows with the
+/// square of the depth.
 #[test]
 fn deeply_nested_content_is_compared_by_line() {
     let inline_table = format!("{}a = {{", "a.".repeat(70));
@@ -106,7 +107,7 @@ fn deeply_nested_content_is_compared_by_line() {
     }
 }
 
-/// A long name is part of the path of each value below it.
+/// A long key is repeated in the path of every value below it, which exhausts the memory budget.
 #[test]
 fn content_with_long_paths_is_compared_by_line() {
     let name = "a".repeat(300_000);

@@ -1,16 +1,17 @@
-//! Keys of YAML, read line by line.
+//! Flattens YAML into values by key path, reading it line by line.
 //!
-//! The reader knows nested maps, lists and block scalars. It accepts invalid YAML, because configs often contain
-//! placeholders. A line in any other form belongs to the value before it, so each changed line is a difference, unless
-//! it is a comment. Anchors and aliases are plain text, so nothing is expanded.
+//! The reader knows nested maps, lists and block scalars. It accepts invalid YAML, because configs
+//! often contain placeholders. A line that the reader does not recognize is appended to the
+//! previous value. So every changed line shows up as a difference, unless it is a comment. Anchors
+//! and aliases are plain text, so nothing is expanded.
 
 use super::{Budget, DEPTH_MAX, Keys};
 use std::collections::BTreeMap;
 
-/// Map key or list item that contains the following lines.
+/// One nesting level: a map key or list item that encloses the current line.
 struct Level {
-    /// Indentation rank: twice the column, plus one for a list item. The extra one ranks a list below its key, because
-    /// YAML lets both begin in the same column.
+    /// Indentation rank: twice the column, plus one for a list item. Adding one nests a list item
+    /// under its key even if both begin in the same column, which YAML allows.
     column: usize,
     /// Length of the path without this level.
     parent: usize,
@@ -24,11 +25,11 @@ struct Reader<'a> {
     levels: Vec<Level>,
     /// Path of the current level. It starts with the number of the document, if it is not the first one.
     path: String,
-    /// Length of the document number in `path`.
+    /// Length of the prefix with the document number, such as `[2] `, in `path`.
     root: usize,
     /// Number of items of each list so far.
     items: BTreeMap<String, usize>,
-    /// Position of the last value.
+    /// Index in `values` of the value that was read last.
     last: Option<usize>,
     /// Column of the key or list item whose value is the current block scalar (`|` or `>`).
     block: Option<usize>,

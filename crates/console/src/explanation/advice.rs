@@ -19,8 +19,9 @@ pub(crate) struct Arguments {
     namespace: String,
     /// Options for namespace and group.
     scope: String,
-    /// Whether the command line would read a name as an option. Then no command is proposed, because the name
-    /// `--server=http://…` would send the command to another server.
+    /// Whether a name starts with `-`, so that the CLI would read it as an option. No command is
+    /// suggested then, because a name like `--server=http://…` would send the command to another
+    /// server.
     has_option: bool,
 }
 
@@ -66,7 +67,7 @@ impl Arguments {
     }
 }
 
-/// Options for a namespace and a group, without the defaults.
+/// Command line options `-n` and `-g` for a namespace and a group. Default values are omitted.
 fn scope(namespace: &str, group: &str) -> String {
     let mut options = String::new();
     if namespace != access::PUBLIC_NAMESPACE {

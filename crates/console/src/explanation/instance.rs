@@ -13,15 +13,15 @@ use naming::ORPHAN_LISTED_TIME;
 pub(crate) struct InstanceFacts {
     /// The instance, if the node lists it.
     pub(crate) listed: Option<Instance>,
-    /// Protection of the service, if it is active.
+    /// `ListedCause::Protected`, if the service has reached its protect threshold.
     pub(crate) protection: Option<ListedCause>,
     /// Other cluster name, group or namespace in which the same address is registered.
     pub(crate) elsewhere: Option<MissingCause>,
     /// Other nodes that list the instance.
     pub(crate) listed_by: Vec<NodeId>,
-    /// Nodes without a link to this one, if they are the majority of the other nodes.
+    /// Nodes that this node cannot reach. Empty unless they are a majority of the other nodes.
     pub(crate) cut_off_from: Vec<NodeId>,
-    /// Problem of the callers, if there is one.
+    /// Cause that names subscribers with an outdated list, if there are any.
     pub(crate) callers: Option<CallerCause>,
 }
 
@@ -66,7 +66,8 @@ impl Timeline<'_> {
             (Some(first), Some(last)) => {
                 ListedCause::Listed { since: self.time_of(first), by: Trigger::from(&last.cause) }
             }
-            // Another registration at the same address was removed, or the owner has returned.
+            // The instance is listed despite a later removal event. Either that event removed
+            // another client's registration at the same address, or the owner node has returned.
             (None, Some(last)) => ListedCause::StillListed {
                 registered_at: self.time_of(last),
                 by: Trigger::from(&last.cause),
@@ -94,7 +95,8 @@ impl Timeline<'_> {
             Some(event) if instance.ephemeral => {
                 ListedCause::BeatMissed { since: self.time_of(event) }
             }
-            // The event comes from a health check, unless its cause is a log entry: then a client has set the status.
+            // A health check caused the event. If a log entry had caused it, a client would have
+            // set the health status explicitly.
             Some(event) if !matches!(event.cause, journal::Cause::Log(_)) => {
                 ListedCause::CheckFailed { since: self.time_of(event) }
             }
@@ -110,7 +112,8 @@ impl Timeline<'_> {
         since_removal.filter(|event| registers(&event.kind)).last()
     }
 
-    /// Cause if the owner of the instance is unreachable. The instance will then be hidden soon.
+    /// Returns `OwnerUnreachable` if the instance is currently an orphan, and will therefore be
+    /// hidden soon.
     fn unreachable_owner(&self) -> Option<ListedCause> {
         let newest = self.last(|kind| registers(kind) || *kind == Kind::Orphaned)?;
         let age = Duration::from_millis(self.now_ms.saturating_sub(newest.unix_ms));
@@ -182,7 +185,8 @@ impl Timeline<'_> {
         })
     }
 
-    /// Cause if the newest event of a missing instance is its registration.
+    /// Explains a missing instance whose newest event is a registration, so that no removal is
+    /// recorded.
     fn unknown_removal(&self, registration: &Event, facts: &InstanceFacts) -> Cause {
         let (registered_at, by) = (self.time_of(registration), Trigger::from(&registration.cause));
         let restart = self.last_start().filter(|start| start.id > registration.id);
@@ -196,7 +200,7 @@ impl Timeline<'_> {
         })
     }
 
-    /// Time and reason of the end of the connection that caused an event.
+    /// Finds the connection that caused `event`, and returns when and why it was closed.
     fn end_of_client(&self, event: &Event) -> Option<(Time, String)> {
         let journal::Cause::Connection(id) = event.cause else { return None };
         self.events.iter().rev().find_map(|event| match &event.kind {
@@ -207,7 +211,7 @@ impl Timeline<'_> {
         })
     }
 
-    /// Last time when the list of the service became shorter on a node.
+    /// Finds the latest event in which the service's instance list became shorter on some node.
     fn last_shrink(&self) -> Option<Cause> {
         self.events.iter().enumerate().rev().find_map(|(index, event)| {
             let after = list_length(event)?;

@@ -63,7 +63,8 @@ impl Timeline<'_> {
                 Kind::Granted { .. } | Kind::Released { .. } | Kind::LeaseEnded { .. }
             )
         });
-        // A restarted node records the events of its log again, so the newest event can be about an old entry.
+        // Orders by log index (the `cause`) instead of by time. A restarted node records its log
+        // entries again, so the newest event can be about an old entry.
         let newest = changes.max_by_key(|event| (event.cause, event.id))?;
         let Kind::Granted { owner, token } = &newest.kind else { return None };
         let (owner, token, at) = (owner.to_string(), *token, self.time_of(newest));

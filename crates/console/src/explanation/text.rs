@@ -1,4 +1,5 @@
-//! English text of causes. The text of the first cause continues `Explanation::opening`. Each further text is a sentence.
+//! English texts for the causes. The first cause completes the sentence that `Explanation::opening`
+//! begins. Each further cause is a sentence of its own.
 
 use crate::{
     api::{
@@ -150,12 +151,14 @@ impl CallerCause {
     }
 }
 
-/// Client that changed an instance.
+/// Describes the client that changed an instance.
 fn client(by: &Trigger) -> String {
     match by {
-        // Writes over HTTP are forwarded to the responsible node, which only knows the forwarding node.
+        // A write over HTTP is forwarded to the responsible node. Its event names only the
+        // forwarding node, not the client.
         Trigger::Message { from } => format!("a client of {from}"),
-        // The responsible node did not answer in time, so the receiving node made the change.
+        // A forwarded write timed out, so the node that had received it from the client made the
+        // change itself.
         Trigger::Deadline => "a client over HTTP".to_owned(),
         _ => trigger(by),
     }

@@ -17,7 +17,7 @@ struct AccountChange {
     unchanged: Option<Problem>,
 }
 
-/// Plan for a change that adds something. It succeeds if there is nothing to add.
+/// Plan for a change that adds something. It also succeeds if the item already exists.
 pub(super) fn add(change: Change) -> Plan {
     let right = Right::To(Action::Write, Resource::Accounts);
     Plan::new(right, AccountChange { change, unchanged: None })
@@ -47,7 +47,7 @@ pub(super) fn request(change: Change) -> Next {
     Next::Request(edge::Request::Access(access::Request::Change(change)))
 }
 
-/// Request for the hash of a new password. Fails if the password is too short or too long.
+/// Asks the host to hash a new password. Fails if the password is too short or too long.
 pub(super) fn hash(cx: &Context<'_>, password: &Password) -> Result<Next, Problem> {
     match access::check_new_password(&password.0, cx.facts.password_chars_min) {
         Ok(()) => Ok(Next::Request(HostRequest::Hash(password.clone()).into())),

@@ -30,8 +30,8 @@ struct OwnAgreement {
 }
 
 impl OwnAgreement {
-    /// The requested period, cut to the times that this node has records of: since its start, and within
-    /// `DISAGREEMENT_KEPT`.
+    /// The requested period, limited to the time for which this node has records. Records begin at
+    /// the node's start, and are kept for `DISAGREEMENT_KEPT`.
     fn period(&self, now_ms: u64, started_ms: u64) -> Result<Period, Problem> {
         let to_ms = past_time(now_ms, "at", self.at_ms.unwrap_or(now_ms))?;
         let from_ms = self.since_ms.unwrap_or(to_ms.saturating_sub(PERIOD_MS_DEFAULT));

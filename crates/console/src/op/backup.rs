@@ -11,7 +11,8 @@ use base::{Consistency, Duration, Now};
 use bytes::BytesMut;
 use edge::{Backup, BackupRefusal, HostReply, HostRequest, Views};
 
-/// Time until the next attempt to read a part, if too many jobs wait for a worker.
+/// Delay before retrying to read a part of the backup while the queue of the worker threads is
+/// full.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -68,7 +69,7 @@ fn refused(refusal: &BackupRefusal) -> Problem {
     }
 }
 
-/// Sends one part at a time.
+/// Task that streams the backup to the client, one part at a time.
 #[derive(Debug)]
 struct SendBackup {
     backup: Backup,

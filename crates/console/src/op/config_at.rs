@@ -1,4 +1,4 @@
-//! Finds the content of a config that was valid at a past time, in the history.
+//! Searches the history of a config for the content that it had at a past time.
 
 use super::{config_reply, no_config};
 use crate::{
@@ -40,7 +40,8 @@ impl PastConfig {
         Self { key, at_ms, oldest: None, read_count: 0 }
     }
 
-    /// Continues the search with the reply to the last request. The first step has none.
+    /// Continues the search with the reply to the last request. In the first step, `reply` is
+    /// `None`.
     pub(super) fn resume(
         &mut self,
         cx: &Context<'_>,
@@ -48,7 +49,8 @@ impl PastConfig {
     ) -> Result<PastConfigStep, Problem> {
         if reply.is_none() {
             self.at_ms = past_time(cx.now.unix_ms, "at", self.at_ms)?;
-            // The history may no longer contain the last change of an old config, but the view contains its result.
+            // The view is checked first, because the history may already have dropped the last
+            // change of a config that has long been unchanged.
             let current = cx.views.config(&self.key);
             if let Some(entry) = current.as_ref().filter(|entry| entry.modified_ms <= self.at_ms) {
                 return Ok(PastConfigStep::Found(Some(Entry::clone(entry).into())));
@@ -97,13 +99,15 @@ impl PastConfig {
         None
     }
 
-    /// Oldest time for which the history, once read to its end, shows whether the config existed.
+    /// Earliest time for which the config's state is known. Only valid after the whole history has
+    /// been read.
     fn oldest_known_ms(&self, now_ms: u64) -> u64 {
         match self.oldest {
             Some((Change::Update | Change::PublishRollout | Change::Delete, oldest_ms)) => {
                 oldest_ms
             }
-            // The config may have existed before, and its earlier changes were dropped.
+            // The history is full, so it may have dropped changes from before this insert. The
+            // config may have existed then.
             Some((Change::Insert, oldest_ms)) if self.read_count >= HISTORY_ROWS_MAX => oldest_ms,
             Some((Change::Insert, _)) | None => {
                 now_ms.saturating_sub(HISTORY_AGE_MAX.as_millis() as u64)

@@ -69,7 +69,7 @@ struct ConfigWatch {
 impl Operation for ConfigWatch {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         if reply.is_none() {
-            // With the current md5, only later changes are reported.
+            // Listens with the current md5, so that only later changes cause a notification.
             let md5 = cx.views.config(&self.key).map_or_else(|| "".into(), |e| Arc::clone(&e.md5));
             return Ok(Next::Request(edge::Request::Config(config::Request::Listen {
                 listener: self.call.0,

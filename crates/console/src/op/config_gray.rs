@@ -46,7 +46,8 @@ pub(crate) fn put(request: &mut HttpRequest) -> Result<Plan, Problem> {
     }
     let cas_md5 = required_md5(&request.headers)?;
     let right = config_right(Action::Write, &key);
-    // Unchanged details are copied from the views, so the views must be current.
+    // Details such as type and description are copied from the views, so the views must be up to
+    // date.
     Ok(Plan::new(right, GrayPut { key, name, content, ips, cas_md5 })
         .with_consistency(Consistency::Linearizable))
 }
@@ -104,7 +105,8 @@ impl Operation for GrayList {
     fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
         let grays = cx.views.grays(&self.key);
         let versions = grays.iter().flat_map(|grays| grays.versions.values());
-        // The version of a rollout cannot be changed by these routes.
+        // The gray version that belongs to a rollout is left out, because these routes cannot
+        // change it.
         let versions = versions.filter(|gray| gray.rule.name() != GrayName::Rollout);
         let items: Vec<GrayVersion> = versions.map(|gray| GrayVersion::from(&**gray)).collect();
         Ok(HttpResponse::json(&List { count: items.len(), offset: 0, items }))
@@ -213,8 +215,9 @@ impl Operation for GrayDelete {
     }
 }
 
-/// Publishes the formal version first, and then removes the gray one. If only the first step succeeds, the clients of
-/// both versions have the same content. The request can then be repeated, but without `If-Match`, because the md5 of
+/// Promotes a gray version in two steps: publishes its content as the formal version, then removes
+/// the gray version. If only the first step succeeds, all clients of the two versions already have
+/// the same content. The request can then be repeated, but without `If-Match`, because the md5 of
 /// the formal version has changed.
 #[derive(Debug)]
 struct GrayPublish {
@@ -235,7 +238,8 @@ impl Operation for GrayPublish {
             return Ok(config_put::publish(cx, key, content, cas_md5.clone()));
         }
         if let Some(written) = published {
-            // Another request may have removed the version in the meantime.
+            // It does not matter whether the gray version still existed: another request may have
+            // removed it in the meantime.
             remove_result(reply)?;
             return Ok(HttpResponse::json(written));
         }

@@ -48,8 +48,8 @@ impl Operation for ConfigChanges {
         }
         match config_reply(reply)? {
             config::Reply::History(rows) => {
-                // A cursor is returned for every page that is not empty, because long contents can shorten a page that
-                // is not the last.
+                // Every non-empty page gets a cursor. A short page does not mark the end, because
+                // long contents can shorten any page.
                 let before = rows.last().map(|row| row.revision.0);
                 let changes = rows.iter().map(|row| self.change(row)).collect();
                 Ok(HttpResponse::json(&ConfigHistory { changes, before }))

@@ -18,7 +18,8 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum number of configs in one request. That many names fit into a URI, even the longest ones.
+/// Maximum number of configs in one request. That many names fit into a URI, even if each has the
+/// maximum length.
 const CONFIGS_MAX: usize = 100;
 const CONFIGS_FORM: &str = "up to 100 names NAMESPACE/GROUP/DATA_ID, separated by commas";
 
@@ -147,7 +148,7 @@ impl ListenerCounter {
             return None;
         }
         let first = self.remaining.len().saturating_sub(CONFIGS_MAX);
-        // Valid names have only characters that need no encoding.
+        // The names need no percent-encoding, because valid names contain only URI-safe characters.
         let names = self.remaining.drain(first..).map(|key| key.to_string());
         let names = names.collect::<Vec<_>>().join(",");
         let uri = format!("/v1/config-listeners?configs={names}").into();

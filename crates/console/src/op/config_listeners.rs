@@ -70,7 +70,8 @@ pub(super) fn listeners(
         let gray = version.map(|version| version.rule.name().to_string());
         (listener, gray)
     };
-    // Watches of this API have no address. They never report an md5, because they receive each new content directly.
+    // Leaves out the watches of this API, which are the listeners without an address. They never
+    // report an md5, because they receive each new content directly.
     let clients = listeners.into_iter().filter(|one| !one.audience.addresses.is_empty());
     Ok(clients.map(with_gray).collect())
 }

@@ -1,4 +1,5 @@
-//! POST /v1/config-history: records past versions of configs that move here from another server.
+//! POST /v1/config-history: imports the history of configs that are being migrated from another
+//! server.
 
 use super::{config_outcome, config_resource};
 use crate::{

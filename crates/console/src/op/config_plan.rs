@@ -84,8 +84,8 @@ impl ShowPlan {
         }
     }
 
-    /// Adds the clients that would receive each change. A change ends a running rollout, so the clients of the rollout
-    /// count, too.
+    /// Fills in how many clients would receive each change. The clients of a running rollout are
+    /// included, because the change would end the rollout.
     fn add_listeners(&mut self, cx: &Context<'_>) {
         let rollout = GrayName::Rollout.to_string();
         for (effect, change) in self.effects.iter_mut().zip(&self.changes) {

@@ -1,4 +1,5 @@
-//! POST /v1/configs: changes several configs, or none of them. Details that are not given stay as they are.
+//! POST /v1/configs: changes several configs atomically. Omitted details, such as type and
+//! description, stay unchanged.
 
 use super::{
     config_outcome,
@@ -21,7 +22,7 @@ use std::sync::Arc;
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (changes, resources) = parse_changes(request)?;
     let right = Right::ToAll(Action::Write, resources);
-    // Unchanged details are copied from the views, so the views must be current.
+    // Omitted details are copied from the views, so the views must be up to date.
     Ok(Plan::new(right, ConfigPublish { changes }).with_consistency(Consistency::Linearizable))
 }
 
@@ -99,7 +100,8 @@ impl Operation for ConfigPublish {
 }
 
 impl ParsedChange {
-    /// The change as the config plane needs it. Details that are not given stay as they are.
+    /// Converts the change for the config plane. Omitted details are copied from the current
+    /// config.
     pub(super) fn to_publish(&self, cx: &Context<'_>) -> Change {
         let Self { key, content, cas_md5, update } = self;
         let current = cx.views.config(key);

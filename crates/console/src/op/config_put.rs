@@ -1,5 +1,5 @@
-//! PUT /v1/configs/{data_id}: publishes the body as content. With `If-Match: "md5"`, only if the current content has
-//! this md5. Details that are not given stay as they are.
+//! PUT /v1/configs/{data_id}: publishes the body as content. With `If-Match: "md5"`, only if the
+//! current content has this md5. Omitted details, such as type and description, stay unchanged.
 
 use super::{config_outcome, config_right, quota_exceeded};
 use crate::{
@@ -35,7 +35,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     })?;
     let content = content.into();
     let right = config_right(Action::Write, &key);
-    // Unchanged details are copied from the view, so the view must be current.
+    // Omitted details are copied from the view, so the view must be up to date.
     Ok(Plan::new(right, ConfigPut { key, content, cas_md5, update })
         .with_consistency(Consistency::Linearizable))
 }
@@ -56,7 +56,8 @@ pub(super) fn required_md5(headers: &HeaderMap) -> Result<Option<Arc<str>>, Prob
     }
 }
 
-/// Rejects conditional headers that this route does not check. Otherwise clients would rely on them.
+/// Rejects conditional headers that this route does not evaluate, so that no client relies on a
+/// condition that is ignored.
 pub(super) fn refuse_conditions(
     headers: &HeaderMap,
     names: &[http::HeaderName],

@@ -20,7 +20,8 @@ const PAGES_MAX: usize = 20;
 pub(super) struct DifferingServices {
     namespace: Arc<str>,
     pages_count: usize,
-    /// Services of the namespace that differ, with the nodes that list other instances than this one.
+    /// Services of the namespace that differ, each with the nodes whose instance list differs from
+    /// the local list.
     pub(super) found: BTreeMap<ServiceKey, BTreeSet<NodeId>>,
     /// Nodes that did not answer.
     pub(super) silent: BTreeSet<NodeId>,
@@ -39,14 +40,14 @@ impl DifferingServices {
         }
     }
 
-    /// Names of the nodes that list other instances of a service than this one.
+    /// Names of the nodes whose instance list for `service` differs from the local list.
     pub(super) fn nodes(&self, service: &ServiceKey) -> Vec<String> {
         let nodes = self.found.get(service).into_iter().flatten();
         nodes.map(ToString::to_string).collect()
     }
 
-    /// Continues with the reply to the last request. The first step has none. Returns the next request, or `None` at
-    /// the end.
+    /// Continues with the reply to the last request. In the first step, `reply` is `None`. Returns
+    /// the next request, or `None` at the end.
     pub(super) fn resume(
         &mut self,
         reply: Option<edge::Reply>,

@@ -1,11 +1,13 @@
-//! GET /v1/events: one stream for everything that a client follows. Browsers open few connections to a server, so a
-//! page cannot have a stream for each of its parts.
+//! GET /v1/events: one event stream for all topics that a client follows. Browsers allow only a few
+//! connections per server, so a page cannot open a separate stream for each topic.
 //!
-//! The stream is a task. It reads most topics twice per second, `agreement` and `perspectives` every 3 s, and sends what
-//! has changed. It reads nothing until the client has received the events so far. So a slow client misses intermediate
-//! states, but never the last one.
+//! The stream is a task that polls the topics and sends those that have changed. It polls
+//! `agreement` and `perspectives` every 3 s, and the other topics twice per second. It polls only
+//! after the client has received all earlier events. So a slow client misses intermediate states,
+//! but never the last one.
 //!
-//! Contents of configs can be large. So a read of all topics pauses when its events exceed `EVENTS_BYTES_MAX`.
+//! Config contents can be large, so a round of polling pauses once its unsent events reach
+//! `EVENTS_BYTES_MAX`.
 
 mod journal;
 mod topic;
@@ -35,7 +37,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let names = request.params.required("topics", TOPICS_FORM)?;
     let after = request.params.take("after");
     let last_id = request.headers.get("last-event-id").and_then(|id| id.to_str().ok());
-    // A browser that reconnects repeats the query, so `Last-Event-ID` is newer than `after`.
+    // `Last-Event-ID` takes precedence, because a browser that reconnects repeats its original
+    // query with the outdated `after`.
     let after = last_id.or(after.as_deref());
     let mut known = BTreeSet::new();
     let names = names.split(' ').filter(|name| !name.is_empty() && known.insert(*name));

@@ -24,7 +24,7 @@ use journal::Subject;
 use naming::{ServiceKey, ServiceView};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Maximum number of services with the same name in which the instance is searched.
+/// Maximum number of same-named services that are searched for a missing instance.
 const NAMESAKES_MAX: usize = 100;
 /// Time within which a working subscriber confirms a new list.
 const CONFIRMATION_MS_MAX: u64 = 3_000;
@@ -50,7 +50,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(Plan::new(right, explain).with_consistency(consistency))
 }
 
-/// Path and query of the instance itself: the same without `/explain`.
+/// Converts the URI of this request to the URI of the instance, by removing `/explain` from the
+/// path.
 fn state_uri(uri: &str) -> Option<Arc<str>> {
     let (path, query) = uri.split_once('?').unwrap_or((uri, ""));
     Some(format!("{}?{query}", path.strip_suffix("/explain")?).into())
@@ -71,7 +72,7 @@ struct ExplainInstance {
     events: Option<Events>,
     /// The instance as each other node lists it.
     states: Option<BTreeMap<NodeId, Option<Instance>>>,
-    /// Nodes without a link to this one, if they are the majority of the other nodes.
+    /// Nodes that this node cannot reach. Empty unless they are a majority of the other nodes.
     cut_off_from: Vec<NodeId>,
 }
 
@@ -114,7 +115,8 @@ impl Operation for ExplainInstance {
     }
 }
 
-/// Cause that names the subscribers that have not confirmed the newest list of their node in time. `None` if there are none.
+/// Finds the subscribers that have not confirmed their node's newest list within
+/// `CONFIRMATION_MS_MAX`. `None` if there are none.
 fn stale_subscribers(now_ms: u64, found: &Subscribers) -> Option<CallerCause> {
     let changed_ms = |subscriber: &Subscriber| {
         let list = found.lists.iter().find(|list| list.node == subscriber.node)?;
@@ -131,8 +133,8 @@ fn stale_subscribers(now_ms: u64, found: &Subscribers) -> Option<CallerCause> {
     Some(CallerCause::StaleSubscribers { count: stale.len(), subscribers, since })
 }
 
-/// Nodes whose registries differed from the local one at a time, if they were the majority of the other nodes. This
-/// node probably had no links to them.
+/// Estimates which nodes this node could not reach at `at_ms`: those whose registry differed from
+/// the local registry then. Returns an empty list unless they are a majority of the other nodes.
 fn cut_off_from(peers: &BTreeMap<NodeId, Vec<Disagreement>>, at_ms: u64) -> Vec<NodeId> {
     let lasted =
         |one: &Disagreement| one.from_ms <= at_ms && one.to_ms.is_none_or(|to_ms| at_ms < to_ms);
@@ -256,7 +258,8 @@ fn node_state(node: NodeId, listed: Option<&Instance>, explanation: &Explanation
     }
 }
 
-/// Protection of a service, if it is active. Nacos's clients then receive all instances as healthy.
+/// Returns `Protected` if the service has reached its protect threshold. Nacos clients then receive
+/// all instances as healthy.
 fn protection(view: &ServiceView) -> Option<ListedCause> {
     let enabled = || view.instances.iter().filter(|instance| instance.enabled);
     let (instances, healthy) =

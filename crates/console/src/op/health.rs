@@ -51,7 +51,7 @@ pub(crate) struct Health {
     checks: Option<Vec<CheckLine>>,
 }
 
-/// Check whether a part of the node is ready.
+/// Result of one readiness check.
 #[derive(Serialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 struct CheckLine {

@@ -33,8 +33,8 @@ pub(crate) fn of_instance(request: &mut HttpRequest) -> Result<Plan, Problem> {
 
 pub(crate) fn of_namespace(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let id = names::namespace(request.segment(0))?;
-    // This requires the right to read accounts, because a user or role with the namespace's name has the same journal
-    // subject.
+    // Requires the right to read accounts, because the result can include account events: a user or
+    // role with the same name as the namespace has the same journal subject.
     plan(request, Right::To(Action::Read, Resource::Accounts), Subject::Access(id))
 }
 

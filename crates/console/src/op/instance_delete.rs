@@ -45,7 +45,8 @@ impl Operation for InstanceDelete {
             naming::Reply::Done => {}
             other => unexpected_reply(&Some(edge::Reply::Naming(other))),
         }
-        // The registry also reports success if another client owns the registration. Then the instance was not removed.
+        // Checks that the instance is gone. If another client owns the registration, the registry
+        // reports success without removing it.
         if self.instance.find(cx.views).is_some() {
             return Err(Problem::conflict(
                 "the instance was not removed",

@@ -1,8 +1,9 @@
 //! POST /v1/services/{name}/instances/{ip:port}/drain: takes an instance out of traffic, and reports each subscriber
 //! that has received a list without it.
 //!
-//! The operation disables the instance, and then asks all nodes for the confirmations of their subscribers until it has
-//! them all. The instance stays disabled, whatever the result.
+//! The operation disables the instance, and then polls all nodes until every subscriber has
+//! confirmed the new list or the timeout has passed. The instance stays disabled, whatever the
+//! result.
 
 use super::{instance_get::InstanceKey, naming_reply, service_right, subscribers::subscribers_uri};
 use crate::{
@@ -126,7 +127,8 @@ struct DrainTask {
     settle: Duration,
     /// Latest time for the confirmations.
     deadline: Instant,
-    /// Time at which callers no longer use cached lists, once all subscribers have confirmed.
+    /// Time at which the callers' cached lists have expired. It is set once all subscribers have
+    /// confirmed.
     settled_at: Option<Instant>,
     /// Delay before the next request to all nodes.
     delay: Duration,
@@ -192,7 +194,8 @@ impl DrainTask {
     fn end(&self, is_drained: bool) -> Instant {
         match self.settled_at {
             Some(settled_at) if is_drained => settled_at,
-            // A subscriber that has connected since then may still confirm.
+            // The instance was drained, but no longer counts as such, for example because a new
+            // subscriber has connected. That subscriber gets until the deadline to confirm.
             Some(settled_at) => settled_at.max(self.deadline),
             None => self.deadline,
         }

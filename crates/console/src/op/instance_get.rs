@@ -23,7 +23,8 @@ pub(super) struct InstanceKey {
 }
 
 impl InstanceKey {
-    /// Reads the path, `namespace`, `group` and `cluster`.
+    /// Reads the service name and address from the path, and `namespace`, `group` and `cluster`
+    /// from the query.
     pub(super) fn parse(request: &mut HttpRequest) -> Result<Self, Problem> {
         let (name, address) = (request.segment(0).to_owned(), request.segment(1).to_owned());
         let service = request.params.service(&name)?;

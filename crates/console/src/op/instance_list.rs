@@ -42,7 +42,7 @@ struct OwnInstances {
 impl Operation for OwnInstances {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         match reply {
-            // The clients of a past moment are not stored.
+            // A past state is returned without clients, because past clients are not stored.
             None if self.at_ms.is_some() => self.respond(cx, &[]),
             None => {
                 let service = self.service.clone();
@@ -70,7 +70,8 @@ impl Operation for OwnInstances {
 impl OwnInstances {
     fn respond(&self, cx: &Context<'_>, clients: &[ConnectedClient]) -> Result<Next, Problem> {
         let view = past::service(cx, &self.service, self.at_ms)?;
-        // At a past time, another node may have listed a service that was unknown here.
+        // For a past time, an unknown service yields an empty list instead of an error, because
+        // another node may have listed the service then.
         let view = view.or_else(|| self.at_ms.map(|_| empty_service(&self.service)));
         let view = view.ok_or_else(|| no_service(&self.service))?;
         let clients: BTreeMap<ConnectionId, &ConnectedClient> =

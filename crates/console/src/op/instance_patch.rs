@@ -1,6 +1,7 @@
-//! PATCH /v1/services/{name}/instances/{ip:port}: changes an instance for its callers.
+//! PATCH /v1/services/{name}/instances/{ip:port}: overrides properties of an instance.
 //!
-//! The changes take precedence over what the application registers, also after its restart.
+//! The changes take precedence over what the application registers, even after the application
+//! restarts.
 
 use super::{instance_get::InstanceKey, naming_reply, service_right};
 use crate::{

@@ -51,7 +51,7 @@ fn access_level(access: &access::View, cx: &Context<'_>, resource: &Resource) ->
     }
 }
 
-/// Access to a whole namespace, as the lists of its services and configs require it.
+/// Access to all services and all configs of a namespace. Listing them requires this access.
 fn namespace_access(
     Namespace { id, name, .. }: Namespace,
     level: &impl Fn(Resource) -> AccessLevel,

@@ -23,7 +23,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 
 #[derive(Debug)]
 struct MemberDelete {
-    /// The node, as the client wrote it.
+    /// Node name as given in the request.
     name: String,
     node: NodeId,
     forced: bool,
@@ -33,8 +33,8 @@ impl Operation for MemberDelete {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         if reply.is_none() {
             let Self { node, forced, .. } = *self;
-            // A short name is refused, because a removal is permanent: if the request is repeated, the short name could
-            // match another node.
+            // An abbreviated name is refused, because a removal is permanent. If the request were
+            // repeated, the abbreviation could match another node.
             let found = names::member(&self.name, cx.views)?;
             if found != node {
                 return Err(Problem::invalid(

@@ -19,7 +19,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 struct MemberList {
     /// Whether to count the clients as well.
     clients: bool,
-    /// Status with the lags of the members, which no view contains.
+    /// Status of this node. It is requested because the views do not contain the lags of the
+    /// members.
     status: Option<Box<edge::Status>>,
 }
 

@@ -279,7 +279,7 @@ fn lock_outcome(reply: Option<edge::Reply>) -> Result<lock::Outcome, Problem> {
     }
 }
 
-/// Problem for a fencing token that does not hold the lock.
+/// Problem for a request whose fencing token does not belong to the lock's current holder.
 fn not_held(key: &str, current: Option<lock::Token>) -> Problem {
     let why = match current {
         Some(token) => format!("it is held with token {token}"),

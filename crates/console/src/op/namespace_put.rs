@@ -25,7 +25,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(Plan::new(right, NamespacePut { id, namespace }).with_consistency(Consistency::Linearizable))
 }
 
-/// Rejects changes of the default namespace, because the access tables do not contain it.
+/// Rejects changes to the default namespace, because it is built in and not stored in the access
+/// plane.
 pub(super) fn refuse_public(id: &str) -> Result<(), Problem> {
     if id != PUBLIC_NAMESPACE {
         return Ok(());

@@ -1,4 +1,4 @@
-//! `node=` of `GET` requests: another node answers from its own state.
+//! The parameter `node=` of `GET` requests, which makes the named node answer from its own state.
 
 use crate::{
     operation::{Context, Next, Operation, unexpected_reply},

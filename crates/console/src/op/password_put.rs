@@ -39,7 +39,8 @@ impl Operation for PasswordPut {
         };
         match reply {
             None => {
-                // Reports an unsuitable new password before the old one is checked.
+                // Only validates the new password, so that an unsuitable one is reported before the
+                // old one is checked. The returned hash request is discarded.
                 hash(cx, &self.new)?;
                 let address = Arc::clone(cx.address);
                 let step = match PasswordCheck::new(cx.views, address, name, &self.old.0) {

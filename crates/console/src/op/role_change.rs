@@ -1,5 +1,5 @@
-//! PUT /v1/roles/{role}/users/{user}, DELETE the same: gives a role to a user, or takes it back.
-//! PUT /v1/roles/{role}/permissions, DELETE the same: gives a permission to a role, or takes it back.
+//! PUT, DELETE /v1/roles/{role}/users/{user}: grants a role to a user, or revokes it.
+//! PUT, DELETE /v1/roles/{role}/permissions: grants a permission to a role, or revokes it.
 //! DELETE /v1/roles/{role}: deletes a role with its permissions.
 
 use super::account_change::{add, remove};

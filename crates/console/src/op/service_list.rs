@@ -48,7 +48,7 @@ enum State {
     Unhealthy,
     /// It has no instances.
     Empty,
-    /// Another node lists other instances.
+    /// Its instance list differs on another node.
     Differs,
 }
 
@@ -110,7 +110,7 @@ struct Selection {
 }
 
 impl Selection {
-    /// `differing` contains the services to list with `State::Differs`.
+    /// Builds the requested page. For `State::Differs`, `differing` contains the services to list.
     fn list(&self, views: &dyn Views, differing: Option<&DifferingServices>) -> ServiceList {
         let states = Cell::new(ServiceStates::default());
         let matches = |view: &ServiceView| {

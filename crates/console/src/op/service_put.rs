@@ -39,7 +39,7 @@ struct ServicePut {
 }
 
 impl ServicePut {
-    /// Current settings with the new values.
+    /// The service's current settings, overwritten with the values from the request.
     fn metadata(&self, cx: &Context<'_>) -> ServiceMetadata {
         let view = cx.views.service(&self.key);
         let current = view.and_then(|view| view.metadata.as_deref().cloned()).unwrap_or_default();

@@ -16,7 +16,8 @@ use cluster::Formation;
 use naming::{ServiceKey, SubscribingClients};
 use std::sync::Arc;
 
-/// Time in which clients connect again after a restart of their node. Clients of version 1.x poll at this interval.
+/// Time within which clients reconnect after their node has restarted. Nacos 1.x clients poll at
+/// this interval.
 const RETURN_MS_MAX: u64 = 10_000;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -34,9 +35,11 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     })
 }
 
-/// Path and query of the subscribers of an instance's service, for a request about the instance.
+/// Builds the URI that lists the subscribers of a service, from a request about one of the
+/// service's instances.
 pub(super) fn subscribers_uri(request: &HttpRequest, instance: &InstanceKey) -> Arc<str> {
-    // Everything before `/instances/{ip:port}/…`. The service is already encoded there.
+    // Takes the path before `/instances/{ip:port}/…`, in which the service name is already
+    // percent-encoded.
     let service = request.uri.path().rsplitn(4, '/').last().unwrap_or_default();
     let query = form_urlencoded::Serializer::new(String::new())
         .append_pair("namespace", &instance.service.namespace)

@@ -27,8 +27,8 @@ pub(crate) fn parse_repair(request: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(Plan::new(Right::To(Action::Write, Resource::Server), RepairNode { node }))
 }
 
-/// Reads the service after which the page begins: all three names, or none. They are only compared, so they need no
-/// validation.
+/// Reads the page cursor: either all of `after_namespace`, `after_group` and `after_service`, or
+/// none of them. The names need no validation, because they are only used for ordering.
 fn after(params: &mut Params) -> Result<Option<ServiceKey>, Problem> {
     let names =
         [params.take("after_namespace"), params.take("after_group"), params.take("after_service")];

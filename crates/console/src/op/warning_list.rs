@@ -25,8 +25,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     })
 }
 
-/// Conditions that all nodes see, and those of a Redis Cluster. The stores receive a request of their own, so that a
-/// busy store cannot hide the other warnings of its node.
+/// Collects the warnings of all nodes, and then those of the Redis Cluster. The stores are queried
+/// in a separate request, so that a busy store cannot hide the other warnings of its node.
 #[derive(Debug)]
 struct AllWarnings {
     uri: Arc<str>,

@@ -134,7 +134,8 @@ const QUERY: &[QueryParameter] = &[
     ),
 ];
 
-/// Parameters at the `{}` of a path. Skips those of unknown collections.
+/// Path parameters for the `{}` placeholders of a path, in order. Skips a placeholder whose
+/// preceding segment is not in `PATH`.
 pub(super) fn in_path(path: &str) -> impl Iterator<Item = &'static PathParameter> {
     let segments = path.split('/').zip(path.split('/').skip(1));
     let collections = segments.filter(|(_, segment)| *segment == "{}").map(|(before, _)| before);

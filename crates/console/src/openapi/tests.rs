@@ -1,4 +1,5 @@
-//! Records the document, and checks the description of every route.
+//! Compares the generated document with the golden file `openapi.json`, and checks the description
+//! of every route.
 
 use super::{
     openapi,

@@ -32,7 +32,7 @@ pub(crate) struct Route {
 /// Schema of a type.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SchemaOf {
-    /// Adds the schema to the document.
+    /// Adds the schema to the OpenAPI document.
     #[cfg(test)]
     pub(crate) add_to: fn(&mut SchemaGenerator) -> Schema,
 }
@@ -60,7 +60,7 @@ pub(crate) struct Description {
     /// Type of the response. `None` if the route only streams events or a file.
     pub(crate) response: Option<SchemaOf>,
     pub(crate) response_media_type: &'static str,
-    /// Type of the data in server-sent events, or of a file.
+    /// Type of the streamed data: the payload of server-sent events, or a downloaded file.
     pub(crate) events: Option<SchemaOf>,
     pub(crate) stream_media_type: &'static str,
 }
@@ -75,7 +75,7 @@ pub(crate) struct Body {
     pub(crate) example: &'static str,
 }
 
-/// Use of the token in a request.
+/// Rule for how a route treats the login token of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TokenRule {
     /// Without a valid token, the request is refused, unless the listener requires no login.
@@ -177,7 +177,7 @@ impl Route {
         route
     }
 
-    /// The response is a file of any size.
+    /// Declares that the response is a file that is streamed, and so can have any size.
     pub(super) const fn sends_file(self) -> Self {
         let mut route = self.streams::<String>();
         route.description.stream_media_type = BINARY;

@@ -60,7 +60,8 @@ fn decode(segment: &str) -> Option<String> {
         rest = tail;
         if first == b'%' {
             let hex = std::str::from_utf8(tail.get(..2)?).ok()?;
-            // `from_str_radix` would accept a sign.
+            // The digits are checked separately, because `from_str_radix` would accept a leading
+            // `+`.
             if !hex.bytes().all(|byte| byte.is_ascii_hexdigit()) {
                 return None;
             }

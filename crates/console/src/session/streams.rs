@@ -70,7 +70,8 @@ impl Session {
         self.resume_after_sending(now, views, call);
     }
 
-    /// Reports to the registry the newest version of a service's list that the client has received on all its streams.
+    /// Acknowledges a service list to the registry. If several streams watch the service,
+    /// acknowledges the lowest version among them, and only if none has a chunk in flight.
     fn acknowledge(&mut self, service: &ServiceKey) {
         let received = self.streams.values().filter_map(|stream| match &stream.watch {
             Watch::Service { key, sent, .. } if key == service => {
@@ -142,8 +143,8 @@ impl Session {
         }
     }
 
-    /// Sends the keep-alive comments that are due, continues the tasks whose waiting time is over, and ends the
-    /// downloads of clients that accept nothing.
+    /// Sends the keep-alive comments that are due, continues the tasks whose waiting time is over,
+    /// and aborts the downloads whose client has stopped reading.
     pub(crate) fn wake(&mut self, now: Now, views: &dyn Views) {
         self.resume_due_tasks(now, views);
         let due: Vec<CallId> = self
@@ -226,7 +227,7 @@ impl Session {
         }
     }
 
-    /// Removes one user of a subscription. The subscription ends with its last user.
+    /// Decrements the reference count of a subscription, and unsubscribes when it reaches 0.
     pub(crate) fn unsubscribe(&mut self, service: ServiceKey) {
         let count =
             self.subscriptions.get_mut(&service).expect("every user of a subscription was counted");

@@ -1,4 +1,5 @@
-//! Tests of explanations, as tables: events and current state, and the expected sentence.
+//! Tests of explanations. Each case gives journal events and a current state, and checks the
+//! resulting sentence.
 
 use super::fake::{event, events, subject};
 use crate::{
@@ -95,8 +96,8 @@ fn of_node(node: u64, event: Event) -> Event {
     Event { id: EventId { node: NodeId(node), ..event.id }, ..event }
 }
 
-/// A restarted node considers every instance an orphan until the owner connects. These events must not affect the
-/// explanation of another node.
+/// A restarted node considers every instance an orphan until its owner node connects. The resulting
+/// orphan events must not affect the explanation of another node.
 #[test]
 fn restart_of_other_node_does_not_change_explanation() {
     let events = [

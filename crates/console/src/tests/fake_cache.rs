@@ -1,4 +1,4 @@
-//! Replies of the stores of the cache.
+//! Fake replies from the cache's stores, built from words in a test script.
 
 use super::scripts::{Conversation, call_id};
 use crate::{Input, Output};
@@ -10,14 +10,16 @@ use edge::{
 };
 use journal::{FailoverObstacle, OwnerCause};
 
-/// Reply of the host for a text such as `cache moved, key`, with one name for each store.
+/// Builds the host's reply from script text such as `cache key, silent`. Each comma-separated item
+/// names the reply of one store.
 pub(super) fn answer(text: &str) -> edge::Reply {
     let names = text.trim_start_matches("cache ").split(", ").filter(|name| *name != "absent");
     HostReply::Cache(names.map(reply).collect()).into()
 }
 
-/// Responses of nodes for a text such as `stores n1: status | n2: status then keys | n3`. A node without replies of its
-/// stores is silent.
+/// Builds the responses of several nodes from script text such as
+/// `stores n1: status | n2: status then keys | n3`. A node without a colon, like `n3`, does not
+/// answer.
 pub(super) fn answer_of_nodes(read: &NodeRead, text: &str) -> edge::Reply {
     let (mut responses, mut silent) = (Vec::new(), Vec::new());
     let id = |name: &str| NodeId(name[1..].parse().expect("a node"));

@@ -19,7 +19,7 @@ fn random_request_never_panics_session() {
         let request = http::Request::builder().method(&*method).uri(uri).body(body.into());
         let Ok(request) = request else { return Ok(()) };
         conversation.step(Input::Http { call: CallId(1), forwarded: None, request });
-        // Either a response, or a request to the node.
+        // The session must output something: a response, or a request to the node.
         prop_assert_ne!(conversation.output(), "");
     });
 }

@@ -1,4 +1,5 @@
-//! Permissions: the example request of every route in the OpenAPI document, sent by every kind of client.
+//! Tests permissions: every kind of client sends the example request of every route in the OpenAPI
+//! document.
 
 use super::scripts::{Conversation, call_id};
 use crate::{Input, Output};
@@ -11,10 +12,10 @@ use edge::{
 use serde_json::{Map, Value};
 use std::{collections::BTreeSet, path::Path, sync::Arc};
 
-/// Clients of the table, by the name of their user. `-` has no login, `guest` has no role.
+/// User names of the clients in `permissions.txt`. `-` is not logged in, and `guest` has no role.
 const CLIENTS: [&str; 5] = ["-", "guest", "reader", "writer", "nacos"];
 
-/// Name of a typical successful reply to a request.
+/// Name of a typical successful reply to a request, for `Conversation::answer`.
 fn success(request: &Request) -> &'static str {
     match request {
         Request::Naming(naming::Request::Beat { .. }) => "beat",
@@ -75,7 +76,8 @@ fn success(request: &Request) -> &'static str {
     }
 }
 
-/// Conversation with a node that has everything that the examples name.
+/// Conversation with a node on which every service, config, lock and namespace in the example
+/// requests exists.
 fn conversation() -> Conversation {
     let mut conversation = Conversation::new(Login::Required);
     let views = &mut conversation.views;
@@ -131,7 +133,7 @@ fn respond(mut conversation: Conversation, mut input: Input) -> http::Response<B
     }
 }
 
-/// Reply to a read of all nodes, if this node is the only one.
+/// Answers a read that is sent to all nodes, as if this node were the only one.
 fn own_response(read: NodeRead) -> edge::Reply {
     let response = respond(conversation(), Input::NodeRead { call: call_id("1"), read });
     let body = String::from_utf8(response.body().to_vec()).expect("JSON");
@@ -206,7 +208,7 @@ fn check_response(
     let (status, body) = (response.status().as_u16(), String::from_utf8_lossy(response.body()));
     assert!([200, 401, 403].contains(&status), "{place}: {status} {body}");
     let json = &operation["responses"]["200"]["content"]["application/json"];
-    // Archives have another media type, and a stream has no events yet.
+    // Skips archives, which are not JSON, and streams, whose body is still empty.
     if status == 200 && !body.is_empty() && !json.is_null() {
         let value = serde_json::from_str(&body).expect("JSON");
         check_schema(document, &json["schema"], &value, place);

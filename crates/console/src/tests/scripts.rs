@@ -489,7 +489,8 @@ impl Subject for Conversation {
     }
 }
 
-/// Splits the value of a header from the start of a body.
+/// Splits a header value off the start of a script's request body, where it is written as `prefix`
+/// and value, such as `seen=9`.
 fn split_header<'a>(body: &'a str, prefix: &str) -> (Option<&'a str>, &'a str) {
     let Some(rest) = body.strip_prefix(prefix) else { return (None, body) };
     let (value, body) = rest.split_once(' ').unwrap_or((rest, ""));

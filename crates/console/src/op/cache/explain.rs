@@ -1,7 +1,8 @@
 //! GET …/explain of a hash slot or a key: which store owns it, since when and why, and why writes are refused.
 //!
-//! Each store explains the slot as it sees it. The claim with the highest epoch wins, as on the cluster bus. For equal
-//! epochs, the owner knows more than the other stores.
+//! Each store explains the slot as it sees it. The response is the explanation whose owner has the
+//! highest epoch, because that owner also wins on the cluster bus. For equal epochs, the owner's
+//! own explanation is preferred, because the owner knows more than the other stores.
 
 use super::{
     CacheRead, NodeResponses, StoreReplies,
@@ -17,7 +18,8 @@ use crate::{
 use access::{Action, Resource};
 use edge::{CacheReply, CacheRequest, KeyOrSlot, SlotState};
 
-/// Needs no right for the key, because the explanation contains only facts about its slot.
+/// Explains the slot of a key. Requires no permission for the key, because the explanation contains
+/// only facts about the slot.
 pub(crate) fn of_key(request: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(plan(request, KeyOrSlot::Key(request.segment(0).into())))
 }
@@ -101,8 +103,9 @@ fn authority(explanation: &Explanation) -> Option<(Option<u64>, bool)> {
     })
 }
 
-/// Rank among stores that are not the owner. A store without a majority may be cut off itself, and only a replica knows
-/// that it is outdated.
+/// Ranks explanations of equal `authority` by the reason they give for a missing failover. "No
+/// majority" ranks lowest, because the reporting store may itself be cut off. "Replica outdated"
+/// ranks highest, because only that replica can know it.
 fn failover_insight(explanation: &Explanation) -> u8 {
     let reason = causes(explanation).find_map(|cause| match cause {
         Cause::Slot(SlotCause::OwnerSilent { no_failover, .. }) => *no_failover,

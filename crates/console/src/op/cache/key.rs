@@ -64,7 +64,8 @@ impl CacheRead for ReadKey {
     }
 }
 
-/// The reply of the store that serves a key, or else the most precise redirect.
+/// Picks the reply of the store that serves the key. If no store serves it, picks the most
+/// informative redirect.
 pub(super) fn decisive(
     StoreReplies { replies, silent }: StoreReplies,
 ) -> Result<(String, CacheReply), Problem> {

@@ -1,7 +1,8 @@
 //! /v1/cache: the cache and its keys.
 //!
-//! Any node answers reads. It passes them to the node that runs the single cache. In a Redis Cluster, it passes them to
-//! all nodes: each one asks its stores, and the node that received the request merges the responses.
+//! Any node accepts reads. With `cluster = "single"`, it forwards them to the node that runs the
+//! cache. In a Redis Cluster, it forwards them to all nodes. Each node then queries its own stores,
+//! and the node that received the request merges the responses.
 
 pub(crate) mod explain;
 pub(crate) mod hot;
@@ -28,10 +29,10 @@ use std::{fmt::Debug, sync::Arc};
 trait CacheRead: Debug + Send + 'static {
     fn request(&self) -> CacheRequest;
 
-    /// Response of this node.
+    /// Builds this node's response from the replies of its stores.
     fn of_node(&self, cx: &Context<'_>, replies: StoreReplies) -> Result<Next, Problem>;
 
-    /// Response of the cluster.
+    /// Merges the responses of all nodes into the response for the client.
     fn merge(&self, cx: &Context<'_>, responses: NodeResponses) -> Next;
 }
 
@@ -75,7 +76,7 @@ impl<R: CacheRead> Operation for Read<R> {
 struct StoreReplies {
     /// Names of the stores that have answered, with their replies.
     replies: Vec<(String, CacheReply)>,
-    /// Names of the other stores.
+    /// Names of the stores that did not answer.
     silent: Vec<String>,
 }
 
@@ -121,8 +122,8 @@ impl NodeResponses {
         }
     }
 
-    /// Bodies of the successful responses, and the names of all other nodes. If there is no such body, returns a problem
-    /// that a node has sent.
+    /// Returns the parsed bodies of the successful responses, and the names of the nodes that
+    /// failed or did not answer. If no response is successful, returns one of the error responses.
     fn parts<T: DeserializeOwned>(self) -> Result<(Vec<T>, Vec<String>), NodeResponse> {
         let Self { mut responses, mut silent } = self;
         let mut parts = Vec::new();

@@ -39,12 +39,12 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 #[derive(Debug)]
 struct Scan {
     pattern: String,
-    /// Name of the store. `None` for the first one.
+    /// Name of the store to scan. `None` starts with the first store.
     store: Option<String>,
     cursor: u64,
     limit: usize,
     node_only: bool,
-    /// `None` until the stores are known.
+    /// Store that this request scans. `None` until the list of stores is known.
     position: Option<Position>,
     elsewhere: Option<ReadElsewhere>,
 }
@@ -112,7 +112,8 @@ impl Scan {
         self.list(cx, &names, missing)
     }
 
-    /// Requests the keys of one of these stores.
+    /// Requests a page of keys from the store that the client has named, or else from the first
+    /// store in `names`.
     fn list(
         &mut self,
         cx: &Context<'_>,
@@ -155,7 +156,8 @@ impl Scan {
         )
     }
 
-    /// `next` is the cursor in the same store.
+    /// Builds the response. `next` is the cursor of the next page in the same store, or `None` if
+    /// that store is finished.
     fn respond(&mut self, keys: Vec<String>, next: Option<u64>) -> Next {
         let Position { store, next_store, missing } =
             self.position.take().expect("a store was asked");

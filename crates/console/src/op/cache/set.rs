@@ -30,7 +30,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 #[derive(Debug)]
 struct SetKey {
     request: CacheRequest,
-    /// Redirect from the stores of this node. It is kept while all nodes are asked which of them runs the slot's owner.
+    /// `Moved` redirect from a local store. It is kept while the operation asks all nodes for their
+    /// stores, to name the node that runs the slot's owner.
     redirect: Option<KeyRedirect>,
 }
 

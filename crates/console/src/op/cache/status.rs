@@ -55,7 +55,8 @@ pub(super) fn of_cluster(
     responses.parts().map(|(parts, silent)| sum(cx, parts, silent))
 }
 
-/// Adds the conditions of a Redis Cluster, from the responses of all nodes for `PATH`.
+/// Adds the warnings about the Redis Cluster. `responses` are the responses of all nodes to
+/// `GET /v1/cache`.
 pub(crate) fn add_warnings(
     cx: &Context<'_>,
     responses: Vec<(NodeId, NodeResponse)>,

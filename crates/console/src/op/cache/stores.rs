@@ -28,7 +28,7 @@ pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreState) -> Vec
     std::iter::once(myself).chain(others.into_iter().map(describe)).collect()
 }
 
-/// Completes the address of a store that does not know its own host, with the host that this node advertises.
+/// If the store's address has no host (`:6379`), inserts the host that this node advertises.
 pub(super) fn add_host(cx: &Context<'_>, store: &mut StoreDescription) {
     let Some(cluster) = cx.views.cluster().filter(|_| store.address.starts_with(':')) else {
         return;
@@ -58,8 +58,9 @@ fn describe(store: StoreDescription) -> CacheStore {
     }
 }
 
-/// Whether the keys of a merged store count toward the total. Those of a replica do not, because they are copies.
-/// Neither do those of a replaced primary, which has lost its slots but still reports a write lease.
+/// Whether the keys of a store count toward the total. Call it after `merge`. A replica's keys do
+/// not count, because they are copies. Neither do the keys of a replaced primary, which has lost
+/// its slots in `merge` but still reports a write lease.
 pub(super) fn has_own_keys(store: &CacheStore) -> bool {
     let claims_slots = store.numbers.as_ref().is_some_and(|numbers| numbers.lease_ms.is_some());
     store.role == StoreRole::Primary && !(claims_slots && store.slots.is_empty())

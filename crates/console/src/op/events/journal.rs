@@ -1,7 +1,7 @@
-//! Topic `journal`: the events of this node's journal, from a position on.
+//! Topic `journal`: the events of this node's journal, starting after a given position.
 //!
-//! The journal itself is the queue of the client. If it drops events before the client has received them, the client
-//! receives `lost`.
+//! There is no queue per client: each client only has a position in the journal. If the journal
+//! drops events before the client has received them, the client receives `lost`.
 
 use super::Reader;
 use crate::{
@@ -25,14 +25,17 @@ pub(super) struct JournalTopic {
     position: Option<HybridTime>,
     /// Node whose journal `position` refers to. If the client reconnects to another node, it receives `lost`.
     node: Option<NodeId>,
-    /// Journal position in the latest event id (`id:` of the stream) that was sent to the client or received from it.
+    /// Position from which the client would resume after a reconnect. It is the position in the
+    /// last event id (`id:`) that was sent to the client or received from it.
     sent: Option<HybridTime>,
-    /// Whether the last read returned `EVENTS_MAX` events, so there may be more. A single push can add thousands.
+    /// Whether the last read returned `EVENTS_MAX` events, so there may be more. One change of a
+    /// service can add thousands of events, one per subscriber.
     pub(super) has_more: bool,
 }
 
 impl JournalTopic {
-    /// Continues after a position: the id of an event, or a time.
+    /// Creates a topic that starts after `position`, which is an event id or a time. Without a
+    /// position, it starts now.
     pub(super) fn after(position: Option<&str>) -> Result<Self, Problem> {
         let Some(text) = position else {
             return Ok(Self { position: None, node: None, sent: None, has_more: false });
@@ -99,7 +102,8 @@ fn id(node: NodeId, position: HybridTime) -> String {
     format!("{node}-{position}")
 }
 
-/// Whether the event is the delivery of a change to one client. Each change can have thousands of them.
+/// Whether the event is a push or notification to one client. One change can cause thousands of
+/// such events.
 fn is_delivery(kind: &Kind) -> bool {
     matches!(kind, Kind::Pushed { .. } | Kind::Notified(_))
 }

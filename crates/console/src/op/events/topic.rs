@@ -1,4 +1,5 @@
-//! Topics of a stream: the state that each one follows, and what the client has received of it.
+//! Topics of an event stream. Each topic follows one part of the state, and remembers what it last
+//! sent to the client.
 
 use super::{Reader, journal::JournalTopic};
 use crate::{
@@ -33,10 +34,10 @@ pub(super) struct Topic {
     due: Option<Instant>,
 }
 
-/// State that a topic follows, as far as the client has received it.
+/// Kind of a topic, with the value that was last sent to the client.
 #[derive(Debug)]
 enum State {
-    /// State that this node publishes: a service, a config, or the namespaces.
+    /// A service, a config or the namespaces. These are read directly from the views.
     Published(Watch),
     /// Greatest version of all service lists.
     Services(Option<u64>),
@@ -61,7 +62,8 @@ impl Topic {
                     (Some(Resource::Namespaces), State::Published(watch))
                 }
                 "services" => (None, State::Services(None)),
-                // The topic leaves out events that the client may not read.
+                // Needs no permission, because the topic itself leaves out the events that the
+                // client may not read.
                 "journal" => (None, State::Journal(JournalTopic::after(after)?)),
                 _ => return Err(unknown_topic(name)),
             },
@@ -109,12 +111,12 @@ impl Topic {
         !self.is_refused
     }
 
-    /// Whether a read of the topic waits for a reply.
+    /// Whether reading the topic needs a request to the node.
     pub(super) fn needs_request(&self) -> bool {
         !matches!(self.state, State::Published(_) | State::Services(_))
     }
 
-    /// Request for the newest state. `None` if this node publishes it.
+    /// Request for the newest state. `None` if the state can be read directly from the views.
     pub(super) fn request(&mut self, reader: &Reader<'_>) -> Option<edge::Request> {
         let by = || reader.quota_owner.clone();
         let all_nodes = |uri: &str| all_nodes::request(reader.principal, by(), uri.into());
@@ -132,7 +134,8 @@ impl Topic {
         matches!(&self.state, State::Journal(topic) if topic.has_more)
     }
 
-    /// Adds an event if the client has not received the newest state. `reply` is the one to `request`.
+    /// Adds an event if the client has not received the newest state. `reply` answers the request
+    /// that `request` returned.
     pub(super) fn update(
         &mut self,
         reader: &Reader<'_>,
@@ -167,7 +170,8 @@ impl Topic {
             }
             (State::Perspectives(sent), Some(edge::Reply::Responses { responses, silent })) => {
                 if let Ok(newest) = all_nodes::merge(reader.node, responses, silent) {
-                    // Changed times also cause an event here, because the web console shows them.
+                    // Unlike for `status`, a changed lag or round-trip time causes an event,
+                    // because the web console shows these values.
                     send_change("perspectives", newest, sent, |newest| newest, events);
                 }
             }

@@ -1,19 +1,22 @@
 //! Hybrid logical clock (Kulkarni et al. 2014): close to wall time, but never goes back.
 //!
-//! The clock *accepts* the times that other nodes send: every time that it issues afterwards is greater. So effects
-//! sort after their causes, even if the wall clocks of the nodes differ. It rejects times more than [`CLOCK_SKEW_MAX`]
-//! ahead of its own wall clock. Otherwise one node whose clock shows the next century would advance the clocks of all
-//! others. Clocks never go back and are persisted, so the cluster would show wrong times until that century.
+//! The clock *accepts* the times that other nodes send: every time that it issues afterwards is
+//! greater. So effects sort after their causes, even if the wall clocks of the nodes differ. It
+//! rejects times more than [`CLOCK_SKEW_MAX`] ahead of its own wall clock. Otherwise one node whose
+//! clock shows the next century would advance the clocks of all others. Hybrid clocks are persisted
+//! and never go back, so the cluster would show wrong times until that century.
 //!
 //! * The limit is one day, because common mistakes are smaller: a clock set to local time is up to 14 hours off, and a
 //!   wrong date often one day. Accepting them is harmless: the hybrid times of all nodes are up to a day ahead until
 //!   the wall clocks catch up.
-//! * A time beyond the limit is rejected, so events of the two nodes are no longer ordered. Replacing the time by the
-//!   limit would not order them either, and would advance this clock with every message. [`HybridClock::observe`]
-//!   returns `false`, so that the caller can report the clock skew.
-//! * Times issued by this node itself are always accepted ([`HybridClock::above`], [`HybridClock::raise`]), and so is
-//!   its own wall clock, which may have shown 1970 before it was set. A node that has issued times of the next century
-//!   therefore continues to do so, and must be replaced by one with an empty disk.
+//! * If a received time is beyond the limit, it is rejected, and the events of sender and receiver
+//!   are no longer ordered. Clamping the time to the limit would not order them either, and would
+//!   advance the receiver's clock with every message. [`HybridClock::observe`] returns `false`, so
+//!   that the caller can report the clock skew.
+//! * The limit does not apply to times that this node issued itself ([`HybridClock::above`],
+//!   [`HybridClock::raise`]). Nor does it apply to a jump of the node's own wall clock, which may
+//!   have shown 1970 before it was set. So a node that has issued times of the next century
+//!   continues to do so, and must be replaced by a node with an empty disk.
 
 use crate::Now;
 use core::{fmt, str::FromStr, time::Duration};
@@ -35,7 +38,8 @@ impl HybridTime {
         Self(unix_ms << 16)
     }
 
-    /// Milliseconds since 1970. They can be ahead of the wall clock, for example after it was set back.
+    /// Milliseconds since 1970. The value can be ahead of the wall clock, for example after the
+    /// wall clock was set back.
     #[must_use]
     pub const fn unix_ms(self) -> u64 {
         self.0 >> 16
@@ -155,12 +159,13 @@ mod tests {
         }
         assert!(clock.observe(noon, HybridTime(limit.0 - 1)));
         assert_eq!(clock.tick(noon), limit);
-        // The clock keeps its time when the wall clock goes back. Times up to its own are always
-        // accepted.
+        // The hybrid clock keeps its time when the wall clock goes back. It still accepts every
+        // time that it has already reached.
         assert!(clock.observe(Now::START, limit));
         assert!(!clock.observe(Now::START, HybridTime(limit.0 + 1)));
         assert!(clock.tick(Now::START) > limit);
-        // Own times are always accepted.
+        // After `raise`, the clock accepts the raised time, although it is far ahead of the wall
+        // clock.
         clock.raise(HybridTime::from_unix_ms(1 << 40));
         assert!(clock.observe(noon, HybridTime::from_unix_ms(1 << 40)));
     }

@@ -3,14 +3,16 @@
 use crate::LogIndex;
 use alloc::vec::Vec;
 
-/// Log index and encoded content: an entry, or a snapshot that replaces the log up to and including this index.
+/// A log index with encoded content. The content is either the entry at this index, or a snapshot
+/// that replaces the log up to and including this index.
 pub type LogRecord = (LogIndex, Vec<u8>);
 
 /// Atomic change of the log on disk. Its parts are executed in the order of the fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogWrite {
-    /// Install the received snapshot: it replaces the state tables and the whole log. Store this record, which has the
-    /// snapshot's last index.
+    /// Install the snapshot that was received from the leader, replacing the state tables and the
+    /// whole log. Also store this snapshot record, whose index is the last one that the snapshot
+    /// covers.
     pub install: Option<LogRecord>,
     /// Delete the log from this index on.
     pub truncate_from: Option<LogIndex>,
@@ -31,6 +33,6 @@ pub struct RecoveredLog {
     pub snapshot: Option<Vec<u8>>,
     /// Entries after the snapshot, without gaps.
     pub entries: Vec<LogRecord>,
-    /// Last log index that the state tables contain.
+    /// Index of the last log entry that was applied to the state tables.
     pub applied: LogIndex,
 }

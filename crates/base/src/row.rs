@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 /// sent in snapshots, and the plane restores itself from them at start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Row {
-    /// Number of the table within its plane. On disk, the tables of all planes have different numbers.
+    /// Number of the table within its plane. On disk, a per-plane offset is added, so that the
+    /// tables of different planes do not collide.
     pub table: u8,
     /// Key of the row. Rows are sorted by these bytes.
     pub key: Vec<u8>,

@@ -1,7 +1,8 @@
 //! Collects lists of clients from all nodes, because each node only knows its own connections, subscribers and listeners.
 //!
-//! The nodes are queried through Trine's own API where possible, because every Trine release supports these queries. Lists that
-//! this API lacks are requested through the Nacos API. Each node then answers for its own clients only.
+//! Where possible, the nodes are queried through Trine's own API, because every Trine release
+//! supports these queries. Lists that only the Nacos API offers are requested through that API. In
+//! both cases, each node reports only its own clients.
 
 use crate::{
     operation::{Context, Step},
@@ -23,8 +24,8 @@ struct Part<T> {
     data: T,
 }
 
-/// Whether other nodes must be queried to answer the request. False if the cluster has only one member. Also false if the request
-/// comes from a node that is collecting the lists.
+/// Whether other nodes must be queried to answer the request. False if the cluster has only one
+/// member, or if the request itself is such a query from another node.
 pub(crate) fn is_needed(context: &Context<'_>) -> bool {
     !context.is_node_read
         && context.views.cluster().is_some_and(|cluster| cluster.members.len() > 1)

@@ -35,8 +35,8 @@ pub(crate) struct Call {
     principal: Principal,
     /// User agent of an HTTP client. It is only recorded under `Login::Warn`; otherwise it is empty.
     pub(crate) agent: Arc<str>,
-    /// Set if the call would have been denied, but the login mode `Login::Warn` let it pass. The session reports it as a
-    /// `Metric`.
+    /// Set if the call would have been denied, but the login mode `Login::Warn` let it pass. The
+    /// session reports the value as `Metric::Admitted`.
     pub(crate) admitted: Option<AdmittedRequest>,
     /// Value of the request's `Vipserver-Tag` header. It selects gray versions of configs.
     tag: Option<Arc<str>>,
@@ -111,8 +111,9 @@ impl Call {
         self.due.is_some()
     }
 
-    /// Whether this call is a running long poll, which must be notified of config changes. It is already true while the call
-    /// waits for the config plane's reply to its listen request. A change can arrive before that reply.
+    /// Whether this call is a running long poll, which must be notified of config changes. This is
+    /// true even before the config plane has replied to the listen request, because a change can
+    /// arrive before that reply.
     pub(crate) fn accepts_config_changes(&self) -> bool {
         self.state == CallState::Running && matches!(self.operation, Operation::LongPoll(_))
     }
@@ -165,8 +166,9 @@ impl Call {
         self.ensure_freshness(session)
     }
 
-    /// Returns a short text for the call, such as `read configs`. The text appears in the warning about a missing or invalid
-    /// login. Returns `None` if the operation has already started, or if [`Principal::Guest`] may not make the call.
+    /// Returns a short description of the call, such as `read configs`, for the warning about a
+    /// missing or invalid login. Returns `None` if the call cannot continue as
+    /// [`Principal::Guest`]: guests may not make it, or its operation has already started.
     fn purpose_of_guest(&self, session: &SessionContext<'_>) -> Option<&'static str> {
         let Requirement::Permission { action, resources, .. } = &self.requirement else {
             return None;

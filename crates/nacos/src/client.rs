@@ -36,7 +36,7 @@ pub(crate) struct Client {
     pub(crate) ends_locks: bool,
     /// UDP subscription that the running operation requested. The session passes it on to the node's `UdpSession`.
     pub(crate) udp: Option<UdpSubscription>,
-    /// Id of the last request sent on the stream.
+    /// Id of the last request that the server sent on the gRPC stream.
     last_request_id: u64,
 }
 
@@ -45,7 +45,7 @@ impl Client {
         self.streams > 0
     }
 
-    /// Id for the next request on the stream.
+    /// Returns the id for the next request that the server sends on the gRPC stream.
     pub(crate) fn next_request(&mut self) -> u64 {
         self.last_request_id += 1;
         self.last_request_id

@@ -25,7 +25,8 @@ pub(crate) const NOTIFY_ATTEMPTS_MAX: u32 = 5;
 /// Config key, and its tenant as the client wrote it. The tenant is empty if the client sent none.
 type ClientKey = (ConfigKey, Arc<str>);
 
-/// All configs that a connection listens to. Three indexes avoid scanning all listeners at each step:
+/// All configs that a connection listens to. Three indexes over the listeners avoid a full scan at
+/// each step:
 ///
 /// * `ready`: listeners to notify now. They are `pending`, have no notification in flight, and have no retry delay.
 /// * `in_flight`: listeners with an unconfirmed notification, by request id.
@@ -71,7 +72,8 @@ impl ConfigListeners {
         self.keys.entry(key).or_default().entry(tenant).or_default();
     }
 
-    /// Removes the listener for `key` with this spelling of the tenant. Returns whether it was the last listener of `key`.
+    /// Removes the listener for `key` whose tenant is spelled exactly like `tenant`. Returns
+    /// whether this was the last listener of `key`.
     pub(crate) fn remove(&mut self, key: &ConfigKey, tenant: &str) -> bool {
         let Some(listeners) = self.keys.get_mut(key) else { return false };
         if let Some((tenant, listener)) = listeners.remove_entry(tenant) {

@@ -21,7 +21,8 @@ pub(crate) struct ApiError {
     pub(crate) code: Option<ErrorCode>,
     /// Name and Java type of a missing parameter.
     pub(crate) missing: Option<(String, String)>,
-    /// The exceeded limit, for the metrics. Only set if this crate enforces the limit. The planes report their own limits.
+    /// The limit that the request exceeded, to be counted in the metrics. Only set if this crate
+    /// enforces the limit, because the planes count their own rejections.
     pub(crate) limit: Option<Limit>,
     pub(crate) denial: Option<Denial>,
 }
@@ -100,7 +101,8 @@ pub(crate) enum ErrorFormat {
     Caused,
     /// JSON with `timestamp, status, error, message, path`, the format of Spring, Nacos's web framework.
     Framework,
-    /// `ErrorResponse` over gRPC instead of the request's own response type. SDKs treat it as a connection error.
+    /// Over gRPC, the response has the type `ErrorResponse` instead of the request's usual response
+    /// type. SDKs treat this as a connection error.
     ErrorResponse {
         /// Value of `resultCode` in the response: 400 or 500.
         result_code: u16,

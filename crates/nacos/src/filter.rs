@@ -35,8 +35,9 @@ impl Filter {
         if !blurred {
             return pattern == text;
         }
-        // The length check limits the work for very long patterns. A pattern never has two `*` in a row (see `Self::blurred`).
-        // So a matching pattern has at most one `*` before each byte of the text, and one `*` at the end.
+        // The length check rejects very long patterns cheaply, and never rejects a pattern that
+        // matches. A pattern has no two `*` in a row (see `Self::blurred`), so a matching pattern
+        // has at most one `*` before each byte of the text, and one at the end.
         pattern.len() <= 2 * text.len() + 1 && base::matches_pattern(pattern, text)
     }
 }

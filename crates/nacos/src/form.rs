@@ -110,9 +110,10 @@ impl Form {
         })
     }
 
-    /// Checks the length and characters of all known parameters (see `check`). In a config search with `search=blur`, the
-    /// namespace, data id and group are not checked, because they are patterns. A pattern with illegal characters simply
-    /// matches nothing.
+    /// Checks the length and characters of all known parameters (see `check`). In a config search
+    /// with `search=blur`, the namespace, data id and group are not checked, because they are
+    /// patterns. A pattern with illegal characters simply matches nothing. `reads_configs` is true
+    /// for a `GET` request to the config center.
     pub(crate) fn filter(&self, reads_configs: bool) -> Result<(), ApiError> {
         if !reads_configs || self.non_blank("search") != Some("blur") {
             for name in ["namespaceId", "tenant"] {

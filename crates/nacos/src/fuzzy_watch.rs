@@ -1,9 +1,12 @@
 //! Fuzzy watches: keep a client informed of the configs or services whose names match a pattern.
 //!
-//! Each watch compares the existing names with the names that the client holds, and sends the difference. The client "holds"
-//! a name if it listed the name in its watch request or has confirmed a message that added the name. This has three
-//! consequences. The changes in a lost message are sent again. A name that exists only briefly may never be sent. A client
-//! that reconnects only receives the changes since its last connection.
+//! Each watch compares the existing names with the names that the client holds, and sends the
+//! difference. The client "holds" a name if it listed the name in its watch request, or confirmed a
+//! message that added the name. Sending differences has three consequences:
+//!
+//! * The changes in a lost message are sent again.
+//! * A name that exists only briefly may never be sent.
+//! * A client that reconnects receives only the changes since its last connection.
 //!
 //! New names are sent in batches, as in Nacos. Each removed name has its own message, because the official client
 //! does not accept removals in a batch.
@@ -72,8 +75,8 @@ impl<N: Watchable> Default for Watches<N> {
 #[derive(Debug)]
 struct Watch<N: Watchable> {
     pattern: N::Pattern,
-    /// Existing names that match the pattern, up to `WATCHED_NAMES_MAX`. A name that is in `held` can be added beyond
-    /// this limit.
+    /// Existing names that match the pattern, up to `WATCHED_NAMES_MAX`. Names that the client
+    /// already holds may exceed this limit.
     existing: BTreeSet<N>,
     /// Names that the client knows: it listed them in its watch request, or confirmed a message that added them.
     held: BTreeSet<N>,
@@ -111,7 +114,8 @@ impl<N: Watchable> Watches<N> {
     ) -> bool {
         let existing: BTreeSet<N> = found.iter().take(WATCHED_NAMES_MAX).cloned().collect();
         let too_many = found.len() > WATCHED_NAMES_MAX;
-        // If `found` exceeds the limit, `existing` is incomplete. Then no removals are sent, because the names may still exist.
+        // If `found` exceeds the limit, `existing` is incomplete. A name that the client holds may
+        // then be missing from `existing` although it still exists, so no removals are sent.
         let removed = held.difference(&existing).filter(|_| !too_many);
         let pending = existing.difference(&held).chain(removed).cloned().collect();
         let (sent, batches, attempts) = (BTreeMap::new(), 0, 0);

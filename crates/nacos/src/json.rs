@@ -33,9 +33,10 @@ pub(crate) fn read_polymorphic<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, J
     read(&serde_json::to_vec(&fields).expect("the keys are strings"))
 }
 
-/// Returns a depth to compare with `JSON_DEPTH_MAX`. A text with at most that many opening brackets cannot be too deep, so
-/// the result is simply the number of opening brackets. For other texts, the result is the exact nesting depth. For invalid
-/// JSON the result has no meaning, but the parser rejects such input anyway.
+/// Returns the nesting depth, or an upper bound that is good enough to compare with
+/// `JSON_DEPTH_MAX`. If the text has at most `JSON_DEPTH_MAX` opening brackets, it cannot be too
+/// deep, and their count is returned. For invalid JSON the result has no meaning, but the parser
+/// rejects such input anyway.
 fn depth(bytes: &[u8]) -> usize {
     let opening = bytes.iter().filter(|byte| matches!(byte, b'{' | b'[')).count();
     if opening <= JSON_DEPTH_MAX {

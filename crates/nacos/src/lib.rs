@@ -14,10 +14,12 @@
 //!
 //! # Roles
 //!
-//! A [`Session`] is one client connection, over HTTP or gRPC. It is a state machine with `step`, `poll` and `deadline`,
-//! without clock, socket or lock. Each step can read the node's [`edge::Views`]. If the views are not enough to answer the
-//! client, the session sends a request to the node ([`Output::Request`]) and continues when the reply arrives. So each client
-//! request is stored as a `Call`, which can pause and resume between these stages:
+//! A [`Session`] is one client connection, over HTTP or gRPC. It is a state machine with `step`,
+//! `poll` and `deadline`, without clock, socket or lock. Each step can read the node's
+//! [`edge::Views`]. If the views are not enough to answer the client, the session sends a request
+//! to the node ([`Output::Request`]) and continues when the reply arrives. So each client request
+//! is stored as a `Call`, which can pause and resume in the stages below. The arrows (⇅) name the
+//! requests to the node that a stage can wait for.
 //!
 //! ```text
 //! parse → authenticate → wait for fresh views → authorize → run → render
@@ -44,7 +46,8 @@
 //!   lost, the client finds the change at its next poll.
 //! * A client that lost power never closes its connection. So a client that is silent for 20 s gets a detection request. If
 //!   it does not answer within 5 s, the session closes the connection.
-//! * A request that arrives before the setup of its connection waits up to 300 ms for the setup.
+//! * A gRPC request can overtake the `ConnectionSetupRequest` of its connection. It then waits up
+//!   to 300 ms for the setup.
 //!
 //! # Invariants
 //!
@@ -52,10 +55,11 @@
 //! * ∀ subscription: pushes in flight ≤ 1 ∧ views held ≤ 2 (in flight, newest unsent).
 //! * ∀ gRPC answer: success ⇔ resultCode = 200 ⇔ errorCode = 0; no field is null. One exception: a refused lock request has
 //!   resultCode 500 and errorCode 0.
-//! * ∀ fuzzy watch: added = existing − held by the client; removed = held − existing; unconfirmed messages ≤ 20,
-//!   existing names ≤ 500, plus names that the client already holds.
+//! * ∀ fuzzy watch, with the matching names that exist and the names that the client knows: sent as
+//!   added = existing − known; sent as removed = known − existing. At most 20 messages are
+//!   unconfirmed. At most 500 existing names are tracked, plus those that the client already knows.
 //! * ∀ long poll: its listener in the config plane is removed when the call ends, for whatever reason.
-//! * state = Starting ⇒ no answer says "not found".
+//! * While the node is starting, no answer is "not found".
 //!
 //! # Left out
 //!

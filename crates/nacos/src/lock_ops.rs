@@ -1,8 +1,9 @@
 //! Serves the gRPC request `LockOperationRequest`. It operates on the same locks as Trine's own API, with the same keys,
 //! leases and fencing tokens.
 //!
-//! Since Nacos 3.3, clients send an owner name. An owner can reenter a lock, renew it and [wait](crate::lock_waits) for it.
-//! If a lock was acquired without an owner name, any client can release it, and its holder cannot reenter it.
+//! Since Nacos 3.3, clients send an owner name. An owner can reenter a lock, renew it and
+//! [wait](crate::lock_waits) for it. A lock that was acquired without an owner name is not
+//! reentrant, and any client can release it.
 
 use crate::{
     error::ApiError,
@@ -86,7 +87,8 @@ struct LockInstance {
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Fields<'a> {
-    /// Read by clients before 3.3.
+    /// Whether the request succeeded. Clients before Nacos 3.3 read this field instead of
+    /// `lock_result`.
     result: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     lock_result: Option<LockResult<'a>>,
@@ -144,7 +146,7 @@ impl Command {
     }
 }
 
-/// `None` for a missing or negative number.
+/// Converts milliseconds to a duration; `None` for a missing or negative number.
 fn millis(number: Option<f64>) -> Option<Duration> {
     number.filter(|millis| *millis >= 0.0).map(|millis| Duration::from_millis(millis as u64))
 }

@@ -45,7 +45,7 @@ struct Wait {
     position: usize,
     /// Id of the `Acquire` request that waits in the lock plane's queue. `None` until the request is sent.
     id: Option<RequestId>,
-    /// Set after the plane has replied.
+    /// Notification to send to the client; `None` until the lock plane has replied.
     notification: Option<Notification>,
 }
 
@@ -106,7 +106,8 @@ impl LockWaits {
             edge::Reply::Lock(Reply::Outcome(Outcome::TimedOut)) => {
                 (NotificationType::Timeout, now)
             }
-            // The owner was not queued, for example because the queue is full. A delayed notification makes the client retry.
+            // The lock plane did not queue the owner, for example because the queue is full. A
+            // delayed `Available` notification makes the client repeat `ACQUIRE`.
             _ => (NotificationType::Available, now.after(REPEAT_INTERVAL)),
         };
         wait.notification = Some(Notification { kind, due, attempts_left: ATTEMPTS });

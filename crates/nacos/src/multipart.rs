@@ -54,8 +54,10 @@ pub(crate) fn read(content_type: &str, body: &Bytes) -> Result<Vec<Part>, ApiErr
     }
 }
 
-/// Position of `pattern` in `text`. `pattern` must start with `\r`. The search takes linear time for both patterns in use. The
-/// delimiter contains only one `\r`, so its partial matches cannot overlap. The other pattern has only four bytes.
+/// Returns the position of `pattern` in `text`. `pattern` must start with `\r`. The search takes
+/// linear time for the two patterns that `read` uses. One is the delimiter between parts, whose
+/// partial matches cannot overlap because it contains only one `\r`. The other is the blank line,
+/// which has only four bytes.
 fn find(text: &[u8], pattern: &[u8]) -> Option<usize> {
     let mut from = 0;
     loop {

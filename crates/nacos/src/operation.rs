@@ -37,8 +37,8 @@ impl Requirement {
         Self::Permission { action: Action::Read, resources: vec![resource], consistency }
     }
 
-    /// Requires the permission to write. Stale views suffice, because they are read only for the permission check. The order of
-    /// writes does not depend on the views; the plane decides it.
+    /// Requires the permission to write. Stale views suffice, because the views are read only for
+    /// the permission check. The plane orders the writes, independently of the views.
     pub(crate) fn write(resource: Resource) -> Self {
         Self::Permission {
             action: Action::Write,
@@ -56,7 +56,8 @@ pub(crate) struct Context<'a> {
     pub(crate) transport: &'a Transport,
     pub(crate) call: CallId,
     pub(crate) principal: &'a Principal,
-    /// Whether another node sent this request. That node queries all nodes and merges their responses.
+    /// Whether the request comes from another node that queries this node on behalf of its client
+    /// (see `all_nodes`).
     pub(crate) is_node_read: bool,
     /// Client address reported by a proxy.
     pub(crate) forwarded: Option<IpAddr>,

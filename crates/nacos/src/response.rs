@@ -13,7 +13,8 @@ use serde::Serialize;
 
 pub(crate) const TEXT: &str = "text/plain;charset=UTF-8";
 pub(crate) const JSON: &str = "application/json";
-/// Usual size of the fields around the instance list in a gRPC response, with a request id of a few digits.
+/// Estimated size of a gRPC response without its `serviceInfo`, assuming a request id of a few
+/// digits.
 const SERVICE_INFO_FRAME_BYTES: usize = 112;
 pub(crate) const JSON_UTF8: &str = "application/json;charset=UTF-8";
 
@@ -76,8 +77,9 @@ const OWN_FORMAT_PATHS: [&str; 13] = [
 ];
 
 impl Envelope {
-    /// Envelope for a path. Most paths of v2 and v3 get one, but a few do not, as in Nacos. The config query of the v3 client
-    /// API gets `Bare`, because that operation adds the envelope itself.
+    /// Returns the envelope for a path. As in Nacos, most but not all paths of v2 and v3 have one.
+    /// The config query of the v3 client API gets `Bare`, because that operation adds the envelope
+    /// itself.
     pub(crate) fn of(method: &http::Method, path: &str) -> Self {
         let path = path.strip_suffix('/').unwrap_or(path);
         let wrapped = path.starts_with("/nacos/v2/")
@@ -118,7 +120,7 @@ impl<T> RestResult<T> {
     }
 }
 
-/// Body of a gRPC response. `success` comes last, as Jackson writes it.
+/// Body of a gRPC response. `success` is the last field, as in the JSON that Nacos writes.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct GrpcBody<'a, T> {
@@ -204,7 +206,8 @@ impl Response {
 }
 
 impl Transport {
-    /// Path or message type of the request, for the log.
+    /// Path or message type of the request. It is used in the log, and to pass an HTTP request on
+    /// to other nodes.
     pub(crate) fn request_name(&self) -> String {
         match self {
             Self::Http { path, .. } => path.clone(),
@@ -229,8 +232,8 @@ impl Transport {
         }
     }
 
-    /// Whether responses get the envelope of v2 and v3. Operations use this to choose between the format of v1 and that of
-    /// later versions.
+    /// Whether `wrap` adds the envelope of v2 and v3 to successful responses. Operations use this
+    /// to choose between the format of v1 and that of later versions.
     pub(crate) fn has_envelope(&self) -> bool {
         match self {
             Self::Http { envelope, .. } => matches!(envelope, Envelope::Result { .. }),

@@ -1,5 +1,5 @@
-//! Wrapper that makes an operation require more permissions. It is needed because the admin API of v3 shows some data to
-//! fewer users than v1 and v2 do.
+//! Wrapper that makes an operation require more permissions. Some routes of v3 share an operation
+//! with v1 and v2, but are open to fewer users.
 
 use crate::operation::{Context, Event, Operate, Operation, Requirement, Step};
 use access::{Action, Resource};

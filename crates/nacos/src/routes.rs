@@ -61,14 +61,15 @@ enum Handler {
     Served(Parse),
     /// Like `Served`, for a `GET` that has side effects.
     SideEffect(Parse),
-    /// Like `Served`, but skips the parameter checks of `Form::filter`. The parse function must check the names in the request.
-    /// This is needed, for example, if the names can be patterns.
+    /// Like `Served`, but skips the parameter checks of `Form::filter`, for example because the
+    /// names can be search patterns. The parse function must validate the names itself.
     Unfiltered(Parse),
     /// Like `Served`, and the caller must also be an administrator.
     ForAdministrators(Parse),
     /// Like `Served`, but the caller needs write permission even if the operation only reads.
     ForWriters(Parse),
-    /// The last part of the path is a value, which this function parses.
+    /// The route's path ends with the placeholder `{key}`. This function parses the text that the
+    /// request has in its place.
     PathValue(fn(&str) -> Result<Operation, ApiError>),
     /// Like `PathValue`, but the function also receives the request's parameters.
     PathValueAndForm(fn(&str, &Form) -> Result<Operation, ApiError>),

@@ -53,7 +53,7 @@ struct ServiceInfo<'a> {
     hosts: Vec<Host<'a>>,
     last_ref_time: u64,
     checksum: &'static str,
-    /// Spelling in Nacos up to 2.x.
+    /// The field `allIPs`, as Nacos spells it up to 2.x.
     #[serde(rename = "allIPs")]
     all_ips_2: bool,
     /// Same field as `all_ips_2`, under the JSON name that Nacos 3.x uses.
@@ -137,12 +137,12 @@ pub(crate) fn instance_id<'a>(grouped_name: &str, instance: &'a Instance) -> Cow
     }
 }
 
-/// Selects the instances that a client sees, each with the `healthy` flag to report. Also returns whether the protection
-/// described below is active.
+/// Selects the instances that a client sees, each with the `healthy` flag to report. Also returns
+/// whether the protect threshold is reached.
 ///
-/// Protection: if the share of healthy instances is at most `protect_threshold`, all instances are reported as
-/// healthy. This spreads the traffic, which would otherwise overload the few healthy ones. A threshold of zero
-/// disables protection.
+/// The threshold is reached if the share of healthy instances is at most `protect_threshold`. All
+/// instances are then reported as healthy. This spreads the traffic, which would otherwise overload
+/// the few healthy ones. A threshold of zero disables this protection.
 pub(crate) fn select<'a>(
     view: &'a ServiceView,
     selection: &Selection,
@@ -234,8 +234,9 @@ pub(crate) fn encode_current(
     }
 }
 
-/// Returns `view` or the currently published view of the same service, whichever is newer. Pushes need this, because the client
-/// may already have read the published view. Its SDK would then ignore an older list.
+/// Returns `view` or the currently published view of the same service, whichever is newer. Pushes
+/// need this because the client may already have read the published view, and its SDK would then
+/// ignore a push of an older one.
 pub(crate) fn newest(views: &dyn Views, view: Arc<ServiceView>) -> Arc<ServiceView> {
     let published = views.service(&view.key);
     published.filter(|published| published.version > view.version).unwrap_or(view)

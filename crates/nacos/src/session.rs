@@ -48,7 +48,7 @@ pub struct Session {
     name: String,
     /// Wall time at which the connection was accepted.
     since_ms: u64,
-    /// Greatest log index sent to the client over HTTP.
+    /// Highest log index that an HTTP response on this connection has reported to the client.
     seen: LogIndex,
     client: Client,
     liveness: Liveness,
@@ -58,7 +58,8 @@ pub struct Session {
     /// Unanswered requests to the node, with the call that sent them; `None` if no call waits for the reply.
     pending_requests: BTreeMap<RequestId, Option<CallId>>,
     last_request: RequestId,
-    /// Requests received after the stream was opened and before its setup, oldest first.
+    /// Requests that arrived after the stream was opened but before the `ConnectionSetupRequest`,
+    /// oldest first.
     early: Vec<Early>,
     outputs: VecDeque<Output>,
     metrics: Vec<Metric>,
@@ -281,7 +282,7 @@ impl Session {
             && grpc::kind(payload) != "ServerCheckRequest"
     }
 
-    /// Processes the requests that wait for the setup (`early`), if their deadline is at or before `until`.
+    /// Processes those requests in `early` whose wait for the setup ends at or before `until`.
     fn admit(&mut self, now: Now, views: &impl Views, until: Instant) {
         let waited = self.early.iter().take_while(|early| early.due <= until).count();
         for early in self.early.drain(..waited).collect::<Vec<_>>() {

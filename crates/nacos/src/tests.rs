@@ -1,17 +1,26 @@
 //! Tests that run a script of inputs and compare the exact transcript of the session's outputs.
 //!
-//! `members STATE[*][-] …` sets the members, starting with this node as n1. `*` marks the leader, `-` a member
-//! without a known address for clients.
+//! Each line of a script is one command. A line that starts with `#` is a comment.
 //!
-//! Commands: `http METHOD TARGET [header=value …] [| body]`, `unary TYPE JSON`, `stream TYPE JSON`, `open`, `closed`,
-//! `drop CALL`, `answer ID WHAT`, `push …`, `notify …`, `exists KEY`, `gone KEY`, `wait MS` (advances the clock and wakes the
-//! session), `drain`.
+//! These commands send an input to the session:
+//!
+//! * `http METHOD TARGET [header=value …] [| body]`, `unary TYPE JSON`: a client request.
+//! * `node-read USER TARGET`: a read that another node has forwarded.
+//! * `open`, `stream TYPE JSON`, `closed`: the client opens its gRPC stream, sends a payload on it,
+//!   or ends it. `setup` opens the stream and completes the connection setup.
+//! * `drop CALL`: the client abandons a call.
+//! * `answer ID REPLY`: the node replies to a request of the session.
+//! * `push …`, `notify …`: a service or a config has changed.
+//! * `exists KEY`, `gone KEY`: a config was created or removed.
+//! * `wait MS`: advances the clock and wakes the session.
+//! * `drain`: the node begins to shut down.
 //!
 //! Further commands set the content of the views: `service …`, `config …`, `gray RULE …`, `state …`, `user …`,
 //! `namespace ID`. `RULE` is `beta:ADDRESSES`, `tag:TAG` or `labels:NAME/PRIORITY/EXPRESSION`; the arguments after it are the
 //! same as for `config`.
 //!
-//! `node-read USER TARGET` is a read that another node has forwarded. A line that starts with `#` is a comment.
+//! `members STATE[*][-] …` sets the members, starting with this node as n1. `*` marks the leader,
+//! `-` a member without a known address for clients.
 
 mod ai;
 mod apis;

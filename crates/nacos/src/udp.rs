@@ -1,18 +1,21 @@
 //! Pushes to 1.x clients by UDP. Each node has one `UdpSession`.
 //!
-//! Such a client polls its service lists over HTTP every 10 s, and each poll contains the UDP port on which the client
-//! listens. Each pair of IP address and port is one subscriber. UDP has no connections, so this session opens a virtual
-//! connection to the registry for each subscriber. Datagrams can get lost. The poll guarantees that a change is delivered;
-//! the push only makes the delivery faster:
+//! A 1.x client polls its service lists over HTTP every 10 s, and each poll contains the UDP port
+//! on which the client listens. Each pair of IP address and port is one subscriber. UDP has no
+//! connections, so this session opens a virtual connection to the registry for each subscriber.
+//!
+//! Datagrams can get lost, so only the polls guarantee that a change is delivered. Pushes just
+//! deliver it sooner, by these rules:
 //!
 //! * An unconfirmed push is repeated once after 10 s. If a newer view is waiting, the timeout is only 1 s, and the newer view
 //!   is sent instead.
-//! * A subscription ends if no poll renews it for 30 s. The end of the last subscription also ends the subscriber's
-//!   connection.
+//! * A subscription ends if no poll renews it for 30 s. When a subscriber's last subscription ends,
+//!   its virtual connection is closed.
 //! * A confirmation only counts if it comes from the address that the push was sent to, and contains the timestamp of that
 //!   push.
-//! * At a limit (`SUBSCRIBERS_MAX`, `SUBSCRIPTIONS_PER_SUBSCRIBER_MAX`, `DATAGRAM_BYTES_MAX`) nothing is pushed, and
-//!   the client finds changes at its next poll.
+//! * If a limit is exceeded (`SUBSCRIBERS_MAX`, `SUBSCRIPTIONS_PER_SUBSCRIBER_MAX`,
+//!   `DATAGRAM_BYTES_MAX`), the affected list is not pushed, and the client finds changes at its
+//!   next poll.
 //!
 //! Invariants, where `s` is a subscription:
 //!
@@ -46,7 +49,8 @@ pub const SUBSCRIPTIONS_PER_SUBSCRIBER_MAX: usize = 1_000;
 const SUBSCRIPTION_TTL: Duration = Duration::from_secs(30);
 /// Time after which an unconfirmed push is repeated.
 const ACK_TIMEOUT: Duration = Duration::from_secs(10);
-/// Maximum time that an unconfirmed push holds back a newer view. After this time, the newer view is sent anyway.
+/// Maximum time that a newer view waits for the confirmation of the previous push. After this time,
+/// the newer view is sent anyway.
 const REPLACE_DELAY: Duration = Duration::from_secs(1);
 /// Maximum number of times that the same view is sent.
 const SENDS_MAX: u32 = 2;
@@ -278,7 +282,8 @@ impl UdpSession {
         let service = key.1.clone();
         self.subscriptions.insert(key, subscription);
         if !subscribed {
-            // The registry subscription covers all clusters. Each push is filtered by cluster name when it is encoded.
+            // Subscribes to the whole service in the registry, regardless of cluster names. Each
+            // push is filtered by cluster name when it is encoded.
             let address = address.to_string().into();
             let transport = naming::PushTransport::Udp;
             let subscriber = naming::Subscriber { address, agent, application, transport };
@@ -328,7 +333,7 @@ impl UdpSession {
                 subscription.unsent = Some((view.clone(), 0));
                 self.process(now, views, &key);
             } else if view.version <= subscription.version {
-                // The last poll of the client returned this view, or a newer one.
+                // The client already has this view or a newer one, so no push is needed.
                 self.acknowledge(&key);
             }
         }
@@ -424,8 +429,9 @@ impl UdpSession {
             push.clusters == key.2 && push.view.key == view.key && push.view.version == view.version
         });
         let push = cached.unwrap_or_else(|| {
-            // The timestamp is in nanoseconds, but is always a whole number of milliseconds. A JavaScript client would round
-            // a more precise value, and its confirmation would then contain a different timestamp.
+            // The protocol's timestamp is in nanoseconds, but only whole milliseconds are used. A
+            // JavaScript client would round a more precise value, and its confirmation would then
+            // contain a different timestamp.
             self.last_stamp_ms = now.unix_ms.max(self.last_stamp_ms + 1);
             let stamp = self.last_stamp_ms.saturating_mul(1_000_000);
             let bytes = datagram::push(views, &view, &key.2, stamp);

@@ -1,5 +1,6 @@
-//! Lookups for the input forms of the consoles. Completes user and role names: `GET /v1/auth/users/search`, `roles/search`,
-//! `/v3/auth/user/search`, `role/search`. Also checks whether a role has a permission: `GET /v3/auth/permission`.
+//! Lookups for the input forms of the consoles. Autocompletes user and role names:
+//! `GET /v1/auth/users/search`, `roles/search`, `/v3/auth/user/search`, `role/search`. Also checks
+//! whether a role has a permission: `GET /v3/auth/permission`.
 
 use super::accounts::permission;
 use crate::{

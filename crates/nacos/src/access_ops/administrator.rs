@@ -1,5 +1,6 @@
-//! Creates the first administrator: `POST /v1/auth/users/admin`, `/v3/auth/user/admin`. Open to everyone until there is an
-//! administrator. At the first start of a cluster, a node creates the administrator itself, before it accepts this call.
+//! Creates the first administrator: `POST /v1/auth/users/admin`, `/v3/auth/user/admin`. Anyone may
+//! call this until an administrator exists. When a new cluster starts, a node creates the
+//! administrator itself before it serves this call.
 //!
 //! Nacos generates a password if the request has none. Trine refuses such a request.
 

@@ -49,8 +49,9 @@ impl LogIn {
             PasswordStep::Failed(reply) => Step::Fail(login_error(PasswordStep::Failed(reply))),
             // If no login is required, everyone has all rights, so a wrong password is accepted as well.
             _ if context.facts.login == Login::Open => self.token_response(NO_TOKEN_NEEDED, true),
-            // Returns a placeholder token, because some SDKs do not start without a token. A client that later uses this token is
-            // recorded as having no valid login.
+            // Returns a placeholder token although the login failed, because some SDKs do not start
+            // without a token. A client that later uses this token is recorded as having no valid
+            // login.
             _ if context.facts.login == Login::Warn => self.token_response(NO_TOKEN_NEEDED, false),
             failed => Step::Fail(ApiError { format: ErrorFormat::Plain, ..login_error(failed) }),
         }

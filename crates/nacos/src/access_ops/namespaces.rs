@@ -40,7 +40,7 @@ struct NamespaceInfo<'a> {
     namespace_desc: &'a str,
     quota: u32,
     config_count: usize,
-    /// 0 for the default namespace, 2 for created ones (1 in v3).
+    /// 0 for the default namespace. For a user-created namespace, 1 in v3 and 2 in older APIs.
     r#type: u8,
 }
 
@@ -55,8 +55,8 @@ impl ListNamespaces {
         Self::all(form)
     }
 
-    /// Parses a request that checks whether a namespace id exists. The answer for a blank id is no. The consoles send a blank id
-    /// when they want the server to generate one.
+    /// Parses a request that checks whether a namespace id exists. A blank id is reported as not
+    /// existing. The consoles send a blank id when they want the server to generate one.
     pub(crate) fn exists(form: &Form) -> Result<Operation, ApiError> {
         let id =
             form.get("customNamespaceId").ok_or_else(|| ApiError::required("customNamespaceId"))?;

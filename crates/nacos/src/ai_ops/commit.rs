@@ -24,8 +24,8 @@ const ATTEMPTS_MAX: usize = 8;
 
 #[derive(Debug)]
 pub(super) struct Plan {
-    /// Config changes, in the order in which readers see them. New configs must come first, then the index, then removals. So the
-    /// index never refers to a missing config.
+    /// Config changes, in the order in which they become visible to readers. New configs must come
+    /// first, then the index, then removals, so that the index never refers to a missing config.
     pub(super) changes: Vec<Change>,
     /// Requests to the service registry. They are sent after `changes` succeed, so that a conflicting change registers nothing.
     pub(super) instances: VecDeque<naming::Request>,

@@ -20,8 +20,8 @@ pub(super) fn key(namespace: &Arc<str>, group: &str, data_id: &str) -> ConfigKey
     ConfigKey { namespace: namespace.clone(), group: group.into(), data_id: data_id.into() }
 }
 
-/// Requires a permission for a config, and linearizable reads. This also applies to writes, because each write first reads the
-/// current state.
+/// Requires a permission for a config, and linearizable views. Writes need linearizable views too,
+/// because each write first reads the current state.
 pub(super) fn requirement(action: Action, key: &ConfigKey) -> Requirement {
     let (resources, consistency) = (vec![resource(key)], Consistency::Linearizable);
     Requirement::Permission { action, resources, consistency }

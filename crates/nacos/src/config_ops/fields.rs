@@ -43,7 +43,7 @@ macro_rules! request_of_config {
         }
 
         impl $name {
-            /// Takes the fields that identify the config.
+            /// Moves the fields that identify the config out of the request.
             fn config(&mut self) -> $crate::config_ops::fields::ConfigFields {
                 $crate::config_ops::fields::ConfigFields {
                     data_id: self.data_id.take(),
@@ -110,8 +110,9 @@ pub(crate) fn tenant_of_form(form: &Form) -> Option<&str> {
     tenant.filter(|text| !text.trim().is_empty()).or(namespace).or(tenant)
 }
 
-/// Namespace filter for a request that selects configs by id. `None` matches all namespaces. It is returned if `name` is absent
-/// or blank, as in the requests of older clients.
+/// Returns the namespace filter for a request that selects configs by id. Returns `None`, which
+/// matches all namespaces, if `name` is absent or blank. Older clients send no namespace in these
+/// requests.
 pub(crate) fn namespace_of_ids(name: Option<&str>) -> Option<Arc<str>> {
     name.filter(|name| !name.trim().is_empty()).map(|name| form::canonical(Some(name)))
 }

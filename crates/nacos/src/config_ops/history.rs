@@ -1,9 +1,11 @@
 //! History of a config: `GET /v1/cs/history` with `search=accurate` or with `nid=`, and `/v1/cs/history/previous`.
 //! In v2 and v3 the list has a path of its own.
 //!
-//! In Nacos, the history row of an update shows the content before the update, so publishing that content reverts the update.
-//! Trine's rows store the content after the change. To respond like Nacos, this module takes the content from the preceding row
-//! of the same version (formal or gray).
+//! In Nacos, the history row of an update shows the content before the update, so publishing that
+//! content reverts the update. Trine's rows store the content after the change. To respond like
+//! Nacos, this module takes the content from the preceding row. A change of the formal version uses
+//! the preceding formal row; a change of a gray version uses the preceding row with the same gray
+//! name.
 
 use super::{
     fields::{key_of_form, resource, tenant_of_form},
@@ -21,8 +23,9 @@ use base::{Consistency, Revision};
 use config::{ConfigKey, HISTORY_ROWS_MAX, HistoryRow, Reply, Request};
 
 const PAGE_SIZE_DEFAULT: usize = 100;
-/// Number of history rows per request, when searching for the content before a change. The search may have to skip rows, because
-/// the formal version and the gray versions of a config share one history.
+/// Number of history rows to fetch at a time while searching for the content before a change. The
+/// search may have to skip rows, because the formal version and the gray versions of a config share
+/// one history.
 const SEARCH_ROWS: usize = 4;
 
 /// Query for one page of a config's changes.
@@ -165,7 +168,8 @@ impl ShowHistoryRow {
         }
     }
 
-    /// Searches `rows`, newest first, for the selected change and its preceding row. Requests older rows if necessary.
+    /// Searches `rows`, newest first, for the selected change and for the row with the content that
+    /// it replaced. Requests older rows if necessary.
     fn search(&mut self, rows: &[HistoryRow], api: Api) -> Step {
         let Some(last) = rows.last() else { return self.not_found() };
         for row in rows {

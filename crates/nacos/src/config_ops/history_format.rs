@@ -49,7 +49,8 @@ pub(super) struct HistoryInfo<'a> {
     encrypted_data_key: Option<&'a str>,
 }
 
-/// Converts `row` to Nacos's format. The shown content comes from the row `content`. If `content` is `None`, none is shown.
+/// Converts `row` to Nacos's format. The argument `content` is the row whose config content is
+/// shown; with `None`, no content is shown.
 pub(super) fn history_info<'a>(
     row: &'a HistoryRow,
     tenant: &'a str,

@@ -26,7 +26,7 @@ const SUCCESS_TEXT: &str = "导入成功";
 
 #[derive(Debug)]
 pub(crate) struct ImportConfigs {
-    /// Content type of the form in `body`.
+    /// `Content-Type` header of the request, needed to parse the multipart form in `body`.
     content_type: String,
     body: Bytes,
     namespace: Option<String>,
@@ -53,7 +53,7 @@ impl ImportConfigs {
         .into())
     }
 
-    /// Returns the archive in the form, if there is one.
+    /// Returns the uploaded archive from the multipart form, if there is one.
     fn file(&mut self) -> Result<Option<Bytes>, ApiError> {
         if self.body.is_empty() {
             return Ok(None);

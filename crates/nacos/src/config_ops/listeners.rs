@@ -135,7 +135,7 @@ impl ListListeners {
     }
 
     fn response(&self, md5s: BTreeMap<String, Arc<str>>, api: Api) -> Response {
-        /// The misspelled field is part of Nacos's API.
+        /// Response before v3. The typo in `lisenters_groupkey_status` is part of Nacos's API.
         #[derive(Serialize)]
         #[serde(rename_all = "camelCase")]
         struct V1 {

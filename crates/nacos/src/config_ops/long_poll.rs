@@ -39,7 +39,8 @@ pub(crate) struct LongPoll {
     /// Whether the changed keys are returned in headers instead of the body. The oldest clients expect this; they are
     /// recognized by the missing `Long-Pulling-Timeout` header.
     in_headers: bool,
-    /// Whether a request to listen was sent to the plane.
+    /// Whether `Request::Listen` was sent to the config plane. If so, `release` removes the
+    /// listener.
     is_listening: bool,
 }
 
@@ -110,7 +111,8 @@ impl LongPoll {
     }
 }
 
-/// Parses the lines of a poll, each in the form `dataId ^2 group ^2 md5 [^2 tenant] ^1`.
+/// Parses the lines of a long poll. Each has the form `dataId ^2 group ^2 md5 [^2 tenant] ^1`,
+/// where `^2` is `FIELD_SEPARATOR` and `^1` is `LINE_SEPARATOR`.
 fn read(lines: &str) -> Result<Vec<Item>, ApiError> {
     let malformed = || {
         let status = StatusCode::INTERNAL_SERVER_ERROR;
@@ -140,7 +142,8 @@ fn read(lines: &str) -> Result<Vec<Item>, ApiError> {
     if items.is_empty() { Err(malformed()) } else { Ok(items) }
 }
 
-/// Listener number of a long poll, unique within its connection. Number 0 is the gRPC stream (`STREAM_LISTENER`).
+/// Returns the number that identifies a long poll as a listener in the config plane. It is unique
+/// within the connection, and never 0, which is reserved for the gRPC stream (`STREAM_LISTENER`).
 pub(crate) fn listener_of(call: CallId) -> u64 {
     call.0 + 1
 }

@@ -72,9 +72,10 @@ impl PublishConfig {
     pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
         let key = key_of_form(form)?;
         let content = form.get("content").ok_or_else(|| ApiError::missing("content"))?;
-        // The editor of the 2.x console still sends the parameter `betaIps` after a beta has ended. For a real beta, it
-        // sends `betaIps` as a header. So the parameter is ignored in requests from the editor. These requests are
-        // recognized by the parameter `md5`, which only the editor sends.
+        // The editor of the 2.x console sends `betaIps` as a header to publish a beta. It also
+        // sends `betaIps` as a parameter, even after the beta has ended. So the parameter is
+        // ignored in requests from the editor. Only the editor sends the parameter `md5`, which
+        // identifies these requests.
         let is_editor = form.get("md5").is_some();
         let get = |name: &str| match name {
             "betaIps" => form.header(name).or_else(|| form.get(name).filter(|_| !is_editor)),

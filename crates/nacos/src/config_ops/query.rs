@@ -35,7 +35,8 @@ pub(crate) struct QueryConfig {
     /// Md5 of the content in the response. Only set if the client listens to this config. The method `release` then
     /// reports to the config plane that the client has received this content.
     received: Option<Arc<str>>,
-    /// Md5 of the copy that the client has. If it is current, the response omits the content.
+    /// Md5 of the client's local copy. If it equals the md5 on the server, the response omits the
+    /// content.
     local_md5: Option<String>,
 }
 
@@ -94,7 +95,8 @@ impl QueryConfig {
         Ok(Self::new(key, part, None).into())
     }
 
-    /// Parses a v2 request, which always reads the content that this client sees.
+    /// Parses a v2 request. Unlike v1, v2 has no parameters that select a search, an export or the
+    /// details, so the request always reads the content.
     pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
         let (key, tag) = (key_of_form(form)?, version::tag(form.get("tag"))?);
         Ok(Self::new(Some(key), ConfigPart::Content, tag).into())
@@ -235,7 +237,8 @@ impl QueryConfig {
             encrypted_data_key: Option<&'a str>,
             tenant: &'a str,
             app_name: &'a str,
-            /// Content type; null if it is empty or the default `text`. Nacos sends null for every type.
+            /// Content type; null if it is empty or the default `text`. Official Nacos always sends
+            /// null here.
             r#type: Option<&'a str>,
             beta_ips: Cow<'a, str>,
         }

@@ -90,7 +90,7 @@ pub(crate) fn unrecognized_name(unrecognized: &Unrecognized) -> String {
 pub(crate) struct Transfer {
     configs: ConfigTransfer,
     unrecognized: Vec<Unrecognized>,
-    /// Code and message of the result, without its data.
+    /// Envelope of a successful response. `result` fills in the data.
     success: RestResult<()>,
 }
 

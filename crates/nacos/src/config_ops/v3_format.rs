@@ -72,7 +72,7 @@ pub(super) struct GrayInfo<'a> {
     #[serde(flatten)]
     detail: DetailInfo<'a>,
     gray_name: String,
-    /// The gray rule, encoded as a JSON string.
+    /// The gray rule as JSON, nested in a string.
     gray_rule: String,
 }
 

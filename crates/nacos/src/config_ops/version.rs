@@ -28,7 +28,8 @@ impl Version {
         })
     }
 
-    /// Version that this audience sees.
+    /// Returns the version that a client sees: the gray version that matches `audience`, or else
+    /// the formal version.
     pub(crate) fn visible(views: &dyn Views, key: &ConfigKey, audience: &Audience) -> Option<Self> {
         Self::gray(views, key, audience).or_else(|| views.config(key).map(Self::Formal))
     }

@@ -75,7 +75,8 @@ impl Beat {
         let (ip, port, cluster_name) = match &full {
             Some(instance) => (instance.ip.clone(), instance.port, instance.cluster_name.clone()),
             None => {
-                // A light beat may lack the port. The default port 0 is harmless, because a light beat registers nothing.
+                // A light beat may lack the port. Using 0 instead is harmless, because a light beat
+                // registers nothing.
                 let port = form.non_blank("port").map_or(Some(0), |text| text.parse().ok());
                 let ip = form.non_blank("ip").unwrap_or_default();
                 (ip.into(), check::port(port)?, form.cluster_name()?)

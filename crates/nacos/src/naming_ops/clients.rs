@@ -58,8 +58,8 @@ impl ListClients {
         Ok(Self { clients: Vec::new() }.into())
     }
 
-    /// Returns the ids of one kind of client. `of_connections` selects the kind: true for this node's connections, false for
-    /// clients with an `ip:port` id.
+    /// Returns the ids of this node's connections if `of_connections` is true, and otherwise the
+    /// ids of the clients of the form `ip:port`.
     fn ids(&self, of_connections: bool) -> impl Iterator<Item = String> {
         let is_selected = move |client: &&ClientName| {
             matches!(client, ClientName::Connection(_)) == of_connections
@@ -100,8 +100,9 @@ impl Operate for ListClients {
         match event {
             Event::Reply(edge::Reply::Naming(Reply::Clients { clients, more })) => {
                 self.clients.extend(clients);
-                // A request from another node (`is_node_read`) needs only the connections. The registry lists connections
-                // first. So such a request needs no further page if this page ends with a client that is not a connection.
+                // A request from another node (`is_node_read`) needs only the connections, and the
+                // registry lists them before all other clients. So paging can stop as soon as a
+                // page ends with a client that is not a connection.
                 let is_wanted = |last: &&ClientName| {
                     !context.is_node_read || matches!(last, ClientName::Connection(_))
                 };

@@ -1,4 +1,5 @@
-//! Updates the settings of a cluster of instances within a service: `PUT /v1/ns/cluster`.
+//! Updates the settings of a Nacos cluster, that is, of the instances of a service that share a
+//! cluster name: `PUT /v1/ns/cluster`.
 //!
 //! The health checker applies to persistent instances. Each instance is checked by one node (see the `naming` crate). The
 //! health status can be set through the API only if the checker is `NONE` (see module `health`).

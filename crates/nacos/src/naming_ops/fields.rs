@@ -42,7 +42,7 @@ macro_rules! request_of_service {
         }
 
         impl $name {
-            /// Takes the fields that identify the service.
+            /// Moves the fields that identify the service out of the request.
             fn service(&mut self) -> $crate::naming_ops::fields::ServiceFields {
                 $crate::naming_ops::fields::ServiceFields {
                     namespace: self.namespace.take(),
@@ -254,7 +254,8 @@ pub(crate) fn outcome(event: Event) -> Result<(), ApiError> {
 pub(crate) fn registry_error(refusal: &Refusal) -> ApiError {
     let (status, code) = match refusal {
         Refusal::UnknownClient => {
-            // Code 301 makes SDKs reconnect. The registry then knows the client by its new connection.
+            // Code 301 makes SDKs reconnect, and the registry then accepts the new connection as a
+            // new client.
             let format = ErrorFormat::ErrorResponse { result_code: 500 };
             return ApiError::new(format, StatusCode::CONFLICT, 301, "Connection is unregistered.");
         }

@@ -1,8 +1,9 @@
 //! Health status, for operators: `PUT /v1/ns/health`, `/v1/ns/health/instance`, `GET /v1/ns/health/server` and
 //! `/v1/ns/health/checkers`.
 //!
-//! As in Nacos, the health status of a persistent instance can be set only if health checks are off for its cluster name
-//! (checker `NONE`). For an unknown instance, Trine returns 404, whereas Nacos answers `ok`.
+//! As in Nacos, the health status of a persistent instance can be set only if its Nacos cluster has
+//! health checks turned off (checker `NONE`). For an unknown instance, Trine returns 404, whereas
+//! Nacos answers `ok`.
 
 use super::{
     cluster::CheckerInfo,
@@ -63,7 +64,7 @@ impl Operate for SetHealth {
 pub(crate) enum HealthInfo {
     /// Short text with the number of services.
     Server,
-    /// Health checkers that a cluster name can have.
+    /// Types of health checker that can be configured for a Nacos cluster.
     Checkers,
 }
 

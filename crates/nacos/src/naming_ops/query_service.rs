@@ -19,7 +19,7 @@ use naming::ServiceKey;
 pub(crate) struct QueryService {
     service: ServiceKey,
     selection: Selection,
-    /// UDP receiver of the client, if it wants pushes.
+    /// UDP port and details of a 1.x client that wants pushes; otherwise `None`.
     receiver: Option<Receiver>,
     /// Whether to return a plain array of instances without the `serviceInfo` object, as v3 does.
     bare: bool,

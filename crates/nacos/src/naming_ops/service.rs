@@ -1,4 +1,5 @@
-//! Creates, updates and removes a service: `POST`, `PUT` and `DELETE /v1/ns/service`. `service_detail` shows it.
+//! Creates, updates and removes a service: `POST`, `PUT` and `DELETE /v1/ns/service`. The module
+//! `service_detail` serves `GET`.
 
 use super::fields::{outcome, resource, success_response};
 use crate::{
@@ -25,9 +26,10 @@ enum Action {
 }
 
 impl ManageService {
-    /// Parses a v1 request to create a service. The parameter `ephemeral` is ignored: the first registration decides whether
-    /// the service is ephemeral or persistent. Some clients create a service as ephemeral and then register persistent
-    /// instances, which Nacos accepts.
+    /// Parses a v1 request to create a service. The parameter `ephemeral` is ignored, and the first
+    /// registration decides whether the service is ephemeral or persistent. This is needed because
+    /// some clients create a service as ephemeral and then register persistent instances, which
+    /// Nacos accepts.
     pub(crate) fn create(form: &Form) -> Result<Operation, ApiError> {
         let service = form.service()?;
         let metadata = read_metadata(form, form.non_blank("protectThreshold").unwrap_or("0"))?;

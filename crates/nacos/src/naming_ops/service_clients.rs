@@ -118,8 +118,8 @@ impl Operate for ListServiceClients {
                 .filter_map(|SubscribingClient { connection, subscriber, .. }| {
                     let (ip, port) = subscriber.address.rsplit_once(':').unwrap_or_default();
                     let port = port.parse().ok();
-                    // A request with `port=0` matches any port. As in Nacos, `/v1/ns/service/subscribers` shows port 0 for
-                    // every connection, so a user may search for that port.
+                    // A request with `port=0` matches any port. Users may search for port 0 because
+                    // `/v1/ns/service/subscribers` shows it for every connection, as in Nacos.
                     (self.matches(ip, port) || self.matches(ip, Some(0))).then(|| ServiceClient {
                         client_id: format_client_id(&ClientName::Connection(*connection)),
                         ip: ip.to_owned(),

@@ -17,7 +17,8 @@ use base::Consistency;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// Raft groups of Nacos. Trine has one group and shows it under each of these names.
+/// Names of the Raft groups in Nacos. Trine has a single Raft group and shows it under each of
+/// these names.
 const GROUPS: [&str; 4] = [
     "naming_instance_metadata",
     "naming_persistent_service",
@@ -89,7 +90,7 @@ struct NodeInfo {
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct ExtendInfo {
-    /// Always the current time. Absent for a peer to which this node has no connection.
+    /// Set to the current time. Absent for a peer to which this node has no connection.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_refresh_time: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -144,8 +145,8 @@ struct NamingAbility {
 impl Operate for ClusterNodes {
     fn requirement(&self) -> Requirement {
         match self {
-            // As in Nacos, these requests need no login. Scripts use the health check, and `/serverlist` already shows the same
-            // addresses without a login.
+            // As in Nacos, these requests need no login. Scripts use `Health` as a health check,
+            // and `Addresses` reveals no more than `/serverlist`, which needs no login either.
             Self::Health | Self::Addresses => Requirement::Ready,
             // These require a login, unlike in Nacos, because the response reveals the leader and the nodes' internal addresses.
             Self::List(_) | Self::ThisNode | Self::Servers { .. } => {

@@ -140,12 +140,14 @@ impl Operate for Loader {
     }
 }
 
-/// Success response without data. In v3, the data is `null`. In v2, the body is the argument `text`.
+/// Success response without data. In v3, the envelope's `data` is `null`. In v2, the body is the
+/// plain `text`.
 fn success_response(context: &Context<'_>, text: &'static str) -> Response {
     if context.transport.has_envelope() { Response::json(&()) } else { Response::text(text) }
 }
 
-/// Response to a rebalance. A failure lists the nodes that did not reply, whereas v2 of official Nacos only answers `Fail`.
+/// Response to a rebalance. If nodes did not reply, the response is a failure that lists them.
+/// Official Nacos only answers `Fail` in v2.
 fn rebalance_response(context: &Context<'_>, silent: &[NodeId]) -> Step {
     if silent.is_empty() {
         return Step::Respond(success_response(context, "Ok"));

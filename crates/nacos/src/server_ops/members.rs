@@ -40,7 +40,8 @@ impl Member {
         }
     }
 
-    /// Line in the list of servers; `None` if the address for clients is unknown.
+    /// The member's line in the response of `/serverlist`; `None` if its address for clients is
+    /// unknown.
     pub(crate) fn line(&self) -> Option<String> {
         self.api.as_ref().map(|address| format!("{address}\n"))
     }

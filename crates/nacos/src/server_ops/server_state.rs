@@ -53,8 +53,9 @@ impl Operate for ServerState {
             Login::Required | Login::Warn => "true",
             Login::Open => "false",
         };
-        // If this value is true, consoles offer to create the administrator. The value stays false until the node has caught
-        // up, because the node may not yet know an existing administrator.
+        // If this value is true, consoles offer to create the administrator. It stays false until
+        // the node has caught up, because an administrator may exist that the node has not
+        // replicated yet.
         let needs_administrator = context.facts.login != Login::Open
             && context.views.is_caught_up()
             && context.views.access().administrators().next().is_none();

@@ -10,7 +10,7 @@ use crate::{
 use access::{Action, Resource};
 use std::{collections::BTreeSet, path::Path};
 
-/// Parameters with which every HTTP operation can be parsed.
+/// Query parameters that are valid for every HTTP operation.
 const SAMPLE: &str = "serviceName=G%40%40s&groupName=G&protectThreshold=0.1&ip=1.1.1.1&port=1&dataId=a&group=G&content=x&pageNo=1&pageSize=9&username=u&password=password2\
     &newPassword=password2&role=r&resource=*&action=rw&customNamespaceId=n1&namespaceId=n1&namespaceName=n&namespace=n1\
     &namespaceShowName=n&nid=1&id=1&healthy=true&instances=%5B%5D&metadata=a%3Db&Listening-Configs=a%02G%021%01\
@@ -19,7 +19,7 @@ const SAMPLE: &str = "serviceName=G%40%40s&groupName=G&protectThreshold=0.1&ip=1
     &grayName=g&grayVersion=1&grayRuleExp=a%3Db&pluginType=t&pluginName=p&mcpName=m&skillName=k&name=k&labels=%7B%7D\
     &serverSpecification=%7B%22name%22%3A%22m%22%2C%22version%22%3A%221%22%7D";
 
-/// Body with which every gRPC request can be parsed.
+/// JSON body that is valid for every gRPC request type.
 const BODY: &str = r#"{"serviceName":"s","groupName":"G","namespace":"n1","type":"registerInstance","instance":{"ip":"1.1.1.1","port":1},
     "instances":[{"ip":"1.1.1.1","port":1}],"dataId":"a","group":"G","tenant":"n1","content":"x","pageNo":1,"pageSize":9,
     "groupKeyPattern":"n1>>G>>a","watchType":"WATCH","subscribe":true,
@@ -178,8 +178,9 @@ fn api_list_matches_router() {
 /// A `GET` with side effects must be marked in the routing table, because any web page can make a browser send a `GET`.
 #[test]
 fn get_with_write_permission_is_marked_as_side_effect() {
-    // These routes need the write permission but have no side effects. Some of them show the clients of all namespaces, so they
-    // are for administrators only. The other routes need the write permission because Nacos requires it too.
+    // These `GET` routes need the write permission but have no side effects. Some are restricted to
+    // administrators, because they show the clients of all namespaces. The others need the write
+    // permission only because Nacos requires it.
     const SHOWS: [&str; 14] = [
         "/nacos/v2/core/loader/cluster",
         "/nacos/v2/core/loader/current",
@@ -283,10 +284,12 @@ fn each_route_refuses_users_outside_the_api_list() {
                 "anyone" => true,
                 "any user" => user != "nobody",
                 "administrator" => user == "root",
-                // The test request (`SAMPLE`) does not name the caller's own account, so only the administrator may send it.
+                // The user name in `SAMPLE` is not the caller's own, so only the administrator may
+                // send this request.
                 "oneself" => user == "root",
-                // These routes check the permission per item. A logged-in user who has no permission for any item gets an empty
-                // answer or a more specific error.
+                // These routes check the permission per item, so any logged-in user passes the
+                // first check. A user without permissions gets an empty answer or a more specific
+                // error.
                 "read each" | "write each" => user != "nobody",
                 "read service" | "read config" => ["reader", "writer", "root"].contains(&user),
                 "write service" | "write config" | "write lock" => {

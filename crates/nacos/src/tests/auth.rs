@@ -2,7 +2,8 @@
 
 use super::*;
 
-/// Correct, wrong and unknown credentials cause the same steps; only the last answer differs.
+/// A wrong password and an unknown user cause the same sequence of requests to the node, and get
+/// the same response.
 #[test]
 fn failed_login_does_not_reveal_users() {
     let mut test = TestSession::new(Login::Required);

@@ -60,7 +60,6 @@ fn capacity_counts_configs() {
     }
 }
 
-/// Covers all namespace requests of the console in v1.
 #[test]
 fn namespace_requests_of_v1_console_are_served() {
     let mut test = TestSession::new(Login::Open);

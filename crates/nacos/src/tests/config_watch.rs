@@ -55,7 +55,7 @@ impl Watcher {
     }
 }
 
-/// The response contains the error code that official 3.0.3 returns.
+/// The response contains the error code that official Nacos 3.0.3 returns.
 #[test]
 fn config_watch_over_name_limit_sends_first_500_names() {
     let mut watcher = Watcher::start(501);

@@ -96,7 +96,7 @@ fn new_user_can_log_in_immediately() {
     assert!(transcript.contains(r#""globalAdmin":false,"username":"u2"}"#), "{transcript}");
 }
 
-/// Creates a user with a role that has one right.
+/// Creates a session whose views contain the user `u2`, with a role that has only this permission.
 fn with_right(resource: &str, action: &str) -> TestSession {
     let mut test = TestSession::new(Login::Required);
     test.command("setup");

@@ -1,4 +1,4 @@
-//! Calls of v3 that need a real registry.
+//! Requests of HTTP v3. Some of the tests use a real registry.
 
 use super::{registry::Registry, *};
 

@@ -3,11 +3,13 @@
 use super::*;
 use ::naming::Naming;
 
-/// If the numbers of two connections differ by this value, both connections belong to the same machine and application.
+/// Connections whose numbers are equal modulo this value, such as `c1` and `c1001`, belong to the
+/// same machine and application.
 const SAME_MACHINE: u64 = 1_000;
 
-/// Registry with its connected sessions. A script line is `c1 COMMAND` (connection 1, with the usual commands) or
-/// `wait MS`.
+/// Registry with its connected sessions. A script line is `wait MS`, or `c1 COMMAND` for a command
+/// on connection 1. The commands are `http`, `unary`, `stream` and `setup` as in `TestSession`, and
+/// `gone now`, which closes the connection.
 pub(super) struct Registry {
     naming: Naming,
     views: TestViews,

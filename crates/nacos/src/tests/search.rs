@@ -30,8 +30,9 @@ fn removal_by_ids_needs_permission_for_each_config() {
     );
 }
 
-/// The history row of an update shows the content before the update. Publishing that content again reverts the update. Formal and
-/// gray versions have separate histories.
+/// The history row of an update shows the content before the update. Publishing that content again
+/// reverts the update. Rows of a gray version are skipped in the search for the previous formal
+/// content, and vice versa.
 #[test]
 fn history_row_shows_replaced_content() {
     let key = r#"key: ConfigKey { namespace: "public", group: "G", data_id: "fx.yaml" }"#;

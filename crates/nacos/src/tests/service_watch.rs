@@ -1,4 +1,5 @@
-//! Fuzzy watches of services, with messages as recorded on official 3.0.3. The sessions use a real registry.
+//! Fuzzy watches of services, with messages as recorded from official Nacos 3.0.3. The sessions use
+//! a real registry.
 
 use super::{registry::Registry, *};
 
@@ -144,7 +145,7 @@ fn service_watch_over_pattern_limit_is_refused() {
     assert!(registry.run(&format!("c1 {WATCH}")).contains(r#""resultCode":200"#));
 }
 
-/// The response contains the error code that official 3.0.3 returns.
+/// The response contains the error code that official Nacos 3.0.3 returns.
 #[test]
 fn service_watch_over_name_limit_sends_first_500_names() {
     let mut registry = Registry::new();

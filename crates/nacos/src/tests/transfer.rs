@@ -2,7 +2,8 @@
 
 use super::{request as request_of, *};
 
-/// Test driver that does the work of the worker threads, and answers publish requests according to the fields below.
+/// Test driver that packs and inspects archives in place of the worker threads. It answers publish
+/// requests according to `exist` and `refused`.
 struct TransferDriver {
     test: TestSession,
     /// Published configs in order, as `data id = content [type] by user`.
@@ -395,7 +396,7 @@ fn import_ignores_outer_folder() {
     assert!(told.contains("y/G/a.yml is no config; configs are files GROUP/DATA_ID"), "{told}");
 }
 
-/// The response contains the reason.
+/// The response explains why the archive could not be imported.
 #[test]
 fn unreadable_import_publishes_nothing() {
     let one = archive(&[("G/a", "1")]);

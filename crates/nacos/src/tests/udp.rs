@@ -1,7 +1,8 @@
 //! Pushes by UDP.
 //!
-//! Steps of scripts: `poll ADDRESS SERVICE[/CLUSTERS] VERSION`, `answer CONNECTION ID WHAT`, `push CONNECTION
-//! SERVICE@VERSION …`, `ack ADDRESS STAMP` (in milliseconds since the start), `datagram ADDRESS TEXT`.
+//! Script commands: `poll ADDRESS SERVICE[/CLUSTERS] VERSION`, `answer CONNECTION ID REPLY`,
+//! `push CONNECTION SERVICE@VERSION …`, `ack ADDRESS STAMP`, `datagram ADDRESS TEXT`. `STAMP` is
+//! the timestamp of the confirmed push, in milliseconds since the start of the script.
 
 use super::{BEGIN, TestViews, parse_reply, run, service};
 use crate::*;

@@ -46,7 +46,7 @@ pub(super) fn confirmed_stamp(bytes: &[u8]) -> Option<u64> {
     #[serde(rename_all = "camelCase")]
     struct Ack {
         r#type: String,
-        /// A number, with or without quotes.
+        /// Timestamp of the confirmed push. Clients send it as a JSON number or as a string.
         #[serde(deserialize_with = "json::text")]
         last_ref_time: Option<String>,
     }

@@ -117,7 +117,7 @@ pub(super) struct Index {
     pub(super) latest_published_version: Option<String>,
     /// Oldest first.
     pub(super) version_details: Vec<Version>,
-    /// The `SUMMARY` fields of the latest version.
+    /// Copy of those fields of the latest version that are named in `SUMMARY`.
     #[serde(flatten)]
     pub(super) summary: Object,
 }
@@ -142,7 +142,7 @@ impl Index {
         self.summary.retain(|name, _| SUMMARY.contains(&name.as_str()));
     }
 
-    /// Sets `is_latest` of all versions.
+    /// Sets `is_latest` to true for the latest version, and to false for all others.
     pub(super) fn mark_latest(&mut self) {
         let latest = self.version(None).map(|latest| latest.version.clone());
         for detail in &mut self.version_details {

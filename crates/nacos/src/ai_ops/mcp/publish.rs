@@ -234,8 +234,9 @@ impl PublishMcpServer {
         };
         let (version, release_date) = (self.version.clone(), Some(dates::iso(unix_ms)));
         let detail = Version { version, release_date, is_latest: None };
-        // Concurrent changes of the same version must conflict, so each must change the md5 of the index. The new release date
-        // does that, even if the version is already listed.
+        // Two concurrent changes of the same version must conflict. The compare-and-set only
+        // detects this if each change alters the index. The new release date alters it, even if the
+        // version is already listed.
         match index.version_details.iter_mut().find(|known| known.version == self.version) {
             Some(known) => known.clone_from(&detail),
             None => index.version_details.push(detail.clone()),

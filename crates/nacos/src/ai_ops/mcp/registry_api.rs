@@ -24,8 +24,9 @@ const SCHEMA: &str = "https://static.modelcontextprotocol.io/schemas/2025-09-29/
 const LIMIT_DEFAULT: usize = 30;
 /// Maximum number of servers per page. A larger `limit` in a request is reduced to this number.
 const LIMIT_MAX: usize = 100;
-/// Size limit of a response. The last entry may cross it. Once the limit is exceeded, a page of servers ends early. A request for
-/// all versions of a server fails instead, if versions remain.
+/// Soft size limit of a response: the entry that crosses the limit is still included. A page of
+/// servers then ends early. A request for all versions of a server fails instead, unless that entry
+/// was the last one.
 const PAGE_BYTES_MAX: usize = 8 << 20;
 
 #[derive(Debug)]

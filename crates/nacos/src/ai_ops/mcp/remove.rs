@@ -50,8 +50,9 @@ impl RemoveMcpServer {
             plan.changes.extend(stored.map(store::remove));
             let service = server.own_service(version).key();
             let direct = deregistrations(context, &service, None)?;
-            // Also removes the service. Otherwise it would remain as an empty persistent service. A later server with the same
-            // name could then not register ephemeral endpoints.
+            // Also removes the service, which would otherwise remain as an empty persistent
+            // service. That service would prevent a later server with the same name from
+            // registering ephemeral endpoints.
             let removal =
                 (!direct.is_empty()).then_some(naming::Request::RemoveService { service });
             plan.instances.extend(direct.into_iter().chain(removal));

@@ -25,7 +25,7 @@ const STORED_VERSIONS_MAX: usize = 1_000;
 /// Maximum total size of the endpoints of a version. The total can grow quickly, because every instance of the service gets its
 /// own copy of the path, protocol and headers of a `FrontEndpoint`.
 const ENDPOINTS_BYTES_MAX: usize = 4 << 20;
-/// Bytes counted for each endpoint, in addition to its path, protocol and headers.
+/// Estimated size of an endpoint without its path, protocol and headers.
 const ENDPOINT_BYTES: usize = 256;
 
 const INDEX_GROUP: &str = "mcp-server-versions";
@@ -160,8 +160,8 @@ impl Server {
         store::key(&self.namespace, group, &format!("{}-{version}-{group}.json", self.index.id))
     }
 
-    /// Fails if the index and the `remoteServerConfig` of `specification` together are too large. This check ensures that a
-    /// stored index stays within `INDEX_BYTES_MAX`, which is checked on every read.
+    /// Fails if the index and the `remoteServerConfig` of `specification` together exceed half of
+    /// `INDEX_BYTES_MAX`. So Trine never stores an index that it would later reject as too large.
     pub(super) fn check_size(&self, specification: &Specification) -> Result<(), ApiError> {
         let remote = &specification.remote_server_config;
         if store::to_text(&self.index).len() + store::to_text(remote).len() <= INDEX_BYTES_MAX / 2 {

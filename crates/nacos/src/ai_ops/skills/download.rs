@@ -20,8 +20,9 @@ pub(crate) struct DownloadSkill {
     /// Requested version. If it is set, `label` is ignored.
     version: Option<String>,
     label: String,
-    /// MD5 of the skill's archive, as the client got it in an earlier response. If the archive is unchanged, the response is 304.
-    /// The MD5 is computed over the stored Base64 text, not over the ZIP file.
+    /// MD5 of the archive that the client already has, taken from an earlier response. If the
+    /// archive is unchanged, the response is 304. The MD5 is computed over the stored Base64 text,
+    /// not over the zip file.
     md5: Option<String>,
 }
 

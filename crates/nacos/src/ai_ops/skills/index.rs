@@ -21,7 +21,7 @@ pub(super) struct Index {
     pub(super) name: String,
     /// Oldest first.
     pub(super) versions: Vec<Version>,
-    /// Versions by label. `latest` is always present.
+    /// Maps each label to the name of a version. The label `latest` is always present.
     pub(super) labels: BTreeMap<String, String>,
     /// MD5 of the stored index; empty for a new skill.
     #[serde(skip)]

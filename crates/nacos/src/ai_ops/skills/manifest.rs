@@ -22,7 +22,8 @@ pub(super) struct Manifest {
     pub(super) name: String,
     pub(super) description: String,
     pub(super) version: Option<String>,
-    /// Folder of `SKILL.md` in the uploaded archive: empty, or ending with `/`.
+    /// Folder that contains `SKILL.md` in the uploaded archive, with a trailing `/`. Empty if the
+    /// file is at the top level.
     folder: String,
 }
 

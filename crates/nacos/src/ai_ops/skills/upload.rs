@@ -44,7 +44,8 @@ pub(crate) struct UploadSkill {
     commit: Commit,
 }
 
-/// Default version for an upload: `0.0.N`, where `N` is one more than the highest `N` so far.
+/// Returns the version for an upload that specifies none: `0.0.N`, where `N` is one more than in
+/// the highest existing version of this form.
 fn next_version(index: &Index) -> String {
     let number = |known: &Version| known.version.strip_prefix("0.0.")?.parse::<u32>().ok();
     format!("0.0.{}", u64::from(index.versions.iter().filter_map(number).max().unwrap_or(0)) + 1)

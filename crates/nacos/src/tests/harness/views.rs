@@ -11,10 +11,10 @@ pub(in crate::tests) struct TestViews {
     pub(in crate::tests) access: View,
     pub(in crate::tests) switches: ::naming::Switches,
     pub(in crate::tests) cluster: Option<Arc<cluster::View>>,
-    /// Whether the views satisfy every consistency level at once, so that reads do not wait.
+    /// Whether the views satisfy every consistency level immediately, so that reads do not wait.
     pub(in crate::tests) fresh: bool,
     pub(in crate::tests) verified_passwords: Vec<(String, String)>,
-    /// Formats of the lists that were requested from the cache.
+    /// Formats of the service lists that the session has requested from the cache of encoded lists.
     pub(in crate::tests) cached_formats: RefCell<Vec<Format>>,
 }
 

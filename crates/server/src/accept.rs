@@ -1,4 +1,4 @@
-//! Limits for accepted connections, and for log lines about failed ones.
+//! Limits the number of accepted connections, and the rate of log lines about failed ones.
 
 use crate::{Limits, limits};
 use base::Limit;
@@ -18,7 +18,7 @@ pub(crate) const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 /// Minimum interval between log lines about the same kind of failure.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Permits for the connections of all listeners.
+/// Limits the open connections of all listeners, in total and per client address.
 pub(crate) struct ConnectionPermits {
     total: Arc<Semaphore>,
     pub(crate) total_max: usize,
@@ -32,7 +32,7 @@ type AddressCounts = BTreeMap<IpAddr, usize>;
 /// Permit of one connection, released when it is dropped.
 pub(crate) struct ConnectionPermit {
     _permit: OwnedSemaphorePermit,
-    /// Client address, if it is counted.
+    /// Client address under which the connection is counted. `None` without a limit per address.
     address: Option<IpAddr>,
     counts: Arc<Mutex<AddressCounts>>,
 }
@@ -81,7 +81,8 @@ fn lock(counts: &Mutex<AddressCounts>) -> MutexGuard<'_, AddressCounts> {
     counts.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Limits the log lines about repeated failures: the first one is logged immediately, later ones as a count.
+/// Rate limit for log lines about a repeated failure. The first failure is logged immediately.
+/// Later ones are counted, and share one line per `LOG_INTERVAL`.
 #[derive(Default)]
 pub(crate) struct FailureLog {
     last_logged: Option<Instant>,
@@ -89,7 +90,7 @@ pub(crate) struct FailureLog {
 }
 
 impl FailureLog {
-    /// Counts a failure. Returns the number of failures since the last line, if it is time for another one.
+    /// Counts a failure. If a log line is due, returns the number of failures since the last line.
     pub(crate) fn record(&mut self) -> Option<u64> {
         self.unlogged_count += 1;
         if self.last_logged.is_some_and(|last| last.elapsed() < LOG_INTERVAL) {

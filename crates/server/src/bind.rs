@@ -19,19 +19,22 @@ use std::{
 };
 use tokio::net::{TcpListener, UdpSocket, lookup_host};
 
-/// Number of attempts to find two free ports with a distance of 1000.
+/// Number of attempts to find two free ports that are 1000 apart, for the API and for gRPC.
 const PORT_PAIR_TRIES: u32 = 64;
 /// Timeout for DNS lookups while a node determines its own address.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
-/// An unused address (RFC 5737). The route to it selects the interface for outgoing connections. Nothing is sent.
+/// An address that is reserved for documentation (RFC 5737). The node looks up the route to it, to
+/// learn the address of its own outgoing interface. Nothing is sent.
 const EXTERNAL_ADDRESS: SocketAddr =
     SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1)), PEER_PORT);
 
-/// Open listeners of a server that has not started yet. Connections wait in their queues.
+/// A server whose listeners are open, but which has not started yet. New connections wait in the
+/// backlog of the sockets.
 pub struct BoundServer {
     /// Settings of the server. They can still be changed, except for the listen addresses.
     pub settings: Settings,
-    /// Source of the settings. With it, a reload can change them while the server runs.
+    /// Source from which a reload reads the settings again. If `None`, a reload only reads the
+    /// certificates.
     pub source: Option<SettingsSource>,
     pub(crate) api: Option<HttpListener>,
     pub(crate) grpc: Option<HttpListener>,
@@ -115,8 +118,8 @@ fn open_store(
     listener.map_err(|source| StartError::Listen { address, kind: ListenerKind::Bus, source })
 }
 
-/// Opens the listeners of servers that bootstrap a cluster together. They receive a new common secret and each other's
-/// addresses.
+/// Opens the listeners of servers that bootstrap a cluster together. Adds a newly generated cluster
+/// secret and the addresses of all these servers to the settings of each.
 ///
 /// # Errors
 /// If a listener cannot be opened. None stays open then.
@@ -149,7 +152,7 @@ impl BoundServer {
         self.peer.as_ref()?.local_addr().ok()
     }
 
-    /// Listen addresses for the status.
+    /// Addresses of the open listeners, as the status of the node reports them.
     pub(crate) fn listen_addresses(&self) -> Vec<edge::ListenAddress> {
         let api = self.api.as_ref().map(|listener| (ListenerKind::Api, listener.address));
         let grpc = self.grpc.as_ref().map(|listener| (ListenerKind::Grpc, listener.address));

@@ -3,7 +3,8 @@
 use base::{Instant, Now};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// Monotonic time since the creation of this value, and wall time.
+/// Reads the wall time and the monotonic time. Monotonic time counts from the creation of the
+/// clock.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Clock {
     start: std::time::Instant,

@@ -12,7 +12,8 @@ use hyper_util::rt::TokioIo;
 use std::sync::Arc;
 use tokio::{net::TcpStream, sync::watch, task::JoinSet};
 
-/// Runs the checks that `Host` requests, until the server stops. The registry limits their number.
+/// Runs the checks that `Host` requests, until the server stops. The registry limits how many run
+/// at the same time.
 pub(crate) async fn run(host: Arc<Host>, clock: Clock, mut phase: watch::Receiver<Phase>) {
     let (signal, waker) = waker::notify_one();
     host.check_signal.listen(waker);
@@ -51,8 +52,9 @@ async fn is_healthy(check: &Check) -> bool {
 
 /// HTTP request of a check; `None` if the configured path or headers are invalid.
 ///
-/// Everyone who can register a service can configure its check, so the input is restricted. The path must start with `/`,
-/// because a proxy would follow a full URL to another host. `Content-Length` and `Transfer-Encoding` are refused.
+/// Everyone who can register a service can configure its check, so the input is restricted. The
+/// path must start with `/`: if the instance were a proxy, a full URL would make it contact another
+/// host. The headers `Content-Length` and `Transfer-Encoding` are refused.
 fn request(check: &Check, path: &str, headers: &str) -> Option<Request<Empty<Bytes>>> {
     let path = if path.is_empty() { "/" } else { path };
     if !path.starts_with('/') {
@@ -102,7 +104,8 @@ mod tests {
         Checker::Http { path: path.into(), headers: "x-check:1|x-by: trine".into(), expected_code }
     }
 
-    /// Starts a server that sends this response to one connection. Returns its port and the received request.
+    /// Starts a server that sends this response to one connection. Returns its port, and a task
+    /// that yields the received request.
     async fn serve(response: &'static str) -> (u16, tokio::task::JoinHandle<String>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let port = listener.local_addr().expect("an address").port();

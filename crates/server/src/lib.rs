@@ -1,8 +1,9 @@
-//! The server around a host: sockets, files, threads, clocks and settings. The host and the crates below it are not async.
+//! Runs a `Host` in the real world: provides sockets, files, threads, clocks and settings. The
+//! crate `host` and the crates below it are not async.
 //!
-//! `http` serves HTTP/1, HTTP/2 and gRPC, `resp` Redis clients, and `name_server` DNS. `peer` connects nodes. All work
-//! of an HTTP connection runs in one task (`http::driver`). Everything that it writes in one poll is sent together
-//! (`http::socket`).
+//! `http` serves HTTP/1, HTTP/2 and gRPC. `resp` serves Redis clients, `name_server` answers DNS
+//! queries, and `peer` connects nodes. All work of an HTTP connection runs in one task
+//! (`http::driver`). Everything that the task writes in one poll is sent together (`http::socket`).
 //!
 //! This crate limits the resources that a connection uses (`Limits`). It decodes received data into `host::Arrival` and
 //! encodes `host::Sending`. Disk jobs run on one thread and bcrypt on several others. A timer wakes `Host` at its
@@ -14,7 +15,7 @@
 //!  timer task ─► host.wake        disk thread ─► worker.run ─► host.disk_done
 //! ```
 #![forbid(unsafe_code)]
-#![allow(clippy::disallowed_methods)] // this crate is where clocks, threads and chance enter
+#![allow(clippy::disallowed_methods)] // this crate provides real clocks, threads and randomness
 
 mod accept;
 mod bind;

@@ -6,7 +6,7 @@ use base::Limit;
 pub const CONNECTIONS: Limit = Limit::new("connections");
 /// Connections from one client address.
 pub const CONNECTIONS_PER_ADDRESS: Limit = Limit::new("connections_per_address");
-/// Time for a client to send the request line and headers of a request.
+/// Time for a client to send the request line and headers of its first request.
 pub const HEAD_TIMEOUT: Limit = Limit::new("head_timeout");
 /// Bytes of the request line and headers of one request.
 pub const HEADER_SIZE: Limit = Limit::new("header_size");

@@ -1,4 +1,5 @@
-//! Reports the number of requests and the memory of the process to the host, which keeps the load of each minute.
+//! Reports the request count and the memory of the process to `Host`, which records the load per
+//! minute.
 
 use crate::{
     clock::Clock,

@@ -1,5 +1,6 @@
-//! Log lines for operators: one per event, in the past tense, with the same key for the same kind of value. `node` is
-//! the short name of the node that writes the line, `member` that of another node.
+//! Log lines for operators: one per event, in the past tense, with the same key for the same kind
+//! of value. `node` is the short name of the node that writes the line, and `member` is the short
+//! name of another node.
 
 use crate::{phase::Phase, waker};
 use access::Denial;
@@ -13,15 +14,16 @@ use std::{
 };
 use tokio::sync::watch;
 
-/// Interval at which notices are logged. The number of warnings per interval is limited, so that an attacker cannot fill the
-/// log.
+/// Minimum interval between two batches of logged notices, which are events such as a leader
+/// change. The number of warnings per batch is limited, so that an attacker cannot fill the log.
 const NOTICES_INTERVAL: Duration = Duration::from_millis(250);
 const WARNINGS_PER_INTERVAL: usize = 1;
-/// Interval at which denied requests are written. Equal requests within an interval share one line.
+/// Interval at which denied requests are logged. Identical requests within an interval share one
+/// line.
 const DENIALS_INTERVAL: Duration = Duration::from_secs(10);
 const DENIALS_PER_INTERVAL: usize = 20;
 
-/// Permissions of a directory, if other users have any.
+/// Returns the mode of a directory if it gives any access to its group or to other users.
 pub(crate) fn accessible_to_others(directory: &Path) -> Option<u32> {
     let mode = std::fs::metadata(directory).ok()?.permissions().mode() & 0o7777;
     (mode & 0o077 != 0).then_some(mode)

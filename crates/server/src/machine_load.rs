@@ -29,7 +29,7 @@ pub(crate) async fn run(host: Arc<Host>, mut phase: watch::Receiver<Phase>) {
     }
 }
 
-/// Processor time since the start of the machine, in ticks.
+/// CPU time of the whole machine since boot, in ticks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct CpuTimes {
     idle: u64,

@@ -18,9 +18,9 @@ const ENTRIES_MAX: usize = 10_000;
 /// Maximum size of all files, which stay in memory. The console of Nacos 3.1 has 12 MiB.
 const BYTES_MAX: usize = 128 << 20;
 
-/// Prefix of all paths of Nacos, except on the port of the console.
+/// Prefix of all Nacos paths. Requests to the separate console port omit it.
 const CONTEXT_PATH: &str = "/nacos";
-/// APIs that the port of the console serves.
+/// Path prefixes of the APIs that the console port serves.
 const CONSOLE_APIS: [&str; 2] = ["/v3/console/", "/v3/auth/"];
 /// Directories that can contain the start page. From Nacos 3.2 on there are two consoles, and the newer is the default.
 const START_DIRECTORIES: [&str; 3] = ["next/", "legacy/", ""];
@@ -74,7 +74,7 @@ struct File {
 pub(crate) struct NacosConsole {
     /// Files by their path below the directory.
     files: BTreeMap<String, File>,
-    /// One of `START_DIRECTORIES`.
+    /// Directory with the start page: one of `START_DIRECTORIES`.
     start: &'static str,
 }
 
@@ -115,7 +115,7 @@ impl NacosConsole {
         if ![Method::GET, Method::HEAD].contains(request.method()) {
             return None;
         }
-        // The locations are relative, because the context path is missing on the port of the console.
+        // The redirects are relative, because URLs on the console port lack the context path.
         let file = match name {
             "" if !self.start.is_empty() => return Some(redirect(self.start)),
             "next" => return Some(redirect("next/")),

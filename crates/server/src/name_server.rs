@@ -46,7 +46,8 @@ impl NameServer {
         }
     }
 
-    /// Answers queries until the server stops. Resolvers cannot be sent to another node, so a draining node answers, too.
+    /// Answers queries until the server stops. A draining node keeps answering, because it cannot
+    /// redirect resolvers to another node.
     pub(crate) async fn run(
         self,
         host: Arc<Host>,
@@ -58,7 +59,7 @@ impl NameServer {
         tokio::select! {
             biased;
             () = Phase::Stopped.reached(&mut phase) => {}
-            // Connections first, so that a flood of datagrams does not delay them.
+            // TCP is polled first, so that a flood of datagrams cannot delay new connections.
             () = self.accept(&host, &permits, rng) => {}
             () = self.serve_datagrams(&host, datagram_rng) => {}
         }

@@ -16,7 +16,7 @@ pub(crate) enum Phase {
 impl Phase {
     /// Waits until the server has reached this phase.
     pub(crate) async fn reached(self, phase: &mut watch::Receiver<Self>) {
-        // A missing sender means that the server is gone, which counts as every phase.
+        // If the sender was dropped, the server is gone, so every phase counts as reached.
         let _ = phase.wait_for(|phase| *phase >= self).await;
     }
 }

@@ -28,7 +28,7 @@ pub(crate) struct Threads {
 }
 
 impl Threads {
-    /// Starts the disk thread, and a bcrypt thread for every second core.
+    /// Starts the disk thread, and one bcrypt thread per two cores.
     ///
     /// # Errors
     /// If the operating system cannot create a thread.
@@ -72,7 +72,7 @@ impl Threads {
     }
 }
 
-/// Wakes all threads. The first one takes the work.
+/// Wakes all bcrypt threads. The first thread that runs takes the work.
 struct UnparkAll(Vec<Thread>);
 
 impl Wake for UnparkAll {

@@ -10,8 +10,8 @@ use std::{
 };
 use tokio::{net::UdpSocket, sync::watch};
 
-/// Maximum size of a received datagram. An acknowledgement has about 70 bytes. Longer datagrams are truncated and then
-/// invalid.
+/// Maximum size of a received datagram. An acknowledgement has about 70 bytes. Longer datagrams are
+/// truncated, which makes them invalid.
 const RECEIVED_BYTES_MAX: usize = 2_048;
 /// Pause after a failed receive. A push to a closed port causes such a failure.
 const RECEIVE_BACKOFF: Duration = Duration::from_millis(1);
@@ -65,8 +65,8 @@ impl Udp {
             IpAddr::V4(ip) if v6 => SocketAddr::new(ip.to_ipv6_mapped().into(), to.port()),
             IpAddr::V4(_) | IpAddr::V6(_) => to,
         };
-        // A failure is treated as a lost datagram: it is sent once more, and the client's next poll gets the change
-        // anyway.
+        // A failed send is like a lost datagram: the push is sent once more, and the client's next
+        // poll gets the change anyway.
         let _ = self.socket.send_to(&bytes, to).await;
     }
 }

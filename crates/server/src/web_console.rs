@@ -10,7 +10,8 @@ use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, header
 use sha2::{Digest, Sha256};
 use std::{io::Write, sync::OnceLock};
 
-/// Paths of the console of a Nacos server. Start scripts for Nacos wait until such a path returns status 200.
+/// Paths at which a Nacos server has its console. Trine serves a page there, because start scripts
+/// written for Nacos wait until such a path returns status 200.
 const NACOS_CONSOLE: [&str; 2] = ["/nacos/", "/nacos/index.html"];
 const NACOS_PAGE: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Trine</title>\
     <meta http-equiv=\"refresh\" content=\"0; url=../\"><a href=\"../\">Trine</a></html>\n";
@@ -115,7 +116,8 @@ fn serve_file(file: &File, request: &HeaderMap) -> Response<ResponseBody> {
     if gzip && !is_known {
         headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     }
-    // The names of scripts and style sheets contain a hash of their content.
+    // Scripts and style sheets can be cached forever, because their names contain a hash of their
+    // content.
     let is_hashed = file.path.ends_with(".js") || file.path.ends_with(".css");
     let caching = if is_hashed { "public, max-age=31536000, immutable" } else { "no-cache" };
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static(caching));

@@ -1,4 +1,5 @@
-//! The Rust client `redis` against the cache, alone and as a client of a cluster.
+//! Tests of the cache with the Rust crate `redis`, both as a standalone client and as a cluster
+//! client.
 #![allow(missing_docs)]
 
 use redis::{
@@ -53,7 +54,8 @@ fn use_connection(client: &Client) -> RedisResult<()> {
     let _: () = writes.query(&mut redis)?;
     assert_eq!(redis.scan_match::<_, String>("key:*")?.count(), 1000);
 
-    // The client reads no reply before it has sent the last request.
+    // In a pipeline, the client reads no reply before it has sent the last request. So the server
+    // must cope with many unread replies.
     let _: () = redis.set("large", vec![b'x'; 4096])?;
     let mut reads = pipe();
     for _ in 0..40_000 {

@@ -1,4 +1,4 @@
-//! Activity of a connection, which decides whether the connection is closed.
+//! Tracks the requests of a connection, to decide when to close it for a timeout or for abuse.
 
 use super::response_body::ResponseBody;
 use crate::settings::limits::Limits;
@@ -30,7 +30,7 @@ struct RequestTable {
     abuse_reported: bool,
 }
 
-/// Decision about a connection.
+/// Result of checking the timeouts of a connection.
 enum Decision {
     CheckAgain(Instant),
     Close(Limit),
@@ -69,7 +69,7 @@ impl Activity {
         }
     }
 
-    /// Limit for which the connection must be closed now, if any.
+    /// The timeout that has expired, if any. The connection must then be closed.
     pub(crate) fn reached_limit(&self, limits: &Limits) -> Option<Limit> {
         match self.table().check(limits, Instant::now()) {
             Decision::CheckAgain(_) => None,
@@ -101,8 +101,8 @@ impl RequestTable {
         self.abandoned_count = self.abandoned_count.saturating_add(1);
     }
 
-    /// Checks the timeouts. If none has expired, returns the time of the next check. The caller can sleep until then, even if
-    /// new requests arrive.
+    /// Checks the timeouts. If none has expired, returns the time of the next check. The caller can
+    /// sleep until then, even if new requests arrive meanwhile.
     fn check(&self, limits: &Limits, now: Instant) -> Decision {
         if self.requests.is_empty() {
             let (timeout, limit) = if self.last_number == 0 {
@@ -172,7 +172,7 @@ impl Drop for ActiveRequest {
     }
 }
 
-/// Response body that keeps its request in progress until it is sent.
+/// Response body whose request counts as in progress until the whole body is sent.
 pub(crate) struct TrackedBody {
     body: ResponseBody,
     _request: ActiveRequest,

@@ -42,7 +42,8 @@ use tokio::{
     sync::{Notify, oneshot},
 };
 
-/// State shared by the connections of a listener. A reload of the settings creates another one for new connections.
+/// State shared by the connections of a listener. A reload of the settings creates an updated copy,
+/// which only new connections use.
 #[derive(Clone)]
 pub(crate) struct SharedState {
     pub(crate) host: Arc<Host>,
@@ -65,11 +66,12 @@ pub(crate) struct SharedState {
     /// Clients that may connect without TLS.
     pub(crate) plaintext: Plaintext,
     pub(crate) login: Login,
-    /// Certificates for clients and for other nodes.
+    /// Certificate files of this node, for TLS with clients and with other nodes.
     pub(crate) certificates: Arc<[Arc<dyn Reload>]>,
 }
 
-/// A client connection, as seen by its requests. `Host` wakes it when there is data to send.
+/// State of a client connection, shared by its requests. It is also the waker that `Host` calls
+/// when there is data to send.
 pub(crate) struct HttpConnection {
     pub(crate) shared: SharedState,
     pub(crate) id: TransportId,
@@ -177,7 +179,7 @@ impl HttpConnection {
         RequestBody::new(body, self.activity.clone(), self.body_usage())
     }
 
-    /// Starts to count received data against the limits for bodies.
+    /// Creates the tracker that counts the received bytes of one body against the body limits.
     pub(crate) fn body_usage(&self) -> BodyUsage {
         let SharedState { host, limits, body_budget, .. } = &self.shared;
         let budgets = [body_budget.clone(), self.body_budget.clone()];
@@ -196,7 +198,8 @@ impl HttpConnection {
     }
 }
 
-/// Calls that wait for their reply. A connection rarely has more than one, and at most one per stream.
+/// Calls that wait for their reply. A list is enough: a connection rarely has more than one such
+/// call, and at most one per stream.
 type PendingCalls = Vec<(CallId, oneshot::Sender<Sending>)>;
 
 fn take(calls: &mut PendingCalls, call: CallId) -> Option<oneshot::Sender<Sending>> {
@@ -289,7 +292,8 @@ pub(crate) async fn handle(
     Ok(guard.respond(response))
 }
 
-/// Checks for abuse when a request ends, even if the client has abandoned it.
+/// Closes the connection if the client has abandoned too many requests. It checks whenever a
+/// request gets its response or is abandoned.
 struct RequestGuard<'a> {
     connection: &'a HttpConnection,
     active: Option<ActiveRequest>,

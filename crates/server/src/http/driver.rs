@@ -1,9 +1,10 @@
 //! Driver of a connection. All work of a connection runs in one task.
 //!
-//! Hyper wants to spawn a task for each HTTP/2 stream. Most streams have their response at the first poll. A separate
-//! task would cost them an allocation, scheduling, the wake-up of another core, and lock contention. So a
-//! `LocalExecutor` runs the streams as futures within the task of the connection. One poll of this task continues until
-//! none of them can progress, then sends all written data together.
+//! Hyper wants to spawn a task for each HTTP/2 stream, but most streams have their response at the
+//! first poll. A separate task would add an allocation, scheduling, the wake-up of another core,
+//! and lock contention. So a `LocalExecutor` runs the streams as futures within the task of the
+//! connection. One poll of this task runs the futures until none of them can progress, then sends
+//! all written data together.
 
 use super::{
     connection::HttpConnection,
@@ -22,12 +23,14 @@ use std::{
 };
 use tokio::net::TcpStream;
 
-/// Maximum number of rounds per poll. After them, other connections are polled first.
+/// Maximum number of rounds per poll. A round polls hyper and the woken futures once. After the
+/// last round, the task yields so that other connections can run.
 const ROUNDS_MAX: u32 = 8;
 
 type BoxedFuture<T = ()> = Pin<Box<dyn Future<Output = T> + Send>>;
 
-/// Runs futures within the task of the connection. They end with the connection at the latest.
+/// Runs futures within the task of the connection. Unfinished futures are dropped when the
+/// connection ends.
 #[derive(Clone, Default)]
 pub(crate) struct LocalExecutor(Arc<Mutex<Vec<BoxedFuture>>>);
 
@@ -77,7 +80,8 @@ const POLLING: u8 = 1;
 /// The connection is being polled, and needs another round.
 const POLL_AGAIN: u8 = 2;
 
-/// Wakes the task of the connection. A wake-up during a poll only requests another round, without the scheduler.
+/// Wakes the task of the connection. If the task is being polled already, a wake-up only requests
+/// another round and does not involve tokio's scheduler.
 struct PollState {
     state: AtomicU8,
     task: Mutex<Waker>,
@@ -110,12 +114,13 @@ impl PollState {
 }
 
 enum ConnectionState {
-    /// The first bytes of the client, or the first ones after the TLS handshake, have not arrived.
+    /// Waiting for the client's first bytes, which reveal the protocol. A connection returns to
+    /// this state after its TLS handshake.
     New,
     /// The TLS handshake is not finished.
     Handshake,
     Open(Protocol),
-    /// A query that is too long for hyper is being read.
+    /// Reading a query string that is too long for hyper; see `long_query`.
     LongQuery(BoxedFuture<Option<LongQuery>>),
     /// The connection has ended, but written data may still have to be sent.
     Ended(Result<(), ConnectionError>),
@@ -223,7 +228,8 @@ impl Driver {
         }
     }
 
-    /// Decides by the first bytes whether the client uses TLS.
+    /// Starts the TLS handshake if the client's first bytes begin one. Otherwise starts to serve
+    /// HTTP.
     fn begin(&self, version: Version) -> ConnectionState {
         if let Some(tls) = &self.connection.shared.tls
             && self.socket.begins_tls()
@@ -239,8 +245,9 @@ impl Driver {
         ConnectionState::Open(Protocol::new(version, socket, connection, query))
     }
 
-    /// State after an error of hyper. If the head is too long only because of its query, `long_query` serves the
-    /// request, and hyper's error response is discarded.
+    /// Returns the next state after hyper has failed. Normally the connection ends. If hyper
+    /// rejected a request head because its query string is too long, hyper's error response is
+    /// discarded and `long_query` takes over.
     fn recover(&mut self, error: &hyper::Error) -> ConnectionState {
         let failed = ConnectionState::Ended(Err(ConnectionError));
         let state = std::mem::replace(&mut self.state, failed);
@@ -268,7 +275,8 @@ impl Driver {
         });
     }
 
-    /// Polls new futures. Only those that have to wait get their own waker, because most finish immediately.
+    /// Polls newly spawned futures once. Most finish immediately, so only the pending ones get
+    /// their own waker.
     fn poll_spawned(&mut self, context: &mut Context<'_>) {
         for mut future in self.connection.executor.take_spawned() {
             if future.as_mut().poll(context).is_pending() {

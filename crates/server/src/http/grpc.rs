@@ -37,8 +37,8 @@ enum Status {
     Unavailable = 14,
 }
 
-/// Whether this is a gRPC request. A request with `Origin` comes from a web page and never counts as gRPC, so it cannot bypass
-/// the origin checks.
+/// Whether this is a gRPC request. A request with `Origin` comes from a web page and never counts
+/// as gRPC. Otherwise it could bypass the origin checks.
 pub(crate) fn is_grpc(request: &Request<Incoming>) -> bool {
     let headers = request.headers();
     let is_grpc_type = |value: &HeaderValue| value.as_bytes().starts_with(b"application/grpc");

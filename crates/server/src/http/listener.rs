@@ -14,8 +14,9 @@ use tokio::{
     task::JoinSet,
 };
 
-/// Pause in accepting connections after the total connection limit has rejected a client. The pause ends early if a connection
-/// closes. Meanwhile, new clients wait in the queue of the operating system.
+/// After a client was rejected at the total connection limit, the listener stops accepting for this
+/// long, or until one of its connections closes. Meanwhile, new clients wait in the backlog of the
+/// socket.
 const REJECTION_BACKOFF: Duration = Duration::from_millis(10);
 /// Response to a rejected client.
 const REJECTION: &[u8] =
@@ -68,7 +69,8 @@ impl HttpListener {
         shared
     }
 
-    /// Accepts connections until the server drains. Then waits for them to end, and aborts them when the server stops.
+    /// Accepts connections until the server begins to drain. Then waits for the open connections to
+    /// end, and aborts those that remain when the server stops.
     pub(crate) async fn run(
         self,
         shared: watch::Receiver<SharedState>,

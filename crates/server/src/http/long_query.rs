@@ -22,7 +22,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 const CHUNK_BYTES: usize = 64 * 1024;
 const FORM: &str = "application/x-www-form-urlencoded";
 
-/// A query that was removed from its request. It counts as an incoming body until the request is complete.
+/// A query string that was removed from its request. Its size counts against the body budgets until
+/// the value is dropped.
 #[derive(Clone)]
 pub(crate) struct LongQuery(Arc<(Bytes, BodyUsage)>);
 
@@ -45,7 +46,8 @@ impl LongQuery {
     }
 }
 
-/// Path of a request line with a query, if it belongs to the Nacos API.
+/// Path in the request line of `head`. `None` unless the line has a query and the path belongs to
+/// the Nacos API.
 fn path(head: &[u8]) -> Option<&str> {
     let line = head.split(|byte| *byte == b'\n').next()?;
     let question = line.iter().position(|byte| *byte == b'?')?;
@@ -58,8 +60,9 @@ pub(crate) fn can_extract(head: &[u8]) -> bool {
     path(head).is_some()
 }
 
-/// Removes the query from a head that `can_extract` accepts, and makes the rest readable again from the socket.
-/// Returns `None` if the request was rejected; the connection then ends.
+/// Reads the query of a head that `can_extract` accepts, and returns it. Puts the head back into
+/// the socket without the query, so that hyper can read it again. Returns `None` if the request was
+/// rejected; the connection then ends.
 pub(crate) async fn extract(
     mut socket: Socket,
     connection: Arc<HttpConnection>,

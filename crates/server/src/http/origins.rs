@@ -1,8 +1,9 @@
-//! Protection against requests of foreign web pages.
+//! Protection against cross-site requests from web pages of other origins.
 //!
-//! A browser sends the requests of any page that its user opens, even to addresses that only this user can reach. It
-//! sends the origin of the page in `Origin`, at least for methods that are not safe. SDKs and curl do not send this
-//! header, so the rules do not affect them. Forwarding headers are ignored, because a page can set them.
+//! Any web page can make its visitor's browser send requests, even to addresses that only this
+//! visitor can reach. The browser names the origin of the page in the `Origin` header, at least for
+//! unsafe methods such as `POST`. SDKs and curl do not send this header, so the rules do not affect
+//! them. Forwarding headers are ignored, because a page can set them.
 //!
 //! Some Nacos calls change state although they are `GET` requests. A page can send them without `Origin`, for example
 //! as the address of an image. Browsers then send `Sec-Fetch-Site`, but only over HTTPS and to loopback addresses.
@@ -24,7 +25,7 @@ pub struct Origin {
     port: Option<u16>,
 }
 
-/// Rules for requests of web pages.
+/// Decides which web pages may send requests to this server, and answers CORS preflights.
 pub(crate) struct OriginPolicy {
     pub(crate) allowed: Vec<Origin>,
     /// Whether clients need a login.
@@ -45,7 +46,7 @@ impl Origin {
         }
     }
 
-    /// Whether the host is an IP address or `localhost`, so that no DNS server can change its meaning.
+    /// Whether the host is an IP address or `localhost`. DNS rebinding cannot affect such a host.
     fn is_literal(&self) -> bool {
         let bare = self.host.trim_start_matches('[').trim_end_matches(']');
         bare == "localhost" || bare.parse::<IpAddr>().is_ok()
@@ -127,8 +128,9 @@ impl OriginPolicy {
             Some(_) => Err("web pages of other addresses may not use this server: nothing was done; to \
                             allow them, add their address to allowed_origins and send the request by CORS"
                 .to_owned()),
-            // If no login is required, any web page could send this request, for example as the address of an image. If a login
-            // is required, the request fails anyway, because a foreign page has no access token.
+            // This is a `GET` with side effects from a browser. Any web page could have caused it,
+            // for example as the address of an image, so it is refused if no login is required. If
+            // a login is required, the login check stops a foreign page, which has no access token.
             None if !self.login && head.method.is_safe() && is_browser(&head.headers) => {
                 Err("this call changes something, and a browser does not say which page sends it: nothing was \
                      done; use curl, or open the page as localhost"
@@ -145,8 +147,8 @@ impl OriginPolicy {
         }
         let own = page.filter(|page| own_origin(&page.scheme, head).as_ref() == Some(page));
         match own {
-            // By DNS rebinding, a foreign page can have the same host name as this server. It knows no access token, so
-            // only servers without a login are affected.
+            // With DNS rebinding, a foreign page can have the same host name as this server. Such a
+            // page has no access token, so it is only a danger to servers that require no login.
             Some(page) if !self.login && !page.is_literal() => Err(format!(
                 "{page} may belong to somebody else while no login is needed: nothing was done; open the page by an \
                  IP address, or add {page} to allowed_origins"
@@ -169,7 +171,8 @@ fn is_browser(headers: &HeaderMap) -> bool {
         || agent.is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla/"))
 }
 
-/// Parses the header. Returns `None` for the origin `null`, which files, sandboxed frames and some other pages have.
+/// Parses the `Origin` header. Returns `None` for the value `null`, which browsers send for local
+/// files, sandboxed frames and some other pages.
 fn parse(origin: &HeaderValue) -> Option<Origin> {
     origin.to_str().ok()?.parse().ok()
 }

@@ -19,7 +19,7 @@ use std::sync::Arc;
 /// Extra bytes that a request body for Trine's own API may have, in addition to the size limit for a config.
 const CONFIG_MARGIN_BYTES: usize = 1 << 20;
 
-/// Paths that are served without TLS in any case, because Kubernetes has no certificate for its probes.
+/// Paths that never require TLS, because Kubernetes has no certificate for its probes.
 const PROBES: [&str; 2] = ["/livez", "/readyz"];
 
 /// Processes a request. Every response gets the freshness headers.
@@ -27,8 +27,8 @@ pub(crate) async fn serve(
     connection: Arc<HttpConnection>,
     request: Request<Incoming>,
 ) -> Response<ResponseBody> {
-    // Copies the path and the origin, because clones would keep hyper's read buffer in use. Hyper would then allocate a second
-    // buffer while a long poll waits.
+    // Copies the bytes of the path and the origin. Clones would share hyper's read buffer and keep
+    // it in use, so hyper would allocate a second buffer while a long poll waits.
     let (method, path) = (request.method().clone(), request.uri().path().to_owned());
     let origin = request.headers().get(header::ORIGIN);
     let origin = origin.and_then(|origin| HeaderValue::from_bytes(origin.as_bytes()).ok());

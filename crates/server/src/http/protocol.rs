@@ -71,7 +71,8 @@ pub(crate) enum Protocol {
 }
 
 impl Protocol {
-    /// Serves a connection. `query` belongs to the first request.
+    /// Starts to serve a connection. `query` is the long query string that was removed from its
+    /// first request, if any.
     pub(crate) fn new(
         version: Version,
         socket: Socket,
@@ -117,9 +118,10 @@ impl Protocol {
 
 fn http1_builder(limits: &Limits) -> http1::Builder {
     let mut builder = http1::Builder::new();
-    // Hyper counts this time from the previous response. It must be long: proxies and HTTP clients reuse connections
-    // that were idle for a minute or more, and a request fails if the node closes its connection at that moment.
-    // `Activity` limits the time for the first head.
+    // Hyper's header timeout starts at the previous response, so it also limits the idle time
+    // between requests. It must be long: proxies and HTTP clients reuse connections that were idle
+    // for a minute or more, and a request fails if the node closes the connection at that moment.
+    // `Activity` enforces the shorter timeout for the first request head.
     let between_requests = limits.idle_timeout.max(limits.head_timeout);
     builder
         .timer(TokioTimer::new())

@@ -45,8 +45,9 @@ pub(crate) const REJECTION: &str = "a proxy forwarded this request, and `trine d
                                   nothing was done; `trine server --auth off` serves everybody";
 
 impl Proxies {
-    /// Client address of a forwarded request. `None` without forwarding headers, or if `remote` is neither trusted nor loopback.
-    /// An untrusted loopback proxy gets its own address, so that its requests do not count as local.
+    /// Client address of a forwarded request. `None` without forwarding headers, or if `remote` is
+    /// neither trusted nor loopback. For an untrusted proxy on loopback, returns the proxy's own
+    /// address: the request then counts as forwarded, and not as local.
     pub(crate) fn client(&self, remote: IpAddr, headers: &HeaderMap) -> Option<IpAddr> {
         let mut client = remote.to_canonical();
         let may_be_proxy = client.is_loopback() || self.trusts(client);

@@ -9,7 +9,7 @@ use http::{HeaderValue, Method, Response, StatusCode, header};
 #[derive(Debug)]
 pub(crate) struct Rejection {
     pub(crate) status: StatusCode,
-    /// Short and stable code for problem reports.
+    /// Short, stable error code for the `application/problem+json` response.
     code: &'static str,
     why: String,
     next: &'static str,
@@ -89,7 +89,8 @@ impl Rejection {
         format!("{}: nothing was done; {}", self.why, self.next)
     }
 
-    /// Response to a request: a problem report if the path belongs to Trine's own API, otherwise text.
+    /// Builds the response: `application/problem+json` if the path belongs to Trine's own API,
+    /// otherwise plain text.
     pub(crate) fn response(
         &self,
         method: &Method,

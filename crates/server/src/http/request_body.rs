@@ -16,7 +16,7 @@ use std::{
 };
 use tokio::time::Instant;
 
-/// Size of the bodies in memory that are not processed yet.
+/// Counts the bytes of request bodies that are in memory and not processed yet.
 #[derive(Default)]
 pub(crate) struct BodyBudget(AtomicUsize);
 
@@ -33,7 +33,7 @@ pub(crate) enum BodyError {
     Aborted,
 }
 
-/// Resources that a client uses while it sends a body: a share of the budgets, and time.
+/// Tracks one incoming body: the bytes that it has reserved in the budgets, and its deadline.
 pub(crate) struct BodyUsage {
     limits: Arc<Limits>,
     total_budget: Arc<BodyBudget>,
@@ -101,7 +101,7 @@ impl BodyUsage {
         }
     }
 
-    /// Counts a rejection and returns its reason.
+    /// Counts a rejection at `limit` in the metrics, and returns `error`.
     pub(crate) fn reject(&self, limit: Limit, error: BodyError) -> BodyError {
         self.host.counters.reject(limit);
         error

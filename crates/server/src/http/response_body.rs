@@ -31,10 +31,12 @@ pub(crate) enum ResponseBody {
     Stream(StreamBody),
 }
 
-/// Size of the parts in which long bodies and chunks are sent, so that the progress of a slow client is known.
+/// Long bodies and stream chunks are sent in parts of this size, so that the server can see whether
+/// a slow client makes progress.
 const PART_BYTES: usize = 64 * 1024;
 
-/// A body that is sent in parts. It counts against the limit of unsent data until the last part.
+/// A body that is sent in parts. Its whole size counts against the limit of unsent data until the
+/// last part is sent.
 pub(crate) struct LongBody {
     host: Arc<Host>,
     connection: TransportId,
@@ -101,7 +103,7 @@ impl http_body::Body for ResponseBody {
 }
 
 impl ResponseBody {
-    /// Body with these bytes, and trailers for gRPC.
+    /// Creates a body with these bytes. A gRPC response also has `trailers`.
     pub(crate) fn new(
         connection: &HttpConnection,
         bytes: Bytes,
@@ -169,8 +171,8 @@ impl StreamBody {
 }
 
 impl Drop for StreamBody {
-    /// Notifies `Host` that the client has dropped an event stream. The end of a gRPC stream is reported by its
-    /// reading side.
+    /// Notifies `Host` that the client has dropped an event stream. For a gRPC stream, the task
+    /// that reads the client's messages reports the end instead.
     fn drop(&mut self) {
         if let StreamId::Events(call) = self.id {
             let dropped = host::Arrival::Dropped(call);

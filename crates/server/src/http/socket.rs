@@ -1,8 +1,9 @@
 //! Socket of a connection. It sends the writes of one poll together.
 //!
-//! A write to a socket costs more than the rest of a small response. HTTP/2 writes a response in three frames, and the
-//! responses of several streams one after the other. So the writes of hyper are collected, and the driver of the
-//! connection sends them when hyper has nothing more to do. An idle connection has no buffer.
+//! For a small response, the write to the socket costs more than all other work. HTTP/2 writes a
+//! response in three frames, and the responses of several streams one after the other. So this
+//! module collects hyper's writes, and the driver of the connection sends them when hyper has
+//! nothing more to do. An idle connection has no buffer.
 
 use super::{
     protocol::{PREFACE, Version},
@@ -24,8 +25,9 @@ use tokio_rustls::TlsAcceptor;
 /// this size goes directly to the socket.
 const OUTGOING_BYTES_MAX: usize = 64 * 1024;
 
-/// Handle of a socket. Hyper uses one to read and to collect writes, the driver of the connection uses the other one to
-/// send. Both belong to the same task, so the lock is never contended.
+/// Shared handle of a socket. Hyper uses one clone to read and to buffer its writes. The driver of
+/// the connection uses another to send the buffered data. Both run in the same task, so the lock is
+/// never contended.
 #[derive(Clone)]
 pub(crate) struct Socket(Arc<Mutex<SocketState>>);
 
@@ -131,8 +133,8 @@ impl SocketState {
         Pin::new(&mut self.stream).poll_flush(context)
     }
 
-    /// Makes space for a write of this size. Before a write that is too large to be collected, all earlier data is
-    /// sent.
+    /// Sends the buffered data if `bytes` more would not fit. This also keeps the order when a
+    /// large write bypasses the buffer.
     fn poll_space(&mut self, context: &mut Context<'_>, bytes: usize) -> Poll<io::Result<()>> {
         if self.outgoing.len() + bytes > OUTGOING_BYTES_MAX {
             ready!(self.poll_send(context))?;

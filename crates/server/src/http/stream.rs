@@ -1,4 +1,4 @@
-//! Bytes of a client connection, with or without TLS.
+//! Byte stream of a client connection, with or without TLS.
 
 use std::{
     io::{self, IoSlice},
@@ -109,7 +109,8 @@ impl AsyncWrite for Stream {
         }
     }
 
-    /// Announces the end of a TLS connection, so that the client can tell it from a lost one.
+    /// Sends the TLS `close_notify`, so that the client can distinguish an orderly end from a lost
+    /// connection.
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         match &mut *self {
             Self::Tls(stream) => Pin::new(stream).poll_shutdown(context),

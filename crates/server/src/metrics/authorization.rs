@@ -27,7 +27,7 @@ fn is_loopback(address: IpAddr) -> bool {
     address.to_canonical().is_loopback()
 }
 
-/// Rules for metrics on a listener.
+/// Access rules for the metrics on one listener.
 #[derive(Clone)]
 pub(crate) struct MetricsAccess {
     token: Option<Arc<str>>,

@@ -6,7 +6,7 @@ use base::Instant;
 use edge::{CacheDisk, CacheStatus};
 use std::sync::Arc;
 
-/// Label and numbers of each store.
+/// The value of the `store` label and the current status, for each store.
 struct Stores(Vec<(String, CacheStatus)>);
 
 impl Stores {

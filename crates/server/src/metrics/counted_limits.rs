@@ -2,7 +2,8 @@
 
 use base::Limit;
 
-/// The limits of all crates, in the order of `/metrics`. `cargo tidy` checks that none is missing.
+/// The limits of all crates, in the order in which `/metrics` lists them. `cargo tidy` checks that
+/// none is missing.
 pub(crate) const COUNTED_LIMITS: &[Limit] = &[
     crate::limits::CONNECTIONS,
     crate::limits::CONNECTIONS_PER_ADDRESS,

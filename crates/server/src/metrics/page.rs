@@ -37,7 +37,7 @@ pub(crate) enum Value {
 }
 
 impl Page {
-    /// Adds a family of counters. The name has no `_total`.
+    /// Adds a family of counters. Pass the name without `_total`, because the encoder appends it.
     pub(crate) fn counter(&mut self, name: &'static str, help: &'static str) -> &mut Family {
         self.family(name, help, MetricType::Counter)
     }

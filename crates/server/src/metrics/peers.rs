@@ -1,4 +1,5 @@
-//! Metrics of links to other nodes. The peer address is a label, which has as many values as the cluster has nodes.
+//! Metrics of links to other nodes. The peer address is a label; the size of the cluster bounds its
+//! number of values.
 
 use super::page::Page;
 use crate::peer::PeerLog;

@@ -51,11 +51,11 @@ pub(crate) fn thread_cpu_times() -> Option<(Duration, Duration)> {
 /// User CPU time, system CPU time and number of threads, from a `stat` file.
 fn stat(path: &str) -> Option<(Duration, Duration, u64)> {
     let text = fs::read_to_string(Path::new(path)).ok()?;
-    // The name in parentheses may contain spaces.
+    // Skips the process name, which is in parentheses and may contain spaces.
     let fields: Vec<&str> = text.rsplit_once(')')?.1.split_whitespace().collect();
     let number = |at: usize| fields.get(at)?.parse::<u64>().ok();
     let time = |at| Some(Duration::from_millis(number(at)? * TICK_MS));
-    // These are fields 14, 15 and 20 of proc(5). The first field here is field 3.
+    // These are fields 14, 15 and 20 of proc(5), because `fields` starts at field 3.
     Some((time(11)?, time(12)?, number(17)?))
 }
 
@@ -66,7 +66,8 @@ pub(crate) fn resident_bytes() -> Option<u64> {
 
 /// Sizes of the address space and of the resident memory, in bytes.
 fn memory() -> Option<(u64, u64)> {
-    // `statm` counts pages, whose size differs between kernels for ARM. `status` has the sizes in KiB.
+    // Reads `status`, which has the sizes in KiB. `statm` counts pages, and the page size differs
+    // between ARM kernels.
     let text = fs::read_to_string(Path::new("/proc/self/status")).ok()?;
     let bytes = |field: &str| {
         let line = text.lines().find_map(|line| line.strip_prefix(field))?;

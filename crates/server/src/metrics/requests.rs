@@ -35,14 +35,15 @@ const OWN_PATHS: [&str; 12] = [
     "/v1/namespaces",
 ];
 
-/// Label set of an HTTP request, as indexes. The number of different values is limited, whatever clients send.
+/// Labels of an HTTP request, as indexes into the known paths and methods. So clients cannot create
+/// an unbounded number of series.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Route {
     path: usize,
     method: usize,
 }
 
-/// All requests since the start.
+/// Counters of all requests since the server started.
 pub(crate) struct RequestCounters {
     /// Known HTTP paths, sorted.
     paths: Vec<String>,

@@ -8,7 +8,8 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 /// Maximum buffer space that is reserved ahead of the received data. So a large length prefix alone cannot cause a
 /// large allocation.
 const READ_AHEAD_BYTES: usize = 64 * 1024;
-/// Maximum size of frames that are copied into a batch, to be sent together.
+/// Frames up to this size are copied into a batch and sent together. Larger frames are written
+/// directly.
 const COPIED_BYTES_MAX: usize = 16 * 1024;
 /// Size at which a batch is written.
 const BATCH_BYTES_MAX: usize = 64 * 1024;
@@ -65,7 +66,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
 pub(crate) struct FrameWriter<W> {
     sink: W,
     batch: Vec<u8>,
-    /// Maximum time without progress of the other side.
+    /// Maximum time for which the other side may accept no data.
     stall_timeout: Duration,
 }
 

@@ -1,4 +1,5 @@
-//! First message of each side. Its size is fixed, so an unauthenticated client cannot cause allocations.
+//! The hello: the first message that each side of a peer connection sends. Its size is fixed, so an
+//! unauthenticated client cannot cause allocations.
 
 use super::PeerError;
 use base::Lane;
@@ -41,7 +42,7 @@ pub(super) struct Hello {
     pub(super) lane: Lane,
     /// Name of the key that both sides must prove they know.
     pub(super) key: KeyName,
-    /// Random bytes that are never used again.
+    /// Random bytes, new for each hello.
     pub(super) nonce: [u8; NONCE_BYTES],
 }
 
@@ -69,7 +70,8 @@ impl Hello {
     /// Decodes a hello.
     ///
     /// # Errors
-    /// If it does not come from a node of this version in this role.
+    /// If the bytes are not a valid hello, or have another handshake version, or the sender's role
+    /// is not `role`.
     pub(super) fn decode(bytes: &[u8; HELLO_BYTES], role: Role) -> Result<Self, PeerError> {
         if bytes[..4] != MAGIC {
             return Err(PeerError::InvalidHello);

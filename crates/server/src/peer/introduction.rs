@@ -1,4 +1,5 @@
-//! Introductions of both nodes, exchanged after the proofs and before the first frame.
+//! Exchange of introductions, in which both nodes identify themselves. It follows the proofs and
+//! precedes the first frame.
 
 use super::{PeerError, Step};
 use cluster::LinkRefusal;
@@ -23,9 +24,9 @@ pub(super) struct Reply {
 /// Reason to refuse a node that has authenticated itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Refusal {
-    /// Typed reason, if the other node must react to it.
+    /// Machine-readable reason, if the refused node must react to it.
     pub(super) kind: Option<LinkRefusal>,
-    /// Reason in words.
+    /// Human-readable reason, for the log.
     pub(super) reason: String,
 }
 
@@ -50,8 +51,8 @@ impl Refusal {
             3 => Some(LinkRefusal::Removed),
             4 => Some(LinkRefusal::DuplicateIdentity),
             6 => Some(LinkRefusal::UnknownKey),
-            // Code 5 (`Outdated`) carries its versions only in the text, and unknown codes come from newer releases.
-            // In both cases, only the text is kept.
+            // Code 5 (`Outdated`) cannot be rebuilt, because its version numbers are only in the
+            // text. Unknown codes come from newer releases. In both cases, only the text is kept.
             _ => None,
         };
         // The text is written to the log, so it must not contain control characters.

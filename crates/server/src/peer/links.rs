@@ -1,4 +1,5 @@
-//! Links that this node dials. Each link has one task, which sends the frames of `Host` on two connections.
+//! Outgoing links to other nodes. A link consists of two connections, one per lane (urgent and
+//! bulk), on which this node sends the frames of `Host`.
 
 use super::{
     PeerContext, PeerError, Step,
@@ -37,7 +38,8 @@ pub(crate) async fn run(
     let mut close_senders: BTreeMap<LinkId, oneshot::Sender<()>> = BTreeMap::new();
     let mut tasks = JoinSet::new();
     loop {
-        // Before it has read its disk, the node would refuse all other nodes.
+        // The peer listener also waits until the node has read its disk. Until then, the node would
+        // refuse all other nodes.
         let may_open = || peers.host.cluster().is_some() && peers.key(KeyName::Cluster).is_some();
         if secret_known.is_some() && may_open() {
             let known = secret_known.take().expect("just seen");
@@ -126,7 +128,8 @@ async fn link(peers: PeerContext, dial: Dial, close: oneshot::Receiver<()>) -> L
 
 async fn serve(peers: &PeerContext, dial: &Dial, was_open: &mut bool) -> PeerError {
     let deadline = Instant::now() + peers.handshake_timeout;
-    // The lanes are connected one after the other, so a refused node only causes one refusal.
+    // The lanes are connected one after the other. If the peer refuses the first, the second is not
+    // tried, so there is only one refusal.
     let connecting = Box::pin(async {
         let urgent = connect(peers, dial, Lane::Urgent, deadline).await?;
         Ok((urgent, connect(peers, dial, Lane::Bulk, deadline).await?))
@@ -157,7 +160,7 @@ async fn serve(peers: &PeerContext, dial: &Dial, was_open: &mut bool) -> PeerErr
     }
 }
 
-/// A connection after proofs and introductions.
+/// A connection that has completed the handshake.
 struct PeerConnection {
     stream: Stream,
     peer: Introduction,

@@ -31,20 +31,23 @@ use tracing::Instrument;
 
 type Stream = TlsStream<TcpStream>;
 
-/// Interval between checks whether `Host` accepts a connection whose single-use join token the cluster is still verifying.
+/// While the cluster verifies a single-use join token, the connection asks `Host` for the decision
+/// at this interval.
 const UNDECIDED_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The listener for other nodes.
 pub(crate) enum PeerListener {
     Open(TcpListener),
-    /// Address to open when this node knows the cluster secret.
+    /// Address on which to listen once this node knows the cluster secret.
     Closed(SocketAddr),
 }
 
-/// Time for which a node without a cluster secret keeps its peer port open after its start. This reveals whether another
-/// cluster expects a member at this address. If one does, the port stays open for another period.
+/// After its start, a node without a cluster secret keeps its peer port open for this long.
+/// Incoming connections reveal whether another cluster expects a member at this address. If so, the
+/// port stays open for another period of this length.
 const STRANGER_WATCH: Duration = Duration::from_secs(60);
-/// Maximum number of these periods. Otherwise, anybody could keep the port open.
+/// Maximum number of `STRANGER_WATCH` periods. Without a limit, anybody could keep the port open by
+/// connecting to it.
 const STRANGER_WATCHES_MAX: u32 = 60;
 
 /// Accepts other nodes until the server has stopped. Accepting starts when this node knows the cluster secret, because no
@@ -128,8 +131,8 @@ async fn accept(peers: PeerContext, socket: TcpListener, mut phase: watch::Recei
     connections.shutdown().await;
 }
 
-/// Unauthenticated connections. Above the limit, the oldest one is closed. A real node authenticates within
-/// milliseconds, so the oldest of many connections is unlikely to be one.
+/// Unauthenticated connections. Above the limit, the oldest one is closed. It is unlikely to belong
+/// to a real node, because a real node authenticates within milliseconds.
 #[derive(Default)]
 struct Handshakes(Mutex<HandshakeTable>);
 
@@ -273,8 +276,8 @@ async fn receive_frames(peers: &PeerContext, id: InboundId, stream: Stream) -> P
     let (flow_changed, waker) = waker::notify_one();
     peers.host.listen_inbound(id, waker);
     let mut reader = FrameReader::new(stream, FRAME_BYTES_MAX);
-    // Whether to ask `Host` if the next frame may be read. Starts as true, because the answer may have changed before
-    // the waker was registered.
+    // Whether to check with `Host` before reading the next frame. Starts as true, because `Host`
+    // may have paused or closed the connection before the waker was registered.
     let mut must_check = true;
     loop {
         if must_check {

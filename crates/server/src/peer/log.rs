@@ -14,8 +14,9 @@ use tokio::time::Instant;
 /// Minimum interval between log lines for the same kind of rejection, so that an attacker cannot fill the log.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Duration for which a network failure is not logged as a warning. A restarting node is away for a moment, and the
-/// message about its departure can arrive after its connections have ended.
+/// A network failure is logged as a warning only after it has lasted this long. A restarting node
+/// is unreachable for a moment, and the announcement that it leaves can arrive after its
+/// connections have ended.
 const RESTART_GRACE: Duration = Duration::from_secs(1);
 
 /// Counters of links and rejections, and the last logged state of each address.
@@ -40,7 +41,8 @@ struct Failure {
 }
 
 impl Failure {
-    /// Whether to log this failure. Attempts are repeated, so each reason is only logged once in a row.
+    /// Whether to log this failure. The node keeps redialing, so a reason is logged only if it
+    /// differs from the last logged one.
     fn is_news(&mut self, error: &PeerError) -> bool {
         let is_lasting = !is_network_failure(error) || self.since.elapsed() >= RESTART_GRACE;
         is_lasting && self.logged.replace(error.label()) != Some(error.label())

@@ -24,10 +24,11 @@
 //! - in a later connection, because nonces and keying material differ;
 //! - when it is sent back to its sender, because the role differs.
 //!
-//! The acceptor sends its proof only to an authenticated dialer. So a stranger that connects receives no data for an
-//! offline attack on the secret. An attacker that impersonates a dialed node does get a proof, which is why secrets
-//! have a minimum length. If certificates are configured, TLS verifies them. The proofs are exchanged in any case, with
-//! the cluster secret if there is one.
+//! The acceptor sends its proof only to an authenticated dialer. So a stranger that connects
+//! receives no data for an offline attack on the secret. An attacker that impersonates a dialed
+//! node does get a proof, which is why secrets have a minimum length. If certificates are
+//! configured, TLS verifies them, and the proofs are exchanged nevertheless. They use the cluster
+//! secret, or a public placeholder if no secret is configured.
 //!
 //! # Not included
 //! Separate keys for parts of the protocol: an authenticated node can send every message.
@@ -86,7 +87,8 @@ impl PeerContext {
     /// The key with this name, if this node knows it.
     pub(crate) fn key(&self, name: KeyName) -> Option<Secret> {
         let key = self.host.peer_key(self.clock.now(), name)?;
-        // The placeholder secret is public, so it is only valid if TLS verifies certificates.
+        // Nodes that have certificates but no secret use a placeholder secret. It is public, so it
+        // is only valid if TLS verifies certificates.
         (self.tls.is_certified() || key != placeholder_secret()).then_some(key)
     }
 
@@ -213,7 +215,7 @@ impl PeerError {
         }
     }
 
-    /// Converts an I/O error of this step.
+    /// Returns a function that wraps an I/O error that occurred during `step`.
     fn at(step: Step) -> impl Fn(io::Error) -> Self {
         move |source| Self::Io { step, source }
     }

@@ -10,7 +10,8 @@ use host::KeyName;
 use sha2::Sha256;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-/// Size of the keying material that TLS exports. Only both ends of the connection can compute it.
+/// Size of the keying material that TLS exports. Only the two ends of the connection can compute
+/// this material.
 pub(super) const BINDING_BYTES: usize = 32;
 /// Label at the start of the HMAC input. It ensures that an HMAC made for another purpose is never a valid proof.
 const PURPOSE: &[u8] = b"trine peer proof 1";
@@ -26,7 +27,7 @@ struct Transcript {
     acceptor: [u8; HELLO_BYTES],
 }
 
-/// Proves the key to the acceptor and verifies the acceptor's proof.
+/// Proves to the acceptor that this node knows the key, then verifies the acceptor's proof.
 pub(super) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     binding: Binding,
@@ -55,8 +56,8 @@ pub(super) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
     transcript.verify(key, binding, Role::Acceptor, &theirs)
 }
 
-/// Verifies the dialer's proof, then proves the key to the dialer. Returns the lane of the connection and the name of
-/// the key.
+/// Verifies the dialer's proof, then sends this node's proof. Returns the lane of the connection
+/// and the name of the key.
 pub(super) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     binding: Binding,

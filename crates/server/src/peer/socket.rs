@@ -4,7 +4,7 @@ use socket2::{SockRef, TcpKeepalive};
 use std::{io, net::SocketAddr, time::Duration};
 use tokio::net::TcpStream;
 
-/// Timeout for each address of a host name.
+/// Timeout for one connection attempt. It applies to each IP address of a host name separately.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Idle time before the first keep-alive probe.
 const KEEP_ALIVE_IDLE: Duration = Duration::from_secs(15);
@@ -26,8 +26,9 @@ pub(super) async fn connect(addresses: impl Iterator<Item = SocketAddr>) -> io::
     Err(last_error)
 }
 
-/// Configures a socket to send small frames immediately and to detect a lost peer. By default, the operating system needs
-/// about 15 minutes to detect the loss. It can also take minutes to resume sending after the peer has returned.
+/// Configures a socket to send small frames immediately and to detect a lost peer quickly. With
+/// default settings, the operating system needs about 15 minutes to detect the loss, and can take
+/// minutes to resume sending after the peer has returned.
 pub(super) fn configure(socket: &TcpStream, stall_timeout: Duration) {
     let result = socket.set_nodelay(true).and_then(|()| detect_lost_peer(socket, stall_timeout));
     if let Err(error) = result {

@@ -122,7 +122,8 @@ async fn reflected_hello_is_refused() {
         far.read_exact(&mut hello).await.expect("a hello");
         far.write_all(&hello).await.expect("room");
         far.flush().await.expect("room");
-        // The role is changed, but the nonce is still that of the dialer.
+        // For the second attempt below: the same hello with the acceptor's role, but still with the
+        // dialer's nonce.
         hello[5] = Role::Acceptor.byte();
         hello
     };
@@ -160,7 +161,7 @@ async fn relay_between_two_connections_is_refused() {
 
 #[tokio::test]
 async fn replayed_handshake_is_refused() {
-    // Data of a dialer, as recorded by an attacker who can decrypt TLS.
+    // Records the bytes that a dialer sends, like an attacker who can decrypt TLS.
     let ((mut near, near_binding), (mut far, far_binding)) = channel().await;
     let mut recorded = Vec::new();
     let listening = async {
@@ -179,7 +180,8 @@ async fn replayed_handshake_is_refused() {
         let accepted = soon(proof::accept(&mut far, binding, known(SECRET), nonce)).await;
         assert!(matches!(accepted, Err(PeerError::InvalidProof)), "{accepted:?}");
     }
-    // Without changes the recorded data is accepted. So the changes were the reason for the refusals above.
+    // Control: with the original binding and nonce, the recording is accepted. So the changed
+    // values caused the refusals above.
     let (mut near, mut far) = duplex(4096);
     near.write_all(&recorded).await.expect("room");
     soon(proof::accept(&mut far, far_binding, known(SECRET), [2; 32])).await.expect("the same");

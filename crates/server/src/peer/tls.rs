@@ -35,7 +35,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 const PROTOCOL: &[u8] = b"trine-peer";
 /// Label of the keying material that TLS exports for the proofs.
 const EXPORT_LABEL: &[u8] = b"EXPORTER-trine-peer-proof";
-/// Prefix of an Ed25519 key in PKCS #8, before the key itself.
+/// PKCS #8 header of an Ed25519 private key. The 32 bytes of the key follow it.
 const PKCS8_ED25519: [u8; 16] = [
     0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20,
 ];
@@ -62,7 +62,7 @@ pub(crate) enum Tls {
     Certificates(Arc<TlsFiles<Configs>>),
 }
 
-/// Configurations of the library for both directions.
+/// The rustls configurations for incoming and outgoing connections.
 #[derive(Clone)]
 pub(crate) struct Configs {
     acceptor: TlsAcceptor,
@@ -95,7 +95,7 @@ impl Tls {
         Ok(Self::Key(Configs::new(server, client, false)))
     }
 
-    /// Creates a configuration with certificates of both sides.
+    /// Creates a configuration for mutual TLS: both sides present and verify certificates.
     ///
     /// # Errors
     /// If one of the files is invalid.

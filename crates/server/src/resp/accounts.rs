@@ -1,5 +1,6 @@
-//! Connects a store to the accounts of its node: the node checks the passwords of Redis clients, changes users for them, and
-//! sends users and permissions to the store.
+//! Connects a store to the user accounts of its node. The node checks the passwords of Redis
+//! clients and carries out their changes to users. It also sends the current users and permissions
+//! to the store.
 
 use super::{Mail, Mailbox};
 use crate::{clock::Clock, phase::Phase, spawn::spawn_in, waker};
@@ -62,8 +63,9 @@ impl Accounts {
         }
     }
 
-    /// Passes a request to the node, and its reply to the store. Each request has its own connection to the node, because
-    /// the node counts failed logins by the address of the client.
+    /// Passes a request to the node, and its reply to the store. Each request opens its own
+    /// in-process connection with the address of the Redis client, because the node counts failed
+    /// logins by address.
     async fn pass(self, request: AccountRequest) {
         let client = request.client;
         let mut mail = self.open(request.address.parse().unwrap_or(self.address));

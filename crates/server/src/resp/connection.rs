@@ -17,7 +17,7 @@ pub(super) struct Connection {
     unsent: Vec<u8>,
     /// Number of bytes at the start of `unsent` that have already been sent, but are not removed yet.
     sent: usize,
-    /// Number of outputs that wait until the changes before them are durable.
+    /// Number of replies that are held back until earlier changes are durable.
     pub(super) held: usize,
     /// Maximum size of `unsent`.
     pub(super) unread_bytes_max: usize,
@@ -89,7 +89,8 @@ impl Connection {
             return true;
         }
         self.unsent = unsent;
-        // Removing the sent part copies the rest to the front. Doing so only when the rest is shorter keeps copying cheap.
+        // Removing the sent part copies the rest to the front. To keep that cheap, it is only done
+        // when the rest is shorter than the sent part.
         if self.sent > self.unsent.len() / 2 {
             self.unsent.drain(..self.sent);
             self.sent = 0;

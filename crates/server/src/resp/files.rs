@@ -1,4 +1,4 @@
-//! Files of the store, from the start of its thread to the end.
+//! Life cycle of a store's files: the keys are loaded first, then the files are open for writing.
 
 use super::disk::{Disk, DiskContext};
 use crate::{CachePersist, clock::Clock};
@@ -116,7 +116,8 @@ impl Loading {
             );
         }
         let read_bytes = self.recovery.progress().total;
-        // If the disk is full, the cache serves what it has read, and refuses changes.
+        // An error here, such as a full disk, is not fatal: the cache serves the keys that it has
+        // read, and refuses writes.
         let writer = self.recovery.finish(self.context.rng.next_u64() as u32);
         clients.end_loading();
         let keys = clients.status().keys;

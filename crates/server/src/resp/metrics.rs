@@ -12,7 +12,7 @@ use std::{
 
 #[derive(Default)]
 pub(crate) struct CacheMetrics {
-    /// Locked only to copy the value.
+    /// The lock is held only while the value is copied.
     status: Mutex<CacheStatus>,
     turns: Histogram,
     restarts: AtomicU64,

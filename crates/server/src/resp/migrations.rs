@@ -1,4 +1,4 @@
-//! Connections of `MIGRATE` to other stores.
+//! Connections that the `MIGRATE` command opens to other stores.
 
 use super::{Mail, Mailbox};
 use crate::phase::Phase;
@@ -17,7 +17,8 @@ use tokio::{
 /// Maximum size of one reply. All expected replies are short lines.
 const REPLY_BYTES_MAX: u64 = 64 * 1024;
 
-/// Sends keys to other stores until the server stops. The store sends the next request after it has received the result.
+/// Sends keys to other stores until the server stops. Requests run one at a time: the store sends
+/// the next one only after it has received the previous result.
 pub(super) async fn run(
     mut requests: UnboundedReceiver<MigrationRequest>,
     store: Mailbox,
@@ -69,7 +70,8 @@ async fn exchange(
     };
     let receive = async {
         while replies.len() < request.commands_len {
-            // The target cannot reply to a command before it has received all of it.
+            // The reply timeout starts only after everything is sent, because the target cannot
+            // reply to a command before it has received all of it.
             let overdue = async {
                 drop(is_sent.wait_for(|is_sent| *is_sent).await);
                 sleep(request.timeout).await;

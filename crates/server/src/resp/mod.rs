@@ -1,8 +1,9 @@
-//! Clients of the cache.
+//! Serves the Redis clients of the cache.
 //!
-//! Each store has its own thread with an event loop (`mio`), so commands do not wait for locks or tasks of the node.
-//! Only a slow disk can delay them. The thread and the node exchange only messages (`Mail`). A task passes logins and
-//! changes of users to the node, and users and permissions to the thread.
+//! Each store has its own thread with an event loop (`mio`), so commands do not wait for locks or
+//! tasks of the node. Only a slow disk can delay them. The thread and the node exchange only
+//! messages (`Mail`). A separate task passes logins and changes of users from the thread to the
+//! node, and the current users and permissions back.
 
 mod accounts;
 mod bus;
@@ -63,7 +64,7 @@ pub(crate) enum Mail {
     BusSaved,
     /// Replies of another store to `MIGRATE`.
     Migrated(resp::MigrationResult),
-    /// Prove to the cluster bus that the store works.
+    /// Send a liveness report to the cluster bus.
     ReportToBus,
     /// Close all connections and end the thread.
     Stop,

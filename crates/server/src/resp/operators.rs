@@ -10,7 +10,8 @@ use tokio::{
     time::{Instant, timeout_at},
 };
 
-/// Time for the stores to answer an operator. A long command of a client delays them.
+/// Timeout for the stores to answer an operator. A slow command of a Redis client can delay the
+/// answer.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns a task that runs until the server stops. `stores` has one entry per store: its mailbox, or `None` while the

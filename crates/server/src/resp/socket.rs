@@ -20,7 +20,8 @@ pub(super) enum Socket {
 }
 
 impl Socket {
-    /// Whether the connection uses TLS. If so, more data can follow even after a short read.
+    /// Whether the connection uses TLS. With TLS, more data may be available even if a read did not
+    /// fill the buffer.
     pub(super) fn is_tls(&self) -> bool {
         matches!(self, Self::Tls(_))
     }

@@ -46,12 +46,12 @@ use std::{
 const LISTENER: Token = Token(usize::MAX);
 const WAKER: Token = Token(usize::MAX - 1);
 const PRIMARY: Token = Token(usize::MAX - 2);
-/// Number of mails that are read in one turn.
+/// Maximum number of messages that one turn takes from the mailbox.
 const MAIL_MAX: usize = 1000;
-/// Output size at which a turn stops reading mail. A little mail can cause much output, because a message published on
-/// another store is copied for each subscriber.
+/// Output size at which a turn stops reading its mailbox. A few messages can cause much output,
+/// because a Pub/Sub message from another store is copied for each subscriber.
 const MAIL_OUTPUT_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Bytes that are read from one connection in one turn, so that it cannot delay the others.
+/// Maximum size of one read from a connection, so that one client cannot delay the others.
 const READ_BYTES_MAX: usize = 256 * 1024;
 const REJECTION: &[u8] = b"-ERR max number of clients reached\r\n";
 const NEEDS_TLS: &[u8] = b"-ERR this server accepts only TLS: use rediss://\r\n";
@@ -92,13 +92,14 @@ pub(crate) struct StoreContext {
     pub(crate) host: Arc<Host>,
     pub(crate) clock: Clock,
     pub(crate) rng: Rng,
-    /// Facts that clients can see. Each start of the store sets `run_id` and `login` anew.
+    /// Information about the store that clients can query, such as port and version. Each start of
+    /// the store sets `run_id` and `login` anew.
     pub(crate) facts: Facts,
     pub(crate) settings: StoreSettings,
     pub(crate) tls: Option<Arc<ClientTls>>,
     pub(crate) permits: Arc<ConnectionPermits>,
     pub(crate) metrics: Arc<CacheMetrics>,
-    /// `None` if the store has all slots.
+    /// `None` if the store is not a member of a Redis Cluster, and therefore owns all slots.
     pub(crate) cluster: Option<ClusterMember>,
     /// `None` if the keys are only in memory.
     pub(crate) files: Option<FileSettings>,
@@ -169,7 +170,7 @@ impl StoreThread {
         let _ = self.handle.join();
     }
 
-    /// Stops several stores, which write the rest of their logs at the same time.
+    /// Stops several stores in parallel, so that they flush their logs at the same time.
     pub(crate) fn stop_all(stores: Vec<Self>) {
         stores.iter().for_each(|store| store.mailbox.send(Mail::Stop));
         stores.into_iter().for_each(Self::stop);
@@ -189,10 +190,10 @@ struct Loop {
     files: Files,
     /// Connection to the primary, if the store is a replica.
     primary: PrimarySocket,
-    /// Files with all keys that replicas receive.
+    /// Snapshots that are being sent to replicas.
     transfers: FileTransfers,
     held: HeldReplies,
-    /// Replies of this turn to operators.
+    /// Replies to operators that this turn has produced.
     operator_replies: Vec<OperatorReply>,
     mail: mpsc::Receiver<Mail>,
     /// Whether the last turn may have left mail unread.
@@ -207,7 +208,8 @@ struct Loop {
 type TurnResult = ControlFlow<io::Result<()>>;
 
 impl Loop {
-    /// Must be called on the thread of the store, because its interpreter for scripts cannot move to another one.
+    /// Must be called on the thread of the store, because the store's Lua interpreter cannot move
+    /// to another thread.
     fn new(
         poll: Poll,
         waker: Arc<Waker>,
@@ -352,7 +354,8 @@ impl Loop {
             disk.end_turn(&mut self.clients);
             disk.begin_files(&mut self.clients, begin.instant);
         } else {
-            // Without files, only replicas read the log of changes. The bytes meant for the disk are discarded.
+            // The store has no open files, so the changes that were collected for the disk are
+            // discarded. Replicas still receive them.
             self.clients.take_log(&mut Vec::new());
         }
         self.transfers.begin(&mut self.clients, &self.waker);
@@ -460,7 +463,7 @@ impl Loop {
     }
 
     fn pass_requests(&mut self) {
-        // The receivers are gone when the server stops.
+        // Send errors are ignored, because they only occur when the server stops.
         while let Some(request) = self.clients.take_account_request() {
             let _ = self.requests.accounts.send(request);
         }
@@ -524,7 +527,9 @@ impl Loop {
             connection.socket.read(buffer)
         });
         let is_finished = match received {
-            // Some clients close their side before they read the replies. A paused connection is read again later.
+            // End of input. Some clients close their sending side before they read the replies, so
+            // the connection stays open while replies are due. A paused connection is read again
+            // after it resumes.
             Ok(0) if clients.is_paused(client) => return,
             Ok(0) if connection.has_unsent() => return connection.closing = true,
             Ok(0) => return self.close(client),
@@ -582,7 +587,7 @@ fn configure(clients: &mut Clients, context: &StoreContext) {
     }
 }
 
-/// Facts of a new store. They contain a new random `run_id` of 40 hexadecimal digits.
+/// Creates the `Facts` for a new store, with a new random `run_id` of 40 hexadecimal digits.
 fn new_facts(context: &mut StoreContext) -> Facts {
     let mut bytes = [0; 20];
     context.rng.fill(&mut bytes);

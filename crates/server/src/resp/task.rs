@@ -20,7 +20,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 /// Whether this node runs the cache.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CacheState {
-    /// The cluster has not decided yet. Clients wait in the queue of the port.
+    /// The cluster has not decided yet. Clients wait in the backlog of the listener.
     Undecided,
     Running,
     /// Another node runs the cache, the port is in use, or the files cannot be used.
@@ -35,7 +35,8 @@ pub(crate) struct CacheTask {
     settings: watch::Receiver<StoreSettings>,
     /// Settings for a member of a Redis Cluster.
     bus: BusSettings,
-    /// Whether each node may run a store, as a member of a Redis Cluster.
+    /// Whether the store is a member of a Redis Cluster. It then runs regardless of the caches of
+    /// other nodes.
     is_member: bool,
     store: Option<RunningStore>,
     /// Mailbox of the running store, for requests of operators.
@@ -144,7 +145,8 @@ impl CacheTask {
         let cluster = bus.as_ref().map(|bus| bus.member.clone());
         let context =
             StoreContext { rng: self.context.rng.fork(), cluster, ..self.context.clone() };
-        // The store's thread sets the state to `Closed` if it cannot use its files.
+        // Set before the thread starts, because the thread changes the state to `Closed` if it
+        // cannot use its files.
         self.context.state.send_replace(CacheState::Running);
         let thread = StoreThread::start(listener, context, requests, self.closing.take())?;
         let accounts = accounts::accounts(host, clock, self.address, thread.mailbox.clone());

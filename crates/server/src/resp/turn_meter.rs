@@ -1,7 +1,9 @@
-//! CPU time of the turns of a store's thread. Unlike the elapsed time, it does not grow while other programs run.
+//! Measures the CPU time of each turn of a store. Unlike the elapsed time, CPU time does not grow
+//! while other programs run.
 //!
-//! Reading the CPU clock is a system call, which costs as much as a pipelined command. So short turns share one
-//! reading, and the clock is read at the end of a turn only if the turn may be the longest so far.
+//! Reading the CPU clock is a system call, which costs as much as a pipelined command. So
+//! consecutive short turns share one reading as their start value. At the end of a turn, the clock
+//! is read only if the turn may be the longest so far.
 
 use base::{Duration, Instant};
 use rustix::time::{ClockId, clock_gettime};
@@ -24,7 +26,8 @@ impl TurnMeter {
         }
     }
 
-    /// CPU time of the turn that just ended. `elapsed` is its wall time. `None` if `elapsed` does not exceed `longest`.
+    /// CPU time of the turn that just ended, whose wall time was `elapsed`. Returns `None` if the
+    /// turn cannot be the longest so far, because `elapsed` does not exceed `longest`.
     pub fn end_turn(&self, elapsed: Duration, longest: Duration) -> Option<Duration> {
         (elapsed > longest).then(|| thread_cpu().saturating_sub(self.cpu).min(elapsed))
     }

@@ -18,7 +18,8 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{sync::watch, task::JoinHandle};
 use tracing::Instrument;
 
-/// Version of Redis whose commands and replies the cache has. Clients choose features by it.
+/// Redis version with which the cache is compatible. Clients use it to decide which features are
+/// available.
 const REDIS_VERSION: &str = "7.2.4";
 /// Longest time to wait until the cluster has decided which node runs the cache.
 const DECISION_TIMEOUT: Duration = Duration::from_secs(3);

@@ -92,13 +92,13 @@ pub struct RunningServer {
     clock: Clock,
     /// Listen address for HTTP and gRPC, if open.
     pub api: Option<SocketAddr>,
-    /// Listen address for gRPC of SDKs, if open.
+    /// Address of the gRPC port that SDKs use, if open.
     pub grpc: Option<SocketAddr>,
     /// Listen address for other nodes, if it was opened at the start.
     pub peer: Option<SocketAddr>,
-    /// Listen address for metrics only, if open.
+    /// Address of the listener that serves only metrics, if open.
     pub metrics: Option<SocketAddr>,
-    /// Listen address for the console of Nacos only, if open.
+    /// Address of the listener that serves only the Nacos console, if open.
     pub console: Option<SocketAddr>,
     /// Listen address for DNS, if open.
     pub dns: Option<SocketAddr>,
@@ -136,7 +136,7 @@ impl BoundServer {
         Ok(console.transpose()?.map(Arc::new))
     }
 
-    /// Starts the server behind the open listeners.
+    /// Starts the server on the listeners that are already open.
     ///
     /// # Errors
     /// If the disk, a thread or randomness is not available. Nothing keeps running then.
@@ -179,7 +179,7 @@ impl BoundServer {
             threads,
             state_changed,
             hangup: Arc::default(),
-            // The span has the highest level, so that every log level includes it.
+            // The span has the level `error`, so that it is enabled at every log level.
             span: tracing::error_span!("node", node = %host.id()),
         };
         let span = server.span.clone();

@@ -11,7 +11,8 @@ use host::Host;
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 use tokio::sync::{Notify, watch};
 
-/// Maximum time over which a reload spreads its requests that clients reconnect. With few clients, the time is shorter.
+/// After some reloads, all clients are asked to reconnect. These requests are spread over at most
+/// this time, or less if there are few clients.
 const RECONNECT_MAX: Duration = Duration::from_secs(10);
 
 /// Source of the settings, to read them again.

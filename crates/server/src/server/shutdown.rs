@@ -60,7 +60,8 @@ impl RunningServer {
         tracing::info!("stopped");
     }
 
-    /// Transfers the node's leadership and announces its departure, so that the peers need not detect it.
+    /// Transfers the node's leadership and announces that it leaves, so that the peers need not
+    /// wait for their failure detector.
     async fn leave(&self, deadline: Instant) {
         self.host.leave(self.clock.now());
         let left = async {

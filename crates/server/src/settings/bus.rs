@@ -17,13 +17,13 @@ use std::{
     time::Duration,
 };
 
-/// Distance between the port for clients and the port of the cluster bus in Redis.
+/// Default offset from the client port to the cluster bus port, as in Redis.
 const PORT_OFFSET: u16 = 10_000;
 const NODE_TIMEOUT: Duration = Duration::from_secs(15);
 const NODE_TIMEOUTS: RangeInclusive<Duration> =
     Duration::from_millis(100)..=Duration::from_secs(3600);
 
-/// How redirects name the stores of other nodes. The values are those of Redis.
+/// Kind of address by which redirects name other stores. The values are the same as in Redis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum FileEndpoint {
@@ -32,7 +32,7 @@ pub(super) enum FileEndpoint {
     UnknownEndpoint,
 }
 
-/// Connection to the other members of a Redis Cluster.
+/// Settings of the cluster bus, which connects the members of a Redis Cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BusSettings {
     /// Time without an answer after which a store is suspected.
@@ -41,20 +41,21 @@ pub struct BusSettings {
     pub port: u16,
     /// Addresses that may connect to the bus, and that the bus connects to.
     pub allow: Vec<Network>,
-    /// Address for other stores and clients. `None` means the address at which another store reaches this one.
+    /// IP address that is announced to other stores and to clients. `None` means the address at
+    /// which another store reaches this one.
     pub announced_ip: Option<IpAddr>,
-    /// Host name for clients, or an empty text.
+    /// Host name that is announced to clients. Empty if there is none.
     pub announced_hostname: String,
-    /// Port for clients, if it differs from the port of the listener.
+    /// Client port to announce, if it differs from the port of the listener.
     pub announced_port: Option<u16>,
-    /// Port for other stores, if it differs from `port`.
+    /// Bus port to announce, if it differs from `port`.
     pub announced_bus_port: Option<u16>,
-    /// How redirects name other stores.
+    /// Kind of address by which redirects name other stores.
     pub endpoint: PreferredEndpoint,
 }
 
 impl BusSettings {
-    /// Settings of one store of the node.
+    /// Settings for one store of the node. Each further store uses the next higher ports.
     pub(crate) fn of_store(&self, store: StoreNumber) -> Self {
         Self {
             port: store.port(self.port),

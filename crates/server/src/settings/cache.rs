@@ -8,14 +8,14 @@ use cache::EvictionPolicy;
 use serde::Deserialize;
 use std::{net::SocketAddr, path::Path};
 
-/// Listen address for Redis clients, with the port of Redis.
+/// Default listen address for Redis clients, with the standard Redis port.
 pub(super) const REDIS_ADDRESS: &str = "0.0.0.0:6379";
 
-/// An empty store needs half a megabyte.
+/// Lowest allowed memory limit per store. An empty store already needs half a megabyte.
 const MEMORY_BYTES_MIN: u64 = 1 << 20;
 const MEMORY_BYTES_MAX: u64 = 1 << 40;
 
-/// Who owns the hash slots of the cache.
+/// Mode of the cache: off, on a single node, or in a Redis Cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum CacheCluster {
@@ -29,7 +29,7 @@ pub enum CacheCluster {
     Manual,
 }
 
-/// When changes of keys are durable.
+/// Policy that decides when writes to the cache become durable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum CachePersist {
@@ -42,12 +42,12 @@ pub enum CachePersist {
     Always,
 }
 
-/// Memory of keys and values, and what happens when it is full.
+/// Memory limit for keys and values, and the eviction policy that applies at the limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CacheMemory {
     /// Limit of all stores of the node together, in bytes.
     pub bytes_max: usize,
-    /// Keys that are removed at the limit.
+    /// Policy that chooses the keys to evict at the limit.
     pub eviction: EvictionPolicy,
 }
 
@@ -85,7 +85,8 @@ impl CacheMemory {
         Ok(Self { bytes_max, eviction })
     }
 
-    /// Share of one store. The shares are fixed, because stores would have to wait for each other to borrow memory.
+    /// Memory settings for one of `stores` stores, which get equal shares. The shares are fixed,
+    /// because borrowing memory would make the stores wait for each other.
     pub(crate) fn share(self, stores: u16) -> Self {
         Self { bytes_max: self.bytes_max / usize::from(stores), ..self }
     }
@@ -94,19 +95,20 @@ impl CacheMemory {
 /// Checked settings of the cache.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CacheSettings {
-    /// Who owns the hash slots.
+    /// Mode of the cache, which decides who owns the hash slots.
     pub cluster: CacheCluster,
     /// Number of stores, at least 1. The stores use consecutive port numbers.
     pub stores: u16,
-    /// When changes of keys are durable.
+    /// Policy that decides when writes to the cache become durable.
     pub persist: CachePersist,
     /// Listen address of the first store for Redis clients. `None` means closed.
     pub listen: Option<SocketAddr>,
     /// User and password with which the cache logs in to its primary, if it is a replica.
     pub primary_login: Option<(String, String)>,
-    /// Whether the node also starts if the address is in use.
+    /// Whether the node starts without a cache if the address cannot be opened. Otherwise the start
+    /// fails.
     pub is_optional: bool,
-    /// Connection to the other stores, for `CacheCluster::Manual`.
+    /// Settings of the cluster bus. Only used with `CacheCluster::Manual`.
     pub bus: BusSettings,
 }
 
@@ -162,7 +164,8 @@ fn read_primary_login(
 
 impl CacheSettings {
     /// # Errors
-    /// If changes should be durable, although the node keeps everything in memory, or if another setting is invalid.
+    /// If persistence is requested although the node has no data directory, or if another setting
+    /// is invalid.
     pub(super) fn resolve(
         flags: &Flags,
         file: &FileCache,

@@ -39,7 +39,7 @@ pub struct Advertise {
     pub port: Option<u16>,
 }
 
-/// Values from flags, environment variables and the settings file.
+/// Unchecked cluster settings from flags, environment variables and the settings file.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ClusterInput {
     pub(crate) advertise: Option<String>,
@@ -78,7 +78,8 @@ pub(crate) fn resolve(
     let token_setting = if input.token.is_some() { "token" } else { "token-file" };
     let token = match (input.token, input.token_file) {
         (Some(token), _) => Some(token.parse::<JoinToken>()),
-        // A node that has joined before needs no token.
+        // The token file may be missing after a restart, because a node that has joined needs no
+        // token.
         (None, Some(path)) if restarted && !path.exists() => None,
         (None, Some(path)) => Some(read_token(&path)),
         (None, None) => None,
@@ -141,7 +142,7 @@ fn check(
         );
         return Err(invalid("expect", problem));
     }
-    // The list may omit the node's own address.
+    // One more node than addresses is allowed, because `join` may omit the node's own address.
     if expected > addresses + 1 {
         let problem = format!(
             "{expect} nodes need as many --join, but there are only {addresses}: add the missing ones"
@@ -348,7 +349,7 @@ mod tests {
                 }
             }
         }
-        // The data directory may contain the secret.
+        // After a restart, no secret is required, because the data directory may contain it.
         resolve(input(&["a"], None), true).expect("taken");
         resolve(ClusterInput { expect: Some(3), ..input(&["a", "b", "c"], None) }, true)
             .expect("taken");

@@ -1,4 +1,4 @@
-//! Settings of the name server.
+//! Settings of the DNS server.
 
 use super::{Flags, SettingsError, address, either, file::File, limit_table::parse_time};
 use dns::Zone;

@@ -101,7 +101,8 @@ pub(super) struct FileTls {
     pub(super) plaintext: Option<Plaintext>,
 }
 
-/// Keys of the file by section, to suggest corrections. `limit_table` has those of `[limits]`.
+/// Valid keys of the file by section, used to suggest corrections. The keys of `[limits]` are in
+/// `limit_table`.
 const KEYS: &[(&str, &[&str])] = &[
     (
         "",
@@ -186,7 +187,7 @@ pub(super) fn read_file(path: &Path) -> Result<File, SettingsError> {
     })
 }
 
-/// Whether the line sets a value in an `application.properties` of Nacos.
+/// Whether the line looks like a setting from a Nacos `application.properties` file.
 fn is_of_nacos(line: &str) -> bool {
     let prefixes = ["nacos.", "spring.", "server.", "management.", "db.", "naming."];
     prefixes.iter().any(|prefix| line.trim_start().starts_with(prefix))

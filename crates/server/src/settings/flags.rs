@@ -70,7 +70,7 @@ pub struct Flags {
     /// List the services of this namespace in the DNS [default: public]
     #[arg(long, value_name = "ID", env = "TRINE_DNS_NAMESPACE")]
     pub dns_namespace: Option<String>,
-    /// Look for DNS names without a group in this group [default: DEFAULT_GROUP]
+    /// Use this group for DNS names that specify none [default: DEFAULT_GROUP]
     #[arg(long, value_name = "GROUP", env = "TRINE_DNS_GROUP")]
     pub dns_group: Option<String>,
     /// Let resolvers keep DNS answers for this time [default: 5s]
@@ -82,19 +82,19 @@ pub struct Flags {
     /// Run a cache for Redis clients on this node [default: off]
     #[arg(long, value_enum, env = "TRINE_CACHE_CLUSTER")]
     pub cache_cluster: Option<CacheCluster>,
-    /// Run this many stores, each with a thread and a port of its own; above 1 only in a Redis Cluster [default: 1]
+    /// Run this many stores, each with a thread and a port; several need Redis Cluster [default: 1]
     #[arg(long, value_name = "COUNT", env = "TRINE_CACHE_STORES")]
     pub cache_stores: Option<u16>,
     /// Suspect another store of a Redis Cluster after this time without an answer [default: 15s]
     #[arg(long, value_name = "TIME", env = "TRINE_CACHE_NODE_TIMEOUT")]
     pub cache_node_timeout: Option<String>,
-    /// When changes of keys in the cache are durable; with --memory never [default: everysec]
+    /// Choose when writes to the cache become durable [default: everysec; with --memory: never]
     #[arg(long, value_enum, value_name = "WHEN", env = "TRINE_CACHE_PERSIST")]
     pub cache_persist: Option<CachePersist>,
-    /// Use at most this much memory for keys and values of the cache, in equal parts for its stores [default: 512MiB]
+    /// Limit the memory for cache keys and values, split equally among the stores [default: 512MiB]
     #[arg(long, value_name = "SIZE", env = "TRINE_CACHE_MAX_MEMORY")]
     pub cache_max_memory: Option<String>,
-    /// Remove these keys when the memory of the cache is full [default: volatile-lru]
+    /// Evict keys by this policy when the cache is full [default: volatile-lru]
     #[arg(long, value_name = "POLICY", env = "TRINE_CACHE_EVICTION",
           value_parser = PossibleValuesParser::new(EvictionPolicy::names()))]
     pub cache_eviction: Option<String>,
@@ -104,10 +104,10 @@ pub struct Flags {
     /// Read the password for the primary of the cache from this file
     #[arg(long, value_name = "FILE", env = "TRINE_CACHE_PRIMARY_PASSWORD_FILE")]
     pub cache_primary_password_file: Option<PathBuf>,
-    /// Join the cluster of this node; can be repeated
+    /// Join the cluster of the node at this address; can be repeated
     #[arg(long, value_name = "ADDR", env = "TRINE_JOIN", value_delimiter = ',')]
     pub join: Vec<String>,
-    /// Join with this token of `trine cluster join-token`. Other users of the machine can see it: prefer --token-file
+    /// Join with a token from `trine cluster join-token`; --token-file hides it from local users
     #[arg(long, value_name = "TOKEN", env = "TRINE_TOKEN")]
     pub token: Option<String>,
     /// Read the join token from this file
@@ -116,10 +116,10 @@ pub struct Flags {
     /// Form a new cluster of this many nodes
     #[arg(long, value_name = "N", env = "TRINE_EXPECT")]
     pub expect: Option<u32>,
-    /// Read the secret that all nodes of the cluster share from this file, at least 32 bytes
+    /// Read the shared cluster secret from this file; it must have at least 32 bytes
     #[arg(long, value_name = "FILE", env = "TRINE_CLUSTER_SECRET_FILE")]
     pub cluster_secret_file: Option<PathBuf>,
-    /// Secret from a setting of Nacos.
+    /// Cluster secret taken from the token key in the Nacos settings. It has no flag.
     #[arg(skip)]
     pub cluster_secret: Option<Secret>,
     /// Authenticate to other nodes with this certificate, in PEM
@@ -158,7 +158,7 @@ pub struct Flags {
     /// Allow other machines to read /metrics with the token in this file
     #[arg(long, value_name = "FILE", env = "TRINE_METRICS_TOKEN_FILE")]
     pub metrics_token_file: Option<PathBuf>,
-    /// Take client addresses from reverse proxies in this network, such as 10.0.0.0/8; can be repeated
+    /// Trust client addresses from proxies in this network, such as 10.0.0.0/8; can be repeated
     #[arg(long, value_name = "CIDR", env = "TRINE_TRUSTED_PROXIES", value_delimiter = ',')]
     pub trusted_proxies: Vec<String>,
     /// Read the client address from this header of the proxies [default: X-Forwarded-For]

@@ -25,7 +25,7 @@ struct LimitSetting {
     kind: Kind,
     min: u64,
     max: u64,
-    /// Whether the default follows from the system's limit of open files.
+    /// Whether the default is derived from the system's limit of open files.
     default_follows_open_files: bool,
     /// Description of the limited quantity.
     description: &'static str,
@@ -203,7 +203,8 @@ const LIMIT_SETTINGS: &[LimitSetting] = &[
         "the link is closed and opened again"; [crate::limits::PEER_STALL]; "peer_that_reads_nothing_is_disconnected"),
 ];
 
-/// Names of the flag, the variable and the key of a row. They are created once, because clap needs static strings.
+/// Flag, environment variable and file key of one limit. The names are built once and leaked,
+/// because clap needs static strings.
 struct Names {
     flag: &'static str,
     variable: &'static str,
@@ -225,7 +226,7 @@ pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
     NAMES.iter().map(|names| names.key.as_str())
 }
 
-/// Limits from flags and environment variables, unparsed, by row.
+/// Unparsed limits from flags and environment variables, keyed by their row in the table of limits.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LimitFlags(BTreeMap<usize, String>);
 
@@ -321,7 +322,8 @@ impl<'de> Deserialize<'de> for Key {
     fn deserialize<D: Deserializer<'de>>(source: D) -> Result<Self, D::Error> {
         let name = String::deserialize(source)?;
         let row = NAMES.iter().position(|names| names.key == name);
-        // The message must begin like that of serde, because `unknown_key` extracts the key from it.
+        // The message must begin like serde's own message for an unknown field, because
+        // `unknown_key` extracts the key from it.
         row.map(Key).ok_or_else(|| {
             de::Error::custom(format!("unknown field `{name}`: docs/limits.md lists all limits"))
         })
@@ -417,7 +419,7 @@ impl Kind {
         let units = match self {
             Self::Count => return text.parse().ok(),
             Self::Size => SIZES,
-            // `ms` comes before `s`, because a duration in `ms` also ends with `s`.
+            // In `TIMES`, `ms` comes before `s`, because a duration in `ms` also ends with `s`.
             Self::Time => TIMES,
         };
         let with_unit = units.iter().find_map(|(unit, size)| {
@@ -463,7 +465,7 @@ pub(crate) fn parse_size(text: &str, range: RangeInclusive<u64>) -> Result<u64, 
     Err(format!("`{text}` is out of range: from {min} to {max}"))
 }
 
-/// Parses a duration outside of `[limits]`.
+/// Parses a duration such as `15s`, for settings outside of `[limits]`.
 ///
 /// # Errors
 /// If the text is not a valid duration.

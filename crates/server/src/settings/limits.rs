@@ -5,13 +5,13 @@ use std::time::Duration;
 
 /// File descriptors for the disk, the listeners, unauthenticated peer connections, and rejected clients.
 const DESCRIPTORS_OF_SERVER: usize = 192;
-/// File descriptors that client connections cannot use: those of the server itself, of links in both directions, and of
-/// health checks.
+/// File descriptors that are not available for client connections. They are reserved for the server
+/// itself, for incoming and outgoing peer links, and for health checks.
 pub(crate) const DESCRIPTORS_RESERVED: u64 =
     (DESCRIPTORS_OF_SERVER + 2 * host::INBOUNDS_LEN_MAX + naming::CHECKS_AT_ONCE_MAX) as u64;
 /// Assumed maximum of open files if the system does not report one.
 const CONNECTIONS_ASSUMED: u64 = 10_000;
-/// Minimum number of client connections, even if fewer files may be open.
+/// Lower bound for the default connection limit, even if the limit of open files is too low for it.
 const CONNECTIONS_MIN: u64 = 64;
 
 /// Limits of a server. The defaults are for production, and equal to those of Nacos where it has the same limit. Tests
@@ -74,15 +74,15 @@ pub struct Limits {
     pub stream_patience: Duration,
     /// Inputs that wait in one lane, which is the node's queue for one priority. Further requests are rejected as overloaded.
     pub lane_len_max: usize,
-    /// Writes without an outcome. Further ones are rejected as overloaded.
+    /// Writes that still wait for their result. Further ones are rejected as overloaded.
     pub writes_pending_max: usize,
     /// Passwords per client address that wait for verification. Further ones are rejected as overloaded.
     pub password_checks_max: usize,
     /// Failed logins per minute for one user from one address. Each further failure doubles the time until the next
     /// attempt.
     pub login_failures_max: u32,
-    /// Minimum length of a new password, in characters; below it status 400. It is configured outside of `[limits]`,
-    /// because it does not limit load.
+    /// Minimum length of a new password, in characters. A shorter password gets status 400. The
+    /// value is configured outside of `[limits]`, because it does not limit load.
     pub password_chars_min: usize,
     /// Datagrams that wait to be sent. Further ones are dropped; UDP may lose datagrams anyway.
     pub datagrams_max: usize,
@@ -100,9 +100,10 @@ pub struct Limits {
     pub subscriptions_max: usize,
     /// Maximum number of instances that one gRPC connection registers. Further registrations are refused.
     pub instances_max: usize,
-    /// Size of the journal. The oldest events are dropped.
+    /// Maximum size of the event journal. Above it, the oldest events are dropped.
     pub journal_bytes_max: usize,
-    /// Size of the log since the last checkpoint. Further writes are rejected as overloaded.
+    /// Maximum size of the Raft log since the last checkpoint. Above it, writes are rejected as
+    /// overloaded.
     pub log_bytes_max: usize,
     /// Size of the cache of serialized service lists. Unused lists are dropped and serialized again when needed.
     pub rendered_bytes_max: usize,
@@ -219,6 +220,6 @@ fn connections_max() -> usize {
     let files = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
     let files = files.unwrap_or(CONNECTIONS_ASSUMED);
     let connections = files.saturating_sub(DESCRIPTORS_RESERVED).max(CONNECTIONS_MIN);
-    // The connections are counted by a semaphore.
+    // A semaphore counts the connections, so its maximum is an upper bound.
     usize::try_from(connections).unwrap_or(usize::MAX).min(tokio::sync::Semaphore::MAX_PERMITS)
 }

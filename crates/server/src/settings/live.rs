@@ -14,7 +14,7 @@ pub(crate) enum Effect {
     Immediate,
     /// It needs a restart.
     Restart,
-    /// It only counts when the node starts for the first time.
+    /// It only has an effect when the node starts for the first time.
     FirstStart,
 }
 
@@ -65,9 +65,10 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "log.format" log_format: Restart;
 };
 
-/// Each pair names a reloadable setting and the settings that it depends on. The latter need a restart. If they have changed,
-/// the reloadable setting waits for the restart too. Otherwise, removing `tls.client_ca` from the file would allow plaintext
-/// connections while the server still requires certificates.
+/// Each pair names a reloadable setting, and settings that it depends on and that need a restart.
+/// If those have changed, the reloadable setting waits for the restart too. For example, removing
+/// `tls.client_ca` changes the default of `tls.plaintext`. A reload would then allow plaintext
+/// connections while the server still requires client certificates.
 const DEPENDENT: &[(&str, &str)] =
     &[("tls.plaintext", "tls.cert, tls.key, tls.client_ca"), ("metrics_token_file", "listen")];
 
@@ -93,7 +94,8 @@ pub(crate) fn apply(new: &Settings, current: &mut Settings) -> Reloaded {
     reloaded
 }
 
-/// Whether one of these settings applies to existing clients only after they connect again.
+/// Whether a setting that the reload has applied reaches existing clients only after they
+/// reconnect.
 pub(crate) fn needs_reconnect(reloaded: &Reloaded) -> bool {
     let needs =
         |row: &SettingRow| row.effect == Effect::Reconnect && reloaded.applied.contains(&row.name);
@@ -110,7 +112,7 @@ mod tests {
     };
     use std::{fmt::Write, fs, path::Path, time::Duration};
 
-    /// Settings that all differ from `Settings::in_memory`.
+    /// Settings in which every value differs from `Settings::in_memory`.
     fn other() -> Settings {
         let mut other = Settings::in_memory("another password", Limits::default());
         let file = || "file".into();

@@ -32,7 +32,7 @@ use std::{
     time::Duration,
 };
 
-/// Distance between the API port and the gRPC port, as SDKs compute it.
+/// Offset from the API port to the gRPC port. SDKs compute the gRPC port this way.
 const GRPC_PORT_OFFSET: u16 = 1000;
 /// Default timeout for a stop. Container platforms kill a process after 30 s.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
@@ -49,12 +49,12 @@ pub struct Listen {
     pub api: Option<SocketAddr>,
     /// gRPC for SDKs. If it equals `api` and has port 0, the server chooses two free ports at the distance that SDKs expect.
     pub grpc: Option<SocketAddr>,
-    /// Connections of other nodes. Without cluster settings or a cluster secret, the port is open only for a while after the
-    /// start, to detect a cluster that expects a member at this address.
+    /// Listener for other nodes. Without cluster settings or a cluster secret, the port is open
+    /// only for a while after the start, to detect a cluster that expects a member at this address.
     pub peer: Option<SocketAddr>,
-    /// Metrics only.
+    /// Listener that serves only metrics.
     pub metrics: Option<SocketAddr>,
-    /// The console of Nacos 3 only, without the context path `/nacos`.
+    /// Listener that serves only the Nacos 3 console, without the context path `/nacos`.
     pub console: Option<SocketAddr>,
     /// DNS, by UDP and TCP.
     pub dns: Option<SocketAddr>,
@@ -89,7 +89,7 @@ pub struct Settings {
     pub dns: ::dns::Zone,
     /// Settings of the cache.
     pub cache: CacheSettings,
-    /// Memory of the cache.
+    /// Memory limit and eviction policy of the cache.
     pub cache_memory: CacheMemory,
     /// Settings for the connection to other nodes.
     pub cluster: ClusterSettings,
@@ -323,7 +323,8 @@ fn read_password(path: &Path, chars_min: usize) -> Result<String, SettingsError>
     Ok(password.to_owned())
 }
 
-/// Reads a token. It must be too long to guess, and must consist of characters that are allowed in a header.
+/// Reads the metrics token. It must be long enough to resist guessing, and may only contain
+/// characters that are valid in an HTTP header.
 fn read_token(path: &Path) -> Result<String, SettingsError> {
     let invalid = |problem| SettingsError::Value { name: "metrics-token-file", problem };
     let text =
@@ -339,8 +340,9 @@ fn read_token(path: &Path) -> Result<String, SettingsError> {
     Ok(token.to_owned())
 }
 
-/// Whether the data directory contains data. Its existence proves nothing, because a mounted volume exists before the first
-/// start. `lost+found` is ignored, because a new ext4 volume contains it.
+/// Whether the data directory contains data. The directory's existence proves nothing, because a
+/// mounted volume exists before the first start. `lost+found` is ignored, because a new ext4 volume
+/// contains it.
 fn is_used(directory: &Path) -> bool {
     let has_data = |entry: std::io::Result<std::fs::DirEntry>| {
         entry.is_ok_and(|entry| entry.file_name() != "lost+found")
@@ -348,7 +350,7 @@ fn is_used(directory: &Path) -> bool {
     std::fs::read_dir(directory).is_ok_and(|mut entries| entries.any(has_data))
 }
 
-/// The value of the flag, or else of the file.
+/// The value of the flag if it is set, otherwise the value from the file.
 fn either<T: Clone>(flag: &Option<T>, file: &Option<T>) -> Option<T> {
     flag.clone().or_else(|| file.clone())
 }

@@ -12,7 +12,7 @@ use std::{
 /// Maximum number of stores of a node. Each pair of stores keeps two connections.
 const STORES_MAX: u16 = 64;
 
-/// Number of a store on its node, from 1.
+/// Number of a store on its node, starting at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct StoreNumber(u16);
 
@@ -40,7 +40,8 @@ impl fmt::Display for StoreNumber {
 }
 
 /// # Errors
-/// If the number of stores does not fit the other settings, or the data directory has files of further stores.
+/// If the number of stores conflicts with other settings, or if the data directory has files of
+/// more stores than are configured.
 pub(super) fn check(cache: &CacheSettings, data: Option<&Path>) -> Result<(), SettingsError> {
     let invalid = |problem| Err(SettingsError::Value { name: "cache-stores", problem });
     let CacheSettings { stores, bus, .. } = cache;

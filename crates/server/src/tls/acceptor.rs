@@ -37,7 +37,7 @@ pub enum Plaintext {
     Allow,
     /// Clients on this machine.
     Local,
-    /// None. Only the health of the node can be read without TLS.
+    /// No clients, except for health probes and on the port of --listen-metrics.
     Refuse,
 }
 

@@ -1,7 +1,8 @@
-//! TLS configurations that follow changes of their files.
+//! TLS configurations that are reloaded when their files change.
 //!
-//! The files are read and compared regularly. Notifications of the operating system would miss changes: cert-manager and
-//! Kubernetes replace a symbolic link to the directory, and network file systems notify nobody.
+//! The files are polled, because file system notifications would miss changes. Kubernetes and
+//! cert-manager replace a symbolic link to the directory, and network file systems send no
+//! notifications.
 
 use super::{TlsError, Validity};
 use crate::phase::Phase;
@@ -20,9 +21,9 @@ const DAY_S: u64 = 86_400;
 
 type FilesDigest = [u8; 32];
 
-/// Configuration of type `T` from a certificate, its key, and other PEM files.
+/// A TLS configuration of type `T`, loaded from a certificate, its key, and other PEM files.
 pub(crate) struct TlsFiles<T> {
-    /// Who connects with this configuration: `clients` or `nodes`.
+    /// Users of this configuration, for logs and metrics: `clients` or `nodes`.
     used_by: &'static str,
     setting: &'static str,
     paths: Vec<PathBuf>,
@@ -50,7 +51,7 @@ pub(crate) trait Reload: Send + Sync {
     fn used_by(&self) -> &'static str;
     /// Name of the setting that holds the path of the certificate, as written in the settings file.
     fn setting(&self) -> &'static str;
-    /// End of the certificate, in time since the Unix epoch.
+    /// Expiry time of the certificate, as a duration since the Unix epoch.
     fn certificate_end(&self) -> Duration;
     /// Loads the files if they have changed. Returns whether there is a new configuration.
     ///
@@ -63,7 +64,7 @@ pub(crate) trait Reload: Send + Sync {
     /// # Errors
     /// As for `reload`. Further calls return no error until the files change again.
     fn follow(&self) -> Result<bool, TlsError>;
-    /// Logs, once a day, that the certificate ends soon.
+    /// Logs once a day if the certificate expires soon, and once when it has expired.
     fn log_end(&self, now: Duration);
 }
 
@@ -165,7 +166,7 @@ fn log_change(files: &dyn Reload) {
     }
 }
 
-/// Follows the files of all configurations until the node has stopped.
+/// Reloads changed files and logs expiring certificates, until the node has stopped.
 pub(crate) async fn run(files: Arc<[Arc<dyn Reload>]>, mut phase: watch::Receiver<Phase>) {
     loop {
         let (all, span) = (files.clone(), tracing::Span::current());
@@ -177,7 +178,7 @@ pub(crate) async fn run(files: Arc<[Arc<dyn Reload>]>, mut phase: watch::Receive
                 files.log_end(now);
             }
         };
-        // The files may be on a network file system that does not respond.
+        // Runs on a blocking thread, because the files may be on a network file system that hangs.
         let _ = tokio::task::spawn_blocking(check).await;
         tokio::select! {
             biased;
@@ -187,7 +188,8 @@ pub(crate) async fn run(files: Arc<[Arc<dyn Reload>]>, mut phase: watch::Receive
     }
 }
 
-/// Digest of the contents of the files. An unreadable file is not an error here: it also contributes to the digest.
+/// Digest of the contents of the files. An unreadable file is not an error here: it is hashed as
+/// missing.
 fn digest(paths: &[PathBuf]) -> FilesDigest {
     let mut digest = Sha256::new();
     for path in paths {

@@ -12,7 +12,8 @@ use rustls::{
 use std::time::Duration;
 
 const YEAR_9999: Duration = Duration::from_secs(253_402_300_799);
-/// The log starts to warn this long before a certificate expires. For a short-lived certificate, it starts later.
+/// The log starts to warn this long before a certificate expires. The period is shorter for a
+/// short-lived certificate; see `Validity::needs_renewal`.
 const NOTICE: Duration = Duration::from_secs(14 * 86_400);
 
 /// Validity period of a certificate, in time since the Unix epoch.
@@ -43,7 +44,7 @@ impl Validity {
             Err(Error::InvalidCertificate(CertificateError::ExpiredContext {
                 not_after, ..
             })) => since_epoch(not_after),
-            // A certificate without an end has this time (RFC 5280, 4.1.2.5).
+            // A certificate that never expires has this date as its end (RFC 5280, 4.1.2.5).
             _ => YEAR_9999,
         };
         Ok(Self { start, end })

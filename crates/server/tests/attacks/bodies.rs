@@ -41,7 +41,7 @@ async fn oversized_body_is_refused_before_it_is_read() {
         let announced = head(&target, &format!("content-length: {OVER}\r\n"));
         socket.write_all(announced.as_bytes()).await.expect("sent");
         assert_eq!(read_reply(&mut socket).await.expect("an answer").status, 413);
-        // The client asks for permission to send, which it does not get.
+        // The client sends `Expect: 100-continue`, and gets 413 instead of `100 Continue`.
         let mut socket = connect(address).await;
         let asked = head(&target, &format!("content-length: {OVER}\r\nexpect: 100-continue\r\n"));
         socket.write_all(asked.as_bytes()).await.expect("sent");

@@ -137,7 +137,8 @@ async fn role_of_acl_user_is_neither_adopted_nor_left_behind() {
     target.normal("DELETE", "/nacos/v1/auth/roles?role=cache:app&username=bob", "").await;
     expect(&mut administrator, &[(create, "+OK")]).await;
     grant().await;
-    // This command makes the store see the new role: its copy of the users is updated before the reply is sent.
+    // Repeating the command makes sure that the store knows the new role: the store's copy of the
+    // users is updated before the reply is sent.
     expect(&mut administrator, &[(create, "+OK")]).await;
     expect(&mut bob, &[("auth bob password1", "+OK"), ("set a 1", "+OK")]).await;
     expect(&mut administrator, &[("acl deluser app", ":1"), (create, "+OK")]).await;

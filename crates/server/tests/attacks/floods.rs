@@ -140,7 +140,8 @@ async fn empty_data_frames_end_connection() {
 #[tokio::test]
 async fn many_http2_stream_errors_end_connection() {
     let target = target().await;
-    // An overflowing window is a stream error, which forces the server to reset the stream (made-you-reset).
+    // Overflowing the flow-control window is a stream error, which forces the server to reset the
+    // stream (the "MadeYouReset" attack).
     let more = 0x7fff_ffff_u32.to_be_bytes();
     for address in target.addresses() {
         flood_until_closed("GOAWAY for mistakes", connect(address).await, |number| {
@@ -190,7 +191,8 @@ async fn hpack_bomb_is_refused() {
                 None => return "closed",
                 Some(frame) if frame.kind == GOAWAY => return "closed",
                 Some(frame) if frame.stream == 1 && frame.kind == RST_STREAM => return "reset",
-                // Status 431 is not in the static table, so it is sent as a literal.
+                // Status 431 is not in the static HPACK table, so it is sent as a literal. The byte
+                // 0x88 would mean status 200.
                 Some(frame) if frame.stream == 1 => {
                     let refused = frame.payload.windows(3).any(|text| text == b"431")
                         || frame.payload.first() != Some(&0x88);

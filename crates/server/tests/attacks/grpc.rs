@@ -97,7 +97,8 @@ async fn incomplete_messages_share_budget_of_connection() {
     target.check_normal_client().await;
     assert!(target.rejected(server::limits::CONNECTION_BODIES).await >= 1);
     drop((calls, response));
-    // The budget is available again.
+    // The budget is free again: a large message is read completely, and fails only because it is
+    // invalid.
     let whole = prefixed(0, 3 << 20, &vec![0xff; 3 << 20]);
     let ends = async { while client.raw(UNARY, whole.clone()).await.status != INVALID {} };
     soon("room", ends).await;
@@ -113,7 +114,7 @@ async fn invalid_payload_gets_nacos_error() {
     let huge_number = "{\"requestId\":1e999}".to_owned();
     for address in target.addresses() {
         let client = Client::connect(address, &target.token).await;
-        // Requests before the setup are rejected, but the connection stays open.
+        // Requests before the `ConnectionSetupRequest` are rejected, but the connection stays open.
         let end = client.ask("ServiceListRequest", json!({})).await;
         assert_eq!(end.json()["errorCode"], 301);
         let open = client.set_up().await;

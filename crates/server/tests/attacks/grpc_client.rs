@@ -55,7 +55,7 @@ pub fn message(kind: &str, json: &str, token: &str) -> Bytes {
     prefixed(0, payload.encoded_len(), &payload.encode_to_vec())
 }
 
-/// Creates a message with an arbitrary prefix.
+/// Creates a gRPC message whose prefix has this flag and length, even if they are wrong.
 pub fn prefixed(flag: u8, length: usize, bytes: &[u8]) -> Bytes {
     let mut message = BytesMut::new();
     message.put_u8(flag);
@@ -82,7 +82,8 @@ impl Client {
     /// Connects a client with this HTTP/2 window per stream.
     pub async fn with_window(address: SocketAddr, token: &str, window: u32) -> Self {
         let socket = TcpStream::connect(address).await.expect("the port is open");
-        // Unread data on one stream must not block the others, so each one has its own window.
+        // The connection window is much larger than a stream's window, so that unread data on one
+        // stream does not block the others.
         let mut builder = h2::client::Builder::new();
         builder.initial_window_size(window).initial_connection_window_size(CONNECTION_WINDOW);
         let (send, connection) = builder.handshake::<_, Bytes>(socket).await.expect("HTTP/2");
@@ -103,7 +104,7 @@ impl Client {
         self.try_begin(path, first, end).await.expect("the connection lives")
     }
 
-    /// Like `begin`, for a connection that can end at any time.
+    /// Like `begin`, but returns `None` if the connection has ended.
     pub async fn try_begin(
         &self,
         path: &str,
@@ -138,7 +139,8 @@ impl Client {
     pub async fn set_up(&self) -> OpenStream {
         let open = self.open(STREAM, setup(), false).await;
         let checked = async {
-            // The setup has no reply, so the health check shows when it is processed.
+            // The setup has no reply. A health check succeeds once the server has processed the
+            // setup.
             while self.ask("HealthCheckRequest", json!({})).await.json()["resultCode"] != 200 {}
         };
         soon("registered", checked).await;

@@ -38,7 +38,7 @@ async fn idle_connection_is_closed() {
     target.check_and_stop().await;
 }
 
-/// Proxies and pools of clients reuse connections long after the last request.
+/// Proxies and connection pools reuse connections long after the last request.
 #[tokio::test]
 async fn kept_connection_outlives_head_timeout() {
     let target = Target::with_limits(Limits { head_timeout: SHORT, ..Limits::default() }).await;

@@ -52,7 +52,8 @@ async fn junk_on_client_port_ends_its_connection() {
         b"PRI * HT".to_vec(),
         b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec(),
         [b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec(), noise(7, 4096)].concat(),
-        // Two different lengths: a proxy in front of the server could use the other one.
+        // Request smuggling: with two different lengths, the server and a proxy in front of it
+        // could each use another one.
         b"POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 5\r\ncontent-length: 6\r\n\r\n".to_vec(),
         b"POST / HTTP/1.1\r\nhost: x\r\ncontent-length: -1\r\n\r\n".to_vec(),
         b"POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 99999999999999999999\r\n\r\n".to_vec(),

@@ -1,4 +1,5 @@
-//! Small limits that are reached. Each test checks the response and the counter, and that other clients are served.
+//! Each test sets a low limit and exceeds it. It checks the response and the rejection counter, and
+//! that other clients are still served.
 
 use crate::{
     grpc_client::{Client, UNARY, message},

@@ -35,7 +35,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("nacos", "SecretKey012345678901234567890123456789012345678901234567890123456789"),
 ];
 
-/// Connects from a separate address, so that other clients are not affected by the limits.
+/// Connects from 127.0.0.`last`, so that the limits per address do not affect other clients.
 async fn from(last: u8, address: SocketAddr) -> TcpStream {
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind(SocketAddr::from(([127, 0, 0, last], 0))).expect("an address of this machine");
@@ -83,7 +83,8 @@ async fn old_password_locks_out_nobody_else() {
     }
     let reply = ask(target.api, "POST", LOGIN, "username=nacos&password=another").await;
     assert!(reply.text().starts_with("too many failed logins"), "{}", reply.text());
-    // Other changes of the access tables do not invalidate the cached password.
+    // The node has cached the correct password, so it still works while guesses are throttled.
+    // Creating another user must not clear that cache.
     let user = "username=reader&password=password-of-reader";
     assert_eq!(target.normal("POST", "/nacos/v1/auth/users", user).await.status, 200);
     let body = format!("username=nacos&password={right}");
@@ -159,7 +160,7 @@ async fn login_flood_delays_no_other_address() {
         socket.write_all(request.as_bytes()).await.expect("sent");
         flood.push(socket);
     }
-    // When the last connection is processed, all logins are queued or rejected.
+    // Once the server has processed the last connection, every login is either queued or rejected.
     target.until_connections(200).await;
     let mut socket = connect(target.api).await;
     let reply = log_in(&mut socket, "nacos", &PASSWORD.replace(' ', "+")).await;
@@ -175,7 +176,7 @@ async fn login_flood_delays_no_other_address() {
     }
     assert!(refused > 0, "what is too much is refused");
     assert!(answered < 32, "{answered} of 64 had their turn before the other address");
-    // Queued logins are dropped with their connections, so the next one does not wait for them.
+    // Closing the connections drops their queued logins, so a later login does not wait for them.
     drop((flood, socket));
     assert!(target.rejected(host::limits::PASSWORD_CHECKS).await >= 1);
     target.check_and_stop().await;

@@ -44,7 +44,7 @@ const OPEN: &[&str] = &[
     "/readyz",
 ];
 
-/// Parameters that satisfy every route of both APIs.
+/// Query string with the required parameters of every route in both APIs.
 const QUERY: &str = "dataId=stolen&group=g&groupName=g&content=x&serviceName=stolen&ip=10.6.6.6&port=1&username=thief\
     &password=thief&newPassword=thief&role=ROLE_ADMIN&resource=*&action=rw&pageNo=1&pageSize=9\
     &customNamespaceId=stolen&namespaceName=stolen&namespaceDesc=x&search=accurate\
@@ -120,7 +120,8 @@ fn variants(path: &str) -> Vec<String> {
     ]
 }
 
-/// Sends several requests on few connections.
+/// Sends the requests one after the other, and returns their statuses. Reconnects only when the
+/// server closes the connection.
 async fn statuses(address: SocketAddr, requests: &[(String, String)]) -> Vec<u16> {
     let mut statuses = Vec::new();
     let mut socket = connect(address).await;
@@ -185,7 +186,8 @@ async fn no_path_spelling_bypasses_login() {
         let path = asked.split('?').next().expect("a path");
         let bare = path.trim_start_matches("http://other").trim_end_matches('/');
         let open = OPEN.contains(&bare) && ["GET", "HEAD"].contains(&verb.as_str())
-            // Nacos reports in the body that an administrator already exists.
+            // As in Nacos, these routes return status 200 and report in the body that an
+            // administrator already exists.
             || verb == "POST" && ["/nacos/v1/auth/users/admin", "/nacos/v3/auth/user/admin"].contains(&bare);
         assert!(open || !(200..300).contains(&status), "{verb} {path}: {status}");
     }

@@ -7,7 +7,8 @@ use std::{net::SocketAddr, time::Duration};
 
 /// Timeout for events that must happen. It is only reached if something is broken.
 pub const PATIENCE: Duration = Duration::from_secs(30);
-/// Timeouts of the attacked server. They are long enough for a busy machine, and short enough for a test to wait.
+/// Value for the timeouts of the attacked server. It is long enough for a busy machine, and short
+/// enough for a test to wait for.
 pub const SHORT: Duration = Duration::from_millis(400);
 /// Password of the first administrator in these tests.
 pub const PASSWORD: &str = "a password of these tests";

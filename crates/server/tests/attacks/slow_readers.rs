@@ -21,7 +21,8 @@ async fn subscribe(client: &Client, name: &str) {
     assert_eq!(answer["resultCode"], 200, "{answer}");
 }
 
-/// Subscribes without waiting for the reply, because the HTTP/2 window for replies is exhausted, too.
+/// Subscribes without waiting for the reply. A slow client's HTTP/2 window is zero, so the reply
+/// cannot arrive.
 async fn ask_for(client: &Client, name: &str) -> Option<(ResponseFuture, SendStream<Bytes>)> {
     let request = json!({"serviceName": name, "groupName": "DEFAULT_GROUP", "subscribe": true});
     let asked = message("SubscribeServiceRequest", &request.to_string(), &client.token);
@@ -122,8 +123,8 @@ async fn burst_of_changes_keeps_reading_client_connected() {
         for name in &services {
             subscribe(&reader, name).await;
         }
-        // The end of these connections changes all lists at the same time, which causes about 2 MB of pushes for each
-        // subscriber.
+        // Closing this client removes its instance from all lists at the same time, which causes
+        // about 2 MB of pushes for each subscriber.
         drop((others, other));
     };
     let reading = read_until(&mut stream, &services, 200);
@@ -208,7 +209,7 @@ async fn read_large(mut socket: TcpStream) {
 
 #[tokio::test]
 async fn client_that_reads_no_events_is_disconnected() {
-    // Long enough for a client that reads, even on a busy machine.
+    // The patience is long enough that a reading client stays connected, even on a busy machine.
     let limits = Limits { stream_patience: 5 * SHORT, ..Limits::default() };
     let target = Target::with_limits(limits).await;
     target.publish("large", &"x".repeat(LARGE_BYTES)).await;

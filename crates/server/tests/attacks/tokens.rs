@@ -83,7 +83,8 @@ async fn forged_token_gives_no_access() {
         let reply = ask_with(target.api, "GET", "/v1/configs", &own, "").await;
         assert!([401, 403].contains(&reply.status), "{}", reply.status);
     }
-    // The valid token gives access, so the forged ones were the reason for the refusals.
+    // Control: the valid token gives access, so the requests above failed only because of their
+    // tokens.
     assert_eq!(target.config("secret").await.status, 200);
     target.check_and_stop().await;
 }

@@ -1,4 +1,4 @@
-//! The admin and console APIs of Nacos 3 in a cluster: the node that a request reaches does not matter.
+//! The admin and console APIs of Nacos 3 in a cluster: every node gives the same response.
 
 use crate::{
     grpc_client::Client,
@@ -24,13 +24,14 @@ const PER_NODE: [&str; 5] = [
     "console/server/state",
 ];
 
-/// Removes the times of the node's last contact with each member.
+/// Removes the values of `lastRefreshTime`, the node's last contact with each member, because they
+/// differ between nodes.
 fn without_contact_times(page: &str) -> String {
     let parts = page.split(r#""lastRefreshTime":"#);
     parts.map(|part| part.trim_start_matches(|c: char| c.is_ascii_digit())).collect()
 }
 
-/// Served `GET` routes without side effects.
+/// Paths of all implemented `GET` routes that have no side effects.
 fn reads() -> impl Iterator<Item = String> {
     let reads = nacos::http_api().filter(|(verb, _, served)| *verb == "GET" && *served);
     reads.map(|(_, path, _)| path).filter(|path| !nacos::has_side_effects(&http::Method::GET, path))
@@ -41,7 +42,7 @@ async fn data(cluster: &Cluster, node: usize, path: &str) -> Value {
     serde_json::from_str::<Value>(&page).expect("JSON")["data"].take()
 }
 
-/// Writes through all nodes.
+/// Creates the test data, and spreads the writes over all nodes.
 async fn fill(cluster: &Cluster) {
     let (config, service) = ("dataId=a&groupName=g", "serviceName=svc&groupName=g");
     let unchecked = r#"clusterName=DEFAULT&checkPort=1&useInstancePort4Check=true&healthChecker={"type":"NONE"}"#;
@@ -68,7 +69,8 @@ async fn fill(cluster: &Cluster) {
     }
 }
 
-/// Checks that every node lists the test's only gRPC client, with the details of its activity.
+/// Checks that every node lists the test's only gRPC client, with its registration, its
+/// subscription and its config listener.
 async fn check_client_on_all_nodes(cluster: &Cluster) {
     for node in 0..3 {
         let subscribers = data(cluster, node, "ns/client/service/subscriber/list").await;

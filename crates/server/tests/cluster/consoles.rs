@@ -1,5 +1,5 @@
-//! Runs the scripts in `tests/scripts`: the requests of the official consoles of Nacos, page by page, against a new
-//! server that requires a login. Steps:
+//! Runs the scripts in `tests/scripts`. They replay the requests of the official Nacos consoles,
+//! page by page, against a new server that requires a login. Steps:
 //!
 //! * `VERB TARGET [HEADER=VALUE …] [| BODY]`: a request. `$ID` is the first id of the last response that had one, and
 //!   `$TOKEN` the token of the last login. The body `$ARCHIVE` uploads the last export.

@@ -68,7 +68,7 @@ impl Poller {
     }
 }
 
-/// Events of a drain.
+/// Reads the event stream of a drain request.
 struct Drain {
     lines: Lines<BufReader<TcpStream>>,
 }
@@ -160,7 +160,7 @@ async fn drain_without_all_confirmations_fails_at_timeout() {
     let expected = json!({"drained": false, "confirmed": 0, "gone": 0, "pending": 1, "unlisted": 0, "behind": []});
     assert_eq!(done, expected);
 
-    // A subscriber that disconnects may still run with its old list.
+    // A subscriber that disconnects may still use its old list, so the drain keeps waiting for it.
     let mut drain = Drain::start(cluster.api(0), r#"{"timeout_ms":60000}"#).await;
     drain.until_state("pending", 1).await;
     drop(dead);

@@ -4,12 +4,12 @@
 use crate::setup::{Cluster, Reply};
 use std::collections::BTreeSet;
 
-/// Parameters that satisfy every operation.
+/// Query string with the required parameters of every operation.
 const SAMPLE: &str = "serviceName=s&groupName=G&ip=1.1.1.1&port=1&dataId=a&group=G&content=x&pageNo=1&pageSize=9&username=u\
     &password=password2&role=r&resource=*&action=rw&customNamespaceId=n1&namespaceId=n1&namespaceName=n&healthy=true&nid=1\
     &count=9&connectionId=c&clientId=c&Listening-Configs=a%02G%02wrong%01&limit=9&owner=o&address=1.1.1.1:1";
 
-/// Problem in the freshness headers of a response, if any.
+/// Name of the first freshness header that is missing or invalid, if any.
 fn missing(reply: &Reply) -> Option<&'static str> {
     let value = |name: &str| reply.header(&format!("x-trine-{name}"));
     let consistency = value("consistency");

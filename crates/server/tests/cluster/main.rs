@@ -61,7 +61,8 @@ async fn connection_flood_on_peer_port_blocks_no_node() {
     let mut cluster = Cluster::start(1).await;
     let token = cluster.create_token(0).await;
     let mut connections = Vec::new();
-    // These are far more than the limit of unauthenticated connections. None of them sends anything.
+    // Opens far more connections than the limit for unauthenticated ones. None of them sends
+    // anything.
     for _ in 0..1_000 {
         connections.push(cluster.open_peer_connection(0).await);
     }

@@ -102,7 +102,7 @@ impl Cluster {
         assert_eq!((status, &text[..]), (200, "true"));
     }
 
-    /// Publishes a config, and repeats this until there is a leader.
+    /// Publishes a config, and retries until it succeeds, which needs a leader.
     pub async fn publish_when_possible(&self, node: usize, data_id: &str, content: &str) {
         let form = format!("group=g&dataId={data_id}&content={content}");
         let published = async {
@@ -156,12 +156,13 @@ impl Cluster {
         self.nodes[node].as_ref()?.redis()
     }
 
-    /// Address of a node for clients.
+    /// Address of a node's API port.
     pub fn api(&self, node: usize) -> SocketAddr {
         self.nodes[node].as_ref().expect("it runs").api.expect("open")
     }
 
-    /// Removes a node permanently, once there is a leader.
+    /// Removes the member `name` permanently, through `node`. Retries until it succeeds, which
+    /// needs a leader.
     pub async fn remove(&self, node: usize, name: &str) {
         let path = format!("/v1/cluster/members/{name}");
         let removed = async {
@@ -223,7 +224,7 @@ pub struct Reply {
 }
 
 impl Reply {
-    /// Value of a header, whose name can be in upper or lower case.
+    /// Value of a header. The name is case-insensitive.
     pub fn header(&self, name: &str) -> Option<&str> {
         let lines = self.head.lines().filter_map(|line| line.split_once(": "));
         lines.into_iter().find(|(n, _)| n.eq_ignore_ascii_case(name)).map(|(_, value)| value)

@@ -45,7 +45,8 @@ async fn config_listener_sees_change_of_other_client() {
     publish("k=1").await.expect("published");
     let (sender, mut changes) = mpsc::unbounded_channel();
     reader.add_listener(id.clone(), group(), Arc::new(Changes(sender))).await.expect("listens");
-    // The SDK starts to listen in the background. It does not report a change that happened before its first check.
+    // The SDK starts to listen in the background, and does not report a change that happened before
+    // its first check. So the test publishes until a change is reported.
     let seen = tokio::time::timeout(PATIENCE, async {
         for number in 2.. {
             publish(&format!("k={number}")).await.expect("published");

@@ -43,7 +43,8 @@ fn props(address: String) -> ClientProps {
         .app_name("conformance")
         .auth_username("nacos")
         .auth_password(PASSWORD)
-        // Without this, the SDK would keep the last instance of a service forever.
+        // With this protection, the SDK would ignore empty lists and keep the last instance of a
+        // service forever.
         .naming_push_empty_protection(false)
 }
 

@@ -44,7 +44,8 @@ async fn handshake(dialing: &Tls, host: &str, accepting: &Tls) -> [Option<PeerEr
     let (near, far) = duplex(64 * 1024);
     let accepting = async {
         let (mut stream, _) = accepting.accept(far).await?;
-        // The client learns only with the first data whether its certificate was accepted.
+        // The acceptor sends a byte, because the dialer learns only at its first read whether its
+        // certificate was accepted.
         tokio::io::AsyncWriteExt::write_all(&mut stream, b"x").await.map_err(PeerError::Tls)?;
         tokio::io::AsyncWriteExt::flush(&mut stream).await.map_err(PeerError::Tls)
     };

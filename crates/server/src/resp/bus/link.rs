@@ -16,7 +16,7 @@ use tokio::{
 
 /// Maximum number of received messages that wait for the bus. Beyond it, the connections are not read.
 const EVENTS_MAX: usize = 64;
-/// Time to open a connection. The bus then tries again.
+/// Timeout for opening a connection. After a timeout, the bus tries again.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const READ_BYTES: usize = 16 * 1024;
 
@@ -27,7 +27,7 @@ pub(super) enum Event {
 }
 
 struct Link {
-    /// Messages to send. [`resp::LinkTraffic`] limits their size.
+    /// Queue of messages to send. [`resp::LinkTraffic`] limits their total size.
     frames: UnboundedSender<Arc<[u8]>>,
     task: AbortHandle,
 }

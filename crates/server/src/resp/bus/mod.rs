@@ -1,7 +1,8 @@
-//! The cluster bus of a store on the network.
+//! Network side of the Redis Cluster bus of one store.
 //!
-//! One task owns all connections and steps the bus. It carries out the outputs of each step in order: the nodes file is
-//! durable before any message that depends on it leaves.
+//! One task owns all connections and drives the state machine of the bus. It carries out the
+//! outputs of each step in order. So the nodes file is durable before any message that depends on
+//! it is sent.
 
 mod link;
 mod nodes_file;
@@ -25,14 +26,15 @@ use tokio::{
     sync::{Notify, watch},
 };
 
-/// Number of liveness reports that the bus requests from the store per node timeout. After half a node timeout without
-/// a report, the bus stops sending, so that a replica can take over.
+/// The bus asks its store for a liveness report this many times per node timeout. After half a node
+/// timeout without a report, the bus stops sending. Other stores then suspect this store, and a
+/// replica can take over.
 const REPORTS_PER_TIMEOUT: u32 = 8;
 
 /// Maximum number of connections. Each pair of stores needs two.
 const LINKS_MAX: usize = 2 * slots::MEMBERS_LEN_MAX;
 
-/// The store as a member of a Redis Cluster.
+/// Handle through which a store takes part in a Redis Cluster.
 #[derive(Clone)]
 pub(crate) struct ClusterMember {
     pub(super) bus: Arc<ClusterBus>,
@@ -52,7 +54,8 @@ pub(super) struct BusTask {
     store: Mailbox,
     next_report: base::Instant,
     rejected: FailureLog,
-    /// Published messages that the store did not receive.
+    /// Rate-limits the warning about Pub/Sub messages that were dropped because the store was too
+    /// slow.
     dropped: FailureLog,
 }
 
@@ -190,8 +193,8 @@ impl BusTask {
         }
     }
 
-    /// Handles a new primary whose address is not allowed: the store leaves its previous primary, but does not connect
-    /// to the new one.
+    /// Handles a new primary whose address is not in `bus_allow`: the store stops following its
+    /// previous primary, but does not connect to the new one.
     fn refuse_primary(&self, primary: StoreId, address: NodeAddress) {
         tracing::error!(
             %primary,

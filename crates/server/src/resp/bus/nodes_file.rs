@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-/// Name in the directory of the cache, as in Redis.
+/// File name within the directory of the store, the same as in Redis.
 const NAME: &str = "nodes.conf";
 /// Interval at which a failed write is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -23,7 +23,7 @@ pub(in crate::resp) enum NodesFileError {
 
 pub(super) struct NodesFileOnDisk {
     path: PathBuf,
-    /// Content at the start. `None` if the store is new.
+    /// Content of the file when the store started. `None` if the store is new.
     pub(super) content: Option<NodesFile>,
 }
 

@@ -1,5 +1,6 @@
-//! Files of a running store. A worker thread writes the log of changes. Other threads write the files with all keys:
-//! dumps and bases. A *base* holds the keys at the start of a log.
+//! Files of a running store. A worker thread writes the log of changes. Other threads write
+//! snapshots of all keys: dumps and bases. A *dump* is the file that `SAVE` or `BGSAVE` requests. A
+//! *base* holds the keys at the start of a log, like the base file of a Redis AOF.
 
 mod queue;
 mod worker;
@@ -12,7 +13,7 @@ use queue::{Job, Queue};
 use resp::{Clients, SaveRequest};
 use std::{sync::Arc, thread::JoinHandle};
 
-/// Pause between two attempts to write again after an error.
+/// After a disk error, the store tries to write again at this interval.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Handle through which the store's thread uses its files.
@@ -24,15 +25,17 @@ pub(super) struct Disk {
     end: u64,
     buffer: Vec<u8>,
     retry_at: Instant,
-    /// Whether changes cannot be written, as of the beginning of this turn. The worker may have failed since then.
+    /// Whether the disk had failed when this turn began. The worker may have failed since then.
     has_failed: bool,
     wants_base: bool,
-    /// Total number of changes that commands had made at the end of the last turn. `has_changed` is true if that turn made any.
+    /// Value of the store's change counter at the end of the last turn. `has_changed` is true if
+    /// that turn increased it.
     changes: u64,
     has_changed: bool,
     /// Whether the store was a replica after the last turn.
     is_replica: bool,
-    /// Whether the replies of the last turn can confirm changes. Those of a replica cannot.
+    /// Whether the replies of the last turn can acknowledge writes. False if the store was a
+    /// replica both before and after that turn.
     confirms_changes: bool,
 }
 
@@ -95,15 +98,16 @@ impl Disk {
         }
         self.end += self.buffer.len() as u64;
         if clients.replaces_files() {
-            // The files will be replaced, and the new base will contain these changes. They become durable with that base.
+            // After a full synchronisation, the files still hold the old keys and will be replaced.
+            // The new base will contain these changes, so they become durable with it.
             self.queue.skip_log(self.buffer.len());
         } else {
             self.queue.push_log(&self.buffer);
         }
     }
 
-    /// Begins the files that clients or the worker have requested. Must be called after [`Self::end_turn`], because the
-    /// worker must receive all earlier changes first.
+    /// Starts to write the dumps and bases that clients or the worker have requested. Must be
+    /// called after [`Self::end_turn`], because the worker must receive all earlier changes first.
     pub(super) fn begin_files(&mut self, clients: &mut Clients, now: Instant) {
         if clients.is_running_script() {
             return;

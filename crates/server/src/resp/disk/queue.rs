@@ -15,20 +15,23 @@ use std::{
 
 /// Maximum number of log bytes in the queue. Above this limit, the store's thread waits for the worker.
 const PENDING_BYTES_MAX: usize = 64 << 20;
-/// With [`CachePersist::Everysec`], the store waits for the disk if a change is older than this, and not durable.
+/// With [`CachePersist::Everysec`], the store waits for the disk if a change is still not durable
+/// after this time.
 const UNSYNCED_MAX: Duration = Duration::from_secs(1);
-/// Time in which changes are collected before they are written together. Without it, each turn would wake the worker.
+/// With [`CachePersist::Everysec`], the worker collects changes for this long and writes them
+/// together. Otherwise each turn would wake the worker.
 const COLLECT_TIME: Duration = Duration::from_millis(50);
 
 pub(super) enum Job {
-    /// A part of the log.
+    /// Append these bytes to the log.
     Log(Vec<u8>),
     /// Write all keys to a file.
     Save(SaveRequest, SnapshotWriter),
-    /// Begin a new log with these keys, after an error or a full synchronisation.
+    /// Start over with a base of these keys and a new log. Needed after a disk error or a full
+    /// synchronisation.
     Replace(SnapshotWriter),
-    /// Writing a file with all keys has finished or failed. For a base, the number identifies the attempt, so that the
-    /// worker can ignore outdated results.
+    /// Result of writing a dump or a base. For a base, the number identifies the attempt, so that
+    /// the worker can ignore outdated results.
     Saved(SaveRequest, u64, Result<BaseWriter, Error>),
 }
 
@@ -43,8 +46,8 @@ pub(super) struct Queue {
     has_progress: Condvar,
     durable: AtomicU64,
     has_failed: AtomicBool,
-    /// Whether a `Job::Replace` is in progress. No change becomes durable until the new base is complete, so the store
-    /// does not wait for the sync of `Everysec` meanwhile.
+    /// Whether a `Job::Replace` is in progress. No change becomes durable until the new base is
+    /// complete, so `UNSYNCED_MAX` does not apply meanwhile.
     is_replacing: AtomicBool,
     /// Whether there is a new status or a request for a base.
     has_news: AtomicBool,
@@ -171,7 +174,8 @@ impl Queue {
         Some(std::mem::take(&mut state.jobs))
     }
 
-    /// Reports that the log is durable up to `end`. Later changes were made after `since`.
+    /// Reports that the log is durable up to position `end`. Changes beyond `end` were made after
+    /// `since`, so their age is counted from then.
     pub fn set_durable(&self, end: u64, since: Instant) {
         self.durable.store(end, Ordering::Release);
         let mut state = self.lock();

@@ -1,4 +1,4 @@
-//! Files of a store that receives the keys of a primary.
+//! Tests of the files of a replica during a full synchronisation.
 
 use super::super::files::{FileSettings, Files};
 use super::*;
@@ -61,7 +61,8 @@ fn sync_of_primary() -> Vec<u8> {
     [greeting.as_bytes(), format!("${}\r\n", file.len()).as_bytes(), &file].concat()
 }
 
-/// The keys arrive while an older base is being written. The files then still contain the former keys.
+/// The primary's keys arrive while an older base is being written. The files then still contain the
+/// old keys, so a later write must wait for the new base.
 #[tokio::test(flavor = "multi_thread")]
 async fn changes_after_full_sync_wait_for_new_base() {
     let server = start(Settings::in_memory("a password", Limits::default())).await.expect("ports");

@@ -15,11 +15,11 @@ use std::{
     thread::{self, JoinHandle},
 };
 
-/// Time between a change and the sync that makes it durable, with [`CachePersist::Everysec`]. The rest of the second is
-/// for the sync itself.
+/// With [`CachePersist::Everysec`], the worker starts an fsync this long after the first unsynced
+/// write. The rest of the second is left for the fsync itself.
 const SYNC_AFTER: Duration = Duration::from_millis(400);
 
-/// Pause after a base that could not be written.
+/// After a base could not be written, the worker waits this long before it requests another.
 const BASE_PAUSE: Duration = Duration::from_secs(60);
 
 struct Worker {
@@ -138,7 +138,8 @@ impl Worker {
         Ok(())
     }
 
-    /// Writes a file with all keys on a thread of its own, because the log must be written meanwhile.
+    /// Writes a dump or a base on a separate thread, because the worker must keep writing the log
+    /// meanwhile.
     fn begin_save(&mut self, request: SaveRequest, file: Result<BaseWriter, Error>) {
         match request {
             SaveRequest::Dump => self.dump_started = self.context.clock.instant(),
@@ -187,11 +188,13 @@ impl Worker {
     fn replace_base(&mut self, file: Result<BaseWriter, Error>) -> Result<(), Error> {
         let Some(writer) = &mut self.writer else { return Ok(()) };
         let is_replacement = !writer.is_listed();
-        // After a failed sync, the log cannot continue. A failed base alone does no harm.
+        // A failed sync is returned as an error, because the log cannot continue after it. If only
+        // the base has failed, the existing files remain usable.
         writer.sync()?;
         match file {
             Ok(file) => {
-                // If the manifest cannot be replaced, nobody knows which files the next start will read.
+                // This replaces the manifest, which lists the current files. A failure stops the
+                // log, because it is then unknown which files the next start will read.
                 writer.finish_base(file)?;
                 self.end_base(false);
             }

@@ -1,6 +1,7 @@
-//! Files with all keys for new replicas.
+//! Full synchronisation: sends a snapshot of all keys to each new replica.
 //!
-//! A thread writes each file into a short queue. The store's thread moves it to the socket as fast as the replica reads.
+//! For each replica, a thread encodes the snapshot into a short queue of parts. The store's thread
+//! moves the parts to the socket as fast as the replica reads.
 
 use super::super::connection::Connection;
 use cache::{ClientId, SnapshotWriter};
@@ -26,7 +27,8 @@ struct Part {
 struct Transfer {
     parts: Receiver<Part>,
     mark: String,
-    /// Size of the output that the socket has not accepted.
+    /// Unsent bytes of the connection at the previous check. A different value shows that the
+    /// transfer makes progress.
     unsent: usize,
 }
 
@@ -34,7 +36,7 @@ struct Transfer {
 pub(in super::super) struct FileTransfers(BTreeMap<ClientId, Transfer>);
 
 impl FileTransfers {
-    /// Begins the files that replicas need.
+    /// Starts a transfer for each replica that needs a full synchronisation.
     pub fn begin(&mut self, clients: &mut Clients, waker: &Arc<Waker>) {
         while let Some(FullSync { client, snapshot, mark }) = clients.begin_full_sync() {
             // If the thread cannot start, the transfer gets a queue without a sender. `send` detects this, and returns the

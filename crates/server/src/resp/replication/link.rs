@@ -1,4 +1,4 @@
-//! The socket to the primary.
+//! Connection from a replica to its primary.
 
 use mio::{Interest, Registry, Token, Waker, net::TcpStream};
 use resp::{Clients, LinkRequest};
@@ -32,7 +32,8 @@ impl PrimarySocket {
         token: Token,
         waker: &Arc<Waker>,
     ) {
-        // The store may have another primary now, so it must not read the old connection.
+        // The store's requests come first: if it has switched to another primary, it must not read
+        // from the old connection.
         self.follow_requests(clients, waker);
         self.open(clients, registry, token);
         if self.is_readable && !clients.must_not_receive_stream() {
@@ -127,7 +128,8 @@ fn connect(
         Err(last)
     };
     std::thread::Builder::new().name("store-connect".to_owned()).spawn(move || {
-        // The store may have another primary meanwhile, or none.
+        // Sending fails if the store has meanwhile switched to another primary, or stopped
+        // replicating.
         let _ = sender.send(connect());
         let _ = waker.wake();
     })?;

@@ -1,4 +1,4 @@
-//! Sockets of the replication, in the event loop of the store.
+//! Sockets for replication. The event loop of the store serves them.
 
 mod files;
 mod link;
@@ -8,7 +8,6 @@ pub(super) use link::PrimarySocket;
 
 use resp::ReplicationEvent;
 
-/// Logs an event of the replication.
 pub(super) fn log(event: ReplicationEvent) {
     match event {
         ReplicationEvent::ReplicaOnline(replica) => tracing::info!(replica, "replica has all keys"),

@@ -20,8 +20,8 @@ pub(super) struct HeldReplies {
     log: VecDeque<HeldReply>,
     /// Replies that also wait for the nodes file.
     nodes_file: VecDeque<HeldReply>,
-    /// Clients that have sent a `CLUSTER` command. To keep their replies in order, all of them go into `nodes_file` until that
-    /// queue is empty.
+    /// Clients that have sent a `CLUSTER` command. All their replies go into `nodes_file` until
+    /// that queue is empty, so that the replies stay in order.
     commanders: BTreeSet<ClientId>,
 }
 

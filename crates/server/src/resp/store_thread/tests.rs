@@ -1,4 +1,4 @@
-//! Tests with a store that panics because of a planted bug.
+//! Tests of a store's thread: a panic, and a nodes file that is not saved.
 
 use super::*;
 use crate::{Limits, RunningServer, Settings, start};
@@ -46,7 +46,7 @@ impl Client {
         self.line()
     }
 
-    /// The next line, or nothing if the connection is closed.
+    /// Reads the next line. Returns an empty string if the connection is closed.
     fn line(&mut self) -> String {
         let mut line = String::new();
         let _ = self.0.read_line(&mut line);

@@ -136,7 +136,7 @@ fn read_all(directory: &Path, sources: &mut String) {
         } else if path.extension().is_some_and(|extension| extension == "rs") {
             sources.push_str(&fs::read_to_string(&path).expect("UTF-8"));
         } else if directory.ends_with("tests/scripts") {
-            // A script is a test with the name of its file.
+            // Each script counts as a test that is named after its file.
             let name = path.file_stem().expect("a name").display();
             sources.push_str(&format!("fn {name}()"));
         }

@@ -17,7 +17,7 @@ use std::{
     path::Path,
 };
 
-/// Distance between the API port and the port for other nodes, in Nacos and by default in Trine.
+/// The peer port is this much below the API port, in Nacos and by default in Trine.
 const PEER_PORT_OFFSET: u16 = 1000;
 const API_PORT: u16 = 8848;
 
@@ -59,8 +59,8 @@ impl NacosDns {
     }
 }
 
-/// Reads environment variables and `application.properties`, and fills the gaps in `flags`. Returns the names that have
-/// no effect.
+/// Reads environment variables and `application.properties`, and sets the fields of `flags` that
+/// are still unset. Returns the names of the given Nacos settings that have no effect in Trine.
 ///
 /// # Errors
 /// If the file cannot be read, or a value is invalid or refused.

@@ -1,22 +1,23 @@
-//! The table of all names. `docs/nacos-settings.md` shows it.
+//! Table of all Nacos setting names that Trine recognizes. `docs/nacos-settings.md` shows it.
 
 use super::{API_PORT, Auth, NacosSettings, PEER_PORT_OFFSET};
 
 /// Stores a value, or refuses it with a reason and a solution.
 type Apply = fn(&mut NacosSettings, &str) -> Result<(), String>;
 
-/// Names with the same meaning.
+/// One row of the table: Nacos setting names that mean the same.
 pub(super) struct Name {
-    /// Variables in upper case, and keys of the file. `*` at the end stands for any text.
+    /// Environment variables (in upper case) and keys of `application.properties`. A trailing `*`
+    /// matches any text.
     pub(super) names: &'static [&'static str],
     /// `None` if the names have no effect.
     pub(super) apply: Option<Apply>,
-    /// Effect, for the manual.
+    /// Description of the effect, as the manual shows it.
     #[cfg_attr(not(test), expect(dead_code, reason = "a test compares it with the manual"))]
     pub(super) effect: &'static str,
 }
 
-/// The row of a name: the first one that matches.
+/// Finds the first row that matches this name.
 pub(super) fn find(name: &str) -> Option<&'static Name> {
     NAMES.iter().find(|row| row.matches(name))
 }

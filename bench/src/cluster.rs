@@ -14,10 +14,11 @@ use std::{
 
 pub(crate) const NODES: usize = 3;
 const FORM_TIMEOUT: Duration = Duration::from_secs(15);
-/// Maximum number of attempts to form a cluster. A node of r-nacos sends only one request to join.
+/// Maximum number of attempts to form a cluster. An attempt can fail because an r-nacos node sends
+/// its join request only once.
 const FORM_TRIES_MAX: u32 = 6;
 const FORM_RETRY: Duration = Duration::from_millis(50);
-/// A fixed secret is enough, because it only separates the clusters of this run from others.
+/// Cluster secret of the Trine nodes. A fixed value is enough for these temporary clusters.
 const SECRET: &str = "the secret of the load generator's clusters";
 
 /// A running cluster. Dropping it ends its nodes.
@@ -138,7 +139,7 @@ impl Cluster {
         }
     }
 
-    /// Number of the node that is the Raft leader.
+    /// Index in `nodes` of the Raft leader.
     pub(crate) async fn leader(&self) -> Option<usize> {
         for (number, node) in self.nodes.iter().enumerate().filter(|(_, node)| node.is_alive()) {
             let (path, mark) = match self.kind {
@@ -152,7 +153,8 @@ impl Cluster {
         None
     }
 
-    /// The current leader. Fails if there is none, because the cluster had one when it formed.
+    /// Index of the current leader. A missing leader is an error, because the cluster had one when
+    /// it formed.
     pub(crate) async fn expect_leader(&self) -> Result<usize, Problem> {
         self.leader().await.ok_or(Problem::NotFormed(Duration::ZERO))
     }

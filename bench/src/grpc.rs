@@ -35,7 +35,8 @@ const OUTGOING_LEN_MAX: usize = 64;
 const SETUP_RETRY: Duration = Duration::from_millis(20);
 const SETUP_TRIES_MAX: u32 = 250;
 
-/// A connection after its setup. It closes when the last clone is dropped.
+/// A connection that has completed the Nacos connection setup. It closes when the last clone is
+/// dropped.
 #[derive(Clone)]
 pub(crate) struct Grpc {
     sender: SendRequest<Body>,
@@ -44,7 +45,7 @@ pub(crate) struct Grpc {
     _outgoing: mpsc::Sender<Bytes>,
 }
 
-/// A request of the server, with its arrival time.
+/// A request that the server has pushed, with its arrival time.
 pub(crate) struct Event {
     pub(crate) at: Instant,
     pub(crate) payload: Payload,
@@ -144,7 +145,7 @@ impl Grpc {
             .map_err(|error| WrongReply(format!("{path}: {error}")))
     }
 
-    /// Sends a unary call, and returns any reply.
+    /// Sends a unary call, and returns the reply without checking its type or result code.
     pub(crate) async fn call(&mut self, kind: &str, json: &str) -> Result<Payload, WrongReply> {
         let request = self.request("/Request/request", Body::Whole(Some(frame(kind, json))))?;
         let exchange = async {
@@ -161,7 +162,8 @@ impl Grpc {
         }
     }
 
-    /// Sends a unary call whose reply must have this type and the result code 200.
+    /// Sends a unary call, and checks that the reply has the type `response` and the result code
+    /// 200.
     pub(crate) async fn ask(
         &mut self,
         kind: &str,
@@ -222,7 +224,7 @@ fn frame(kind: &str, json: &str) -> Bytes {
     bytes.freeze()
 }
 
-/// Body of a request: one message, or those of a queue until it is closed.
+/// Body of a request: a single message, or the messages from a queue until the queue is closed.
 enum Body {
     Whole(Option<Bytes>),
     Queue(mpsc::Receiver<Bytes>),

@@ -15,7 +15,8 @@ use tokio::task::JoinSet;
 
 /// Time before the measurement, to fill caches, pages and branch predictors.
 const WARM_UP: Duration = Duration::from_millis(500);
-/// Maximum number of operations. A run ends early when they are done.
+/// Maximum number of operations in one measurement. The measurement ends early when it reaches this
+/// number.
 pub(crate) const OPERATIONS_MAX: u64 = 2_000_000;
 
 /// Counters of the replies so far.
@@ -63,15 +64,16 @@ impl Counters {
     }
 }
 
-/// The smallest value that `percent` of all values do not exceed.
+/// Nearest-rank percentile: the smallest value that at least `percent` percent of the values do not
+/// exceed.
 fn percentile(sorted_micros: &[u32], percent: usize) -> Option<Duration> {
     let rank = (sorted_micros.len() * percent).div_ceil(100);
     let micros = sorted_micros.get(rank.checked_sub(1)?)?;
     Some(Duration::from_micros(u64::from(*micros)))
 }
 
-/// Runs the operation on all workers for this time, and measures its cost. Operations are numbered
-/// from 0.
+/// Runs `operation` repeatedly on each worker for the duration `length`, and measures the cost for
+/// the server. Each call gets a sequence number, starting at 0.
 pub(crate) async fn closed_loop<L, F>(
     server: &Server,
     length: Duration,

@@ -2,9 +2,10 @@
 //!
 //! # The problem
 //!
-//! Throughput depends on the machine and on everything else that runs on it. Server CPU time per operation depends on
-//! them much less, and the ratio of two servers in the same run hardly at all. So each workload reports server CPU per
-//! operation first, then throughput and latency. With a second server, it runs on both, one after the other.
+//! Throughput depends on the machine and on everything else that runs on it. Server CPU time per
+//! operation varies much less, and the ratio between two servers in the same run hardly varies at
+//! all. So each workload reports server CPU per operation first, then throughput and latency. If a
+//! second server is given, each workload runs on both, one after the other.
 //!
 //! # Method
 //!
@@ -70,7 +71,7 @@ struct Cli {
     /// Number of subscribers in push and three-push
     #[arg(long, default_value_t = 500, value_parser = clap::value_parser!(u16).range(1..=10_000))]
     subscribers: u16,
-    /// Number of nodes for the default workloads
+    /// Run the workloads for this number of nodes, if none are named
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=3))]
     nodes: u8,
     /// Workloads; default: all for this number of nodes, except v3-twins
@@ -139,7 +140,8 @@ fn main() -> ExitCode {
 async fn run(cli: &Cli) -> (Vec<Row>, bool) {
     let all =
         Workload::value_variants().iter().filter(|workload| workload.nodes() == cli.nodes).copied();
-    // It repeats other workloads, and r-nacos lacks its calls.
+    // `V3Twins` is not run by default, because it repeats other workloads and r-nacos lacks the v3
+    // API.
     let all = all.filter(|workload| *workload != Workload::V3Twins);
     let works = if cli.workload.is_empty() { all.collect() } else { cli.workload.clone() };
     let (mut rows, mut failed) = (Vec::new(), false);

@@ -1,4 +1,4 @@
-//! Measurements of the server process by the operating system.
+//! Reads the CPU time, memory and traffic of server processes from the operating system.
 
 use crate::problem::Problem;
 use std::{collections::BTreeSet, process::Command, time::Duration};
@@ -66,8 +66,8 @@ pub(crate) fn bytes_between(pids: &[u32]) -> Result<u64, Problem> {
     Ok(sent_between(&String::from_utf8_lossy(&listed.stdout), pids))
 }
 
-/// Parses the output of `ss`: state, two queues, local address, peer address, then fields such as
-/// `bytes_sent:123`.
+/// Sums `bytes_sent` over the connections between these processes. Each line of `ss` has the state,
+/// two queue sizes, the local address, the peer address, then fields such as `bytes_sent:123`.
 fn sent_between(listed: &str, pids: &[u32]) -> u64 {
     let names: Vec<String> = pids.iter().map(|pid| format!("pid={pid},")).collect();
     let ours = |line: &&str| names.iter().any(|name| line.contains(name));

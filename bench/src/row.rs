@@ -30,8 +30,8 @@ pub(crate) struct Row {
 pub(crate) enum Goal {
     /// Server CPU per operation, in µs.
     CpuMicros(f64),
-    /// Server CPU per operation, relative to that of a twin in the same run. Only this goal can fail a run, because the
-    /// others depend on the machine.
+    /// Server CPU per operation of a v3 call, relative to its twin: the equivalent v1 call in the
+    /// same run. Only this goal can fail a run, because the others depend on the machine.
     Twin {
         cpu_micros: f64,
         ratio_max: f64,
@@ -55,7 +55,8 @@ impl Row {
         self
     }
 
-    /// Value that the goal limits. Without a goal: CPU, or else the latency.
+    /// The measured value to compare with the goal. Without a goal, it is the CPU cost, or the p99
+    /// latency if CPU was not measured.
     fn measured(&self) -> Option<f64> {
         match self.goal {
             None => self.cpu_micros.or(self.cpu_percent).or(self.p99.map(millis)),
@@ -66,7 +67,8 @@ impl Row {
         }
     }
 
-    /// Whether the call costs more than its twin, beyond noise. Also true if one of them was not measured.
+    /// Whether the call costs more than `ratio_max` times its v1 twin. Also true if either call was
+    /// not measured.
     pub(crate) fn exceeds_twin(&self) -> bool {
         let Some(Goal::Twin { cpu_micros: twin, ratio_max }) = self.goal else { return false };
         twin == 0.0 || self.cpu_micros.is_none_or(|own| own > twin * ratio_max)

@@ -11,7 +11,7 @@ use std::{
 };
 use tokio::net::TcpStream;
 
-/// Distance from the API port to the gRPC port, as SDKs compute it.
+/// Offset from the API port to the gRPC port. SDKs compute the gRPC port this way.
 pub(crate) const GRPC_PORT_OFFSET: u16 = 1000;
 const PORT_TRIES_MAX: u32 = 100;
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -94,8 +94,8 @@ pub(crate) fn start(
     launch(kind, path, data, free_address_pair()?, &[])
 }
 
-/// Starts a server at this address. `settings` make it a member of a cluster: arguments, or
-/// environment variables for r-nacos.
+/// Starts a server at this address. `settings` make it a member of a cluster. They are command-line
+/// flags for Trine, and environment variables for r-nacos.
 pub(crate) fn launch(
     kind: ServerKind,
     path: &Path,
@@ -180,7 +180,7 @@ impl Server {
     }
 }
 
-/// Finds an address whose port is free, together with its gRPC port.
+/// Finds a loopback address whose port is free, and whose gRPC port is free too.
 pub(crate) fn free_address_pair() -> Result<SocketAddr, Problem> {
     let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port));
     for _ in 0..PORT_TRIES_MAX {

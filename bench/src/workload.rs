@@ -22,7 +22,7 @@ pub(crate) mod v3_twins;
 
 use clap::ValueEnum;
 
-/// Number of connections, for workloads that do not measure their effect.
+/// Default number of connections, for workloads that do not study the number of connections.
 pub(crate) const CONNECTIONS: usize = 8;
 
 /// Workloads that can be chosen on the command line.
@@ -48,13 +48,13 @@ pub(crate) enum Workload {
     ReadHttp,
     /// Config read over gRPC, 8 in flight
     ReadGrpc,
-    /// List, register, config read and publish over HTTP v3, beside their twins of v1; fails if v3 costs clearly more
+    /// List, register, config read and publish over HTTP v3 and v1; fails if v3 costs clearly more
     V3Twins,
     /// Time from a changed instance until all subscribers have received it
     Push,
     /// Time from a config change until 500 listeners have read it
     Listen,
-    /// Memory when idle and with 100 000 instances, and the CPU for keeping them
+    /// Memory when empty and with 100 000 instances, and idle CPU with these instances
     Memory,
     /// 10 000 waiting HTTP long polls, then a reply to all
     LongPolls,
@@ -70,8 +70,7 @@ pub(crate) enum Workload {
     ThreePush,
     /// Three nodes: memory, CPU and traffic between them with 100 000 idle instances
     ThreeIdle,
-    /// Three nodes: time without writes after the leader is killed, and whether acknowledged writes
-    /// exist
+    /// Three nodes: write downtime after the leader is killed; checks acknowledged writes
     ThreeLeaderLost,
     /// Three nodes: time until the instances of a killed node and its clients are gone
     ThreeNodeLost,

@@ -1,4 +1,5 @@
-//! HTTP v1 beat in its full form, which every server accepts, for registered instances.
+//! HTTP v1 beats for registered instances. Each beat includes the instance as JSON, because every
+//! server accepts this full form.
 
 use super::list_http::connections;
 use crate::{

@@ -43,8 +43,8 @@ pub(crate) fn content(number: u64) -> String {
     format!("{number:<CONTENT_BYTES$}.")
 }
 
-/// Content of this size that is unique for each number. Like a properties file, it has repeated
-/// parts.
+/// Content of `bytes` bytes that is unique for each number. Its lines resemble each other, as in a
+/// properties file.
 pub(crate) fn content_of(number: u64, bytes: usize) -> String {
     let mut content = format!("revision={number};");
     let mut value = number;

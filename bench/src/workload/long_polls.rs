@@ -17,9 +17,9 @@ const POLLS: usize = 10_000;
 const FILES_SPARE: usize = 100;
 const LISTEN_PATH: &str = "/nacos/v1/cs/configs/listener";
 const HEADERS: &[(&str, &str)] = &[("Long-Pulling-Timeout", "60000")];
-/// Longer than the polls may wait.
+/// Client timeout for a poll. It is longer than the `Long-Pulling-Timeout` in `HEADERS`.
 const POLL_TIMEOUT: Duration = Duration::from_secs(70);
-/// Time until the last poll has arrived.
+/// Pause before the measurement, so that all polls have reached the server.
 const SETTLE: Duration = Duration::from_secs(2);
 
 pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
@@ -78,7 +78,8 @@ async fn reply(
     Ok(row)
 }
 
-/// Number of polls. It is limited by the open files of client and server.
+/// Number of polls to open: `POLLS`, or fewer if the client or the server may not open enough
+/// files.
 fn polls(server: &Server) -> Result<usize, Problem> {
     let own = process::files_max(std::process::id())?;
     let files = own.min(process::files_max(server.pid)?);

@@ -1,4 +1,5 @@
-//! Memory of an idle server and with 100 000 instances, and the CPU for keeping them.
+//! Memory of a server when it is empty and with 100 000 instances, and its idle CPU with these
+//! instances.
 
 use super::naming;
 use crate::{
@@ -13,9 +14,10 @@ use std::time::{Duration, Instant};
 pub(super) const CONNECTIONS: u16 = 10;
 pub(super) const SERVICES_EACH: u16 = 100;
 pub(super) const HOSTS: u16 = 100;
-/// Time until temporary memory of the registrations is released.
+/// Pause before measuring memory, so that the server can release temporary allocations.
 const SETTLE: Duration = Duration::from_secs(2);
-/// Linux counts CPU time in ticks of 10 ms, so a shorter measurement would be too imprecise.
+/// Minimum duration for measuring idle CPU. Linux counts CPU time in ticks of 10 ms, so a shorter
+/// measurement would be too imprecise.
 pub(super) const IDLE_LENGTH_MIN: Duration = Duration::from_secs(10);
 
 pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {

@@ -36,7 +36,8 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
     Ok(vec![row.with_goal(&name, GOAL)])
 }
 
-/// Connections, each with the number of its config.
+/// Opens one connection per publisher. Each is paired with the number of the config that it
+/// publishes.
 pub(crate) async fn publishers(server: &Server) -> Result<Vec<(usize, Http)>, Problem> {
     let mut workers = Vec::new();
     for number in 0..PUBLISHERS {

@@ -17,7 +17,8 @@ use std::{
 };
 use tokio::sync::mpsc::{self, Receiver};
 
-/// Maximum number of changes. Each one sets another weight, and this is the maximum weight that Nacos accepts.
+/// Maximum number of changes. Change number n sets the weight to n, and Nacos accepts no weight
+/// above this value.
 pub(super) const CHANGES_MAX: u64 = 10_000;
 /// Maximum number of queued pushes of one subscriber.
 const EVENTS_LEN_MAX: usize = 16;
@@ -44,8 +45,8 @@ pub(crate) async fn run(
     let counters = Counters::default();
     let until = Instant::now() + length;
     let (cpu, began) = (process::cpu(server.pid)?, Instant::now());
-    // The weight of one instance changes, because some servers do not accept a second instance of
-    // the same client.
+    // Each round changes the weight of one instance instead of adding an instance, because some
+    // servers accept only one instance per client.
     for weight in 1..=CHANGES_MAX {
         if Instant::now() > until {
             break;
@@ -71,7 +72,8 @@ pub(super) async fn subscribe(address: SocketAddr) -> Result<(Grpc, Receiver<Eve
     Ok((client, events))
 }
 
-/// Waits for the push that contains this weight and all earlier hosts. Returns its arrival time.
+/// Waits for the push in which the changed instance has this weight, and checks that it also lists
+/// the other hosts. Returns its arrival time.
 pub(super) async fn wait_for_push(
     events: &mut Receiver<Event>,
     weight: u64,

@@ -27,7 +27,7 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
     Ok(vec![row.with_goal("HTTP v1 register", GOAL)])
 }
 
-/// Form of the request with this number.
+/// Form body for the registration with this sequence number.
 pub(crate) fn body(number: u64) -> String {
     let (instance, round) = (number % INSTANCES, number / INSTANCES);
     form(&[

@@ -1,7 +1,9 @@
-//! Calls of HTTP v3 beside their twins of v1. The run fails if a call of v3 costs clearly more than its twin.
+//! Compares HTTP v3 calls with their *twins*, the equivalent v1 calls. The run fails if a v3 call
+//! costs clearly more than its twin.
 //!
-//! Each measurement has a new server, because a publish costs more as the history grows. The twins alternate, and the
-//! cheapest round of each counts, because a busy machine only adds cost.
+//! Each measurement uses a new server, because a publish costs more as the history grows. Rounds of
+//! v1 and v3 alternate. The cheapest round of each counts, because other load on the machine can
+//! only add cost.
 
 use super::{
     config::{self, PUBLISHERS},
@@ -51,8 +53,9 @@ pub(crate) async fn run(source: &ServerSource, length: Duration) -> Result<Vec<R
 }
 
 impl Twins {
-    /// Largest accepted cost of v3 relative to v1. The margin is for noise. It must stay small, because most of the CPU
-    /// time of a call is spent on sockets: encoding a list for each request can add as little as a sixth.
+    /// Largest accepted ratio of v3 cost to v1 cost. The margin is for noise. It must stay small,
+    /// because sockets take most of the CPU time of a call and dilute a regression. For example,
+    /// encoding the list anew for each request may add only a sixth.
     fn ratio_max(self) -> f64 {
         match self {
             Self::List | Self::Register | Self::Read => 1.1,
@@ -80,7 +83,7 @@ impl Twins {
     }
 }
 
-/// Round with the least CPU per operation, and the wrong replies of all rounds.
+/// Returns the round with the least CPU per operation, but with the wrong replies of all rounds.
 fn cheapest(rounds: Vec<Row>) -> Row {
     let wrong = rounds.iter().map(|row| row.wrong).sum();
     let first_wrong = rounds.iter().find_map(|row| row.first_wrong.clone());

@@ -19,7 +19,8 @@ use std::time::{Duration, Instant};
 /// Maximum time until all nodes list all instances.
 const AGREE_TIMEOUT: Duration = Duration::from_secs(60);
 const AGREE_RETRY: Duration = Duration::from_millis(100);
-/// Time until temporary memory and traffic of the registrations are gone.
+/// Pause after the registrations, so that the nodes can release temporary memory and finish
+/// replicating.
 const SETTLE: Duration = Duration::from_secs(5);
 
 pub(crate) async fn run(cluster: &Cluster, length: Duration) -> Result<Vec<Row>, Problem> {
@@ -65,7 +66,8 @@ pub(crate) async fn run(cluster: &Cluster, length: Duration) -> Result<Vec<Row>,
     Ok(rows)
 }
 
-/// One row for each node. The first one contains the traffic between all nodes.
+/// Measures the idle nodes for `length`, and returns one row per node. The first row also contains
+/// the traffic between all nodes.
 async fn row(cluster: &Cluster, length: Duration, what: &str) -> Result<Vec<Row>, Problem> {
     let processes = cluster.processes();
     let sent = process::bytes_between(&processes)?;

@@ -1,7 +1,8 @@
 //! The leader is killed while clients of the other two nodes publish. Measures how long their
 //! writes fail, and checks that every acknowledged write exists.
 //!
-//! Each write has its own key. A failed write may exist, an acknowledged one must.
+//! Each write has its own key. A failed write may or may not be stored, but an acknowledged write
+//! must be.
 
 use super::super::config;
 use crate::{

@@ -1,5 +1,5 @@
-//! Time from a registration at one node until the other two list the instance. Their clients query
-//! without a pause.
+//! Time from a registration at one node until the other two list the instance. A client of each of
+//! these two nodes queries it in a tight loop.
 
 use super::super::naming;
 use crate::{
@@ -55,7 +55,7 @@ async fn wait_until_listed(
     Err(WrongReply(format!("{service} is not listed within {REPLY_TIMEOUT:?}")))
 }
 
-/// Queries a node until it lists `hosts` hosts of the service. Returns the time.
+/// Queries a node until it lists `hosts` hosts of the service. Returns the time at which it did.
 pub(super) async fn wait_for_count(
     address: SocketAddr,
     service: &str,

@@ -1,5 +1,5 @@
-//! Time until the other nodes no longer list the instances of a killed node's clients, as after a
-//! power loss of the machine.
+//! A node dies together with its clients, as in a power loss of their machine. Measures the time
+//! until the other nodes no longer list the instances of these clients.
 
 use super::{super::naming, listed::wait_for_count};
 use crate::{
@@ -16,7 +16,7 @@ const HOSTS: u16 = 100;
 const GONE_TIMEOUT: Duration = Duration::from_secs(200);
 
 pub(crate) async fn run(mut cluster: Cluster) -> Result<Vec<Row>, Problem> {
-    // A follower, because another workload covers the loss of the leader.
+    // Kills a follower, because another workload covers the loss of the leader.
     let lost = (cluster.expect_leader().await? + 1) % NODES;
     let mut owner = Grpc::open(cluster.nodes[lost].grpc, None).await?;
     naming::register_hosts(&mut owner, "ghosts", HOSTS).await?;

@@ -1,7 +1,7 @@
 //! Reads an RDB file from Redis or Valkey, and writes its keys to another RDB file:
 //! `cargo run -p cache --example copy_rdb FROM TO [valkey]`.
 //! With `valkey`, hash fields that have an expiry are written in Valkey's format.
-#![allow(clippy::disallowed_methods)] // arguments and files belong to a program
+#![allow(clippy::disallowed_methods)] // an example program may read arguments and files
 
 use base::{Now, Rng};
 use cache::{Loader, Store};

@@ -1,8 +1,9 @@
 //! The last access of a key, encoded in 16 bits, for the LRU and LFU eviction policies.
 //!
-//! LRU policies store the time in seconds. LFU policies store a logarithmic counter, and the minute of the last access.
-//! The times wrap around after 18 hours for LRU, and after 4 hours for LFU. A key that was unused for longer than that
-//! looks recently used for a short time after each wrap-around.
+//! LRU policies store the time of the last access in seconds. LFU policies store a logarithmic
+//! access counter, and the minute of the last access. These times wrap around after 18 hours for
+//! LRU, and after 4 hours for LFU. After each wrap-around, a key that has been idle all that time
+//! briefly looks recently used.
 
 use base::Instant;
 

@@ -30,7 +30,7 @@ impl<'a> Call<'_, 'a> {
         parse_integer(self.arg(number)?).ok_or(CommandError::NotInteger)
     }
 
-    /// Reads an argument as integer that is not less than `min`.
+    /// Reads an argument as an integer of at least `min`. Fails with the text `error` otherwise.
     pub fn integer_from(
         &self,
         number: usize,

@@ -43,10 +43,12 @@ pub struct Caller {
     pub may_wait: bool,
     /// Whether a script calls the command.
     pub is_script: bool,
-    /// Whether the command runs even if the memory is full. True in scripts that must not stop halfway.
-    /// Commands such as `SETRANGE` and `COPY`, whose result can be much larger than their arguments, still check the limit.
+    /// Whether the command runs even if the memory is full. True, for example, in a script that has
+    /// already written, because the script must not stop halfway. Commands such as `SETRANGE` and
+    /// `COPY`, whose result can be much larger than their arguments, still check the limit.
     pub ignores_memory_limit: bool,
-    /// Whether commands leave the LRU time or LFU counter of a key unchanged. True with `CLIENT NO-TOUCH`, and for a log reader.
+    /// Whether commands leave the LRU time or LFU counter of a key unchanged. True after
+    /// `CLIENT NO-TOUCH`, and for commands that are replayed from a log.
     pub keeps_access: bool,
 }
 

@@ -98,7 +98,8 @@ impl Command {
         })
     }
 
-    /// Whether the store runs this command. Other commands are run by the connection, or are not supported.
+    /// Whether the store implements this command. Other commands, such as `WATCH`, are handled by
+    /// the client's connection or are not supported.
     #[must_use]
     pub fn is_built(&self) -> bool {
         self.handler.is_some()

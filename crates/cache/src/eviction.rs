@@ -1,7 +1,8 @@
 //! Removal of keys when the memory is full.
 //!
-//! Eviction picks a random segment, which has at most 128 keys, and removes the key that the policy ranks first. If
-//! the segment has few keys, the keys of further segments are compared too.
+//! Eviction samples the keys by segment, a part of a hash table with at most 128 keys. It picks a
+//! random segment, and removes the key that the policy ranks lowest. If the segment has few keys,
+//! further segments join the sample.
 
 use crate::{
     access::Access,
@@ -81,7 +82,8 @@ impl EvictionPolicy {
         NAMES.iter().find(|(_, policy)| *policy == self).map_or("", |(name, _)| *name)
     }
 
-    /// Whether the policy counts accesses instead of remembering the last one.
+    /// Whether this is an LFU policy, which counts accesses. Other policies record only the time of
+    /// the last access.
     pub(crate) fn counts_accesses(self) -> bool {
         matches!(self, AllKeysLfu | VolatileLfu)
     }
@@ -194,7 +196,8 @@ impl Store {
         if is_full(self) { Err(CommandError::OutOfMemory) } else { Ok(()) }
     }
 
-    /// Evicts some keys in each turn after the limit was lowered, so that write commands have fewer keys to evict.
+    /// Evicts a batch of keys in each turn until the store is within a lowered memory limit. Write
+    /// commands then have fewer keys to evict themselves.
     pub(crate) fn shrink(&mut self) {
         for _ in 0..VICTIMS_PER_TURN {
             self.is_shrinking = self.is_shrinking

@@ -13,13 +13,13 @@ use base::{Duration, Instant};
 
 /// Pause between two sweeps. Under normal load, expired keys are removed with at most this delay.
 const REST: Duration = Duration::from_millis(100);
-/// Base number of steps that a sweep may take in one turn. A step is one visited segment or one removal.
-/// Each change to the store since the last turn allows two more steps.
+/// Base number of steps that a sweep may take in one turn. A step is one visited segment or one
+/// removal. Each change of a key since the previous turn adds two steps to this budget.
 const STEPS_MIN: u64 = 256;
 
 #[derive(Debug, Default)]
 pub(crate) struct Sweep {
-    /// The next segment, if the sweep has stopped within a slot.
+    /// Segment at which the sweep resumes, if it has stopped in the middle of a slot.
     at: Option<Cursor>,
     /// Hash slot at which the sweep resumes its search for expired keys.
     slot: usize,

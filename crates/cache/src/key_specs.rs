@@ -2,7 +2,8 @@
 //!
 //! In `commands.tsv`, a specification is `FLAGS:`, then `BEGIN`, then `FIND`. Example: `RO,access:STREAMS@1..-1/1/2`.
 //!
-//! - `BEGIN` is the position of an argument, or `WORD@START` for the argument after `WORD`. The search begins at `START`.
+//! - `BEGIN` locates the first argument to examine. It is either a position, or `WORD@START` for
+//!   the argument after `WORD`. The search for `WORD` begins at position `START`.
 //! - `FIND` is `..LAST/STEP/LIMIT` for a range of keys, or `#COUNT/FIRST/STEP` if an argument contains the number of keys.
 //! - `?` means that the positions cannot be derived from the arguments.
 

@@ -18,7 +18,8 @@ use triomphe::Arc;
 
 /// Number of keys that [`Keyspace::touch`] prefetches in one batch.
 const TOUCHED: usize = 16;
-/// Number of neighbouring slots that form a group. A snapshot holds one shared pointer for each group.
+/// Number of neighbouring slots that form a group. A snapshot clones one `Arc` per group instead of
+/// one per slot.
 const GROUP: usize = 128;
 
 /// Location of a key: its hash slot, and its place in that slot's hash table.
@@ -39,7 +40,7 @@ struct Group {
 
 pub(crate) struct Keyspace {
     groups: Vec<Group>,
-    /// One time per slot. No key in the slot expires before that time.
+    /// For each slot, a time before which none of its keys expires.
     earliest_expiry: Vec<u64>,
     /// No key expires before this time.
     next_expiry: u64,

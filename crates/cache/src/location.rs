@@ -4,8 +4,8 @@ use base::Rng;
 use siphasher::sip::SipHasher13;
 use std::hash::Hasher;
 
-/// Number of hash bits in `Location::position`. A `SCAN` cursor adds 14 bits for the slot, and must stay below 2^53 for
-/// JavaScript clients.
+/// Number of hash bits in `Location::position`. A `SCAN` cursor consists of these bits and 14 bits
+/// for the slot. It must stay below 2^53, so that JavaScript clients can represent it exactly.
 pub(crate) const POSITION_BITS: u32 = 38;
 
 /// Hash function with a random secret. Clients cannot find colliding keys, because they do not know the secret.

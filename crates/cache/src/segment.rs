@@ -132,7 +132,7 @@ impl Head {
         Self { flags, key_len: head[1] as usize, value_len: head[2] as usize, key }
     }
 
-    /// Start of the entry.
+    /// Offset in `bytes` at which the entry begins.
     fn offset(&self) -> usize {
         self.key - HEAD - if self.flags & EXPIRES == 0 { 0 } else { EXPIRY }
     }
@@ -239,7 +239,8 @@ impl<V: Object> Segment<V> {
         memchr::memchr_iter(tag, self.tags()).find(|number| self.key(*number) == key)
     }
 
-    /// Loads the tags into the processor's caches, because a search reads them first. The returned number has no meaning.
+    /// Loads the tags into the processor's caches, because a search reads them first. The result
+    /// only keeps the compiler from removing the loads.
     pub fn touch_tags(&self) -> usize {
         self.places.len() + self.tags[0] as usize + self.tags[ENTRIES_MAX / 2] as usize
     }
@@ -372,7 +373,8 @@ impl<V: Object> Segment<V> {
         }
     }
 
-    /// Writes the head of an entry at the end of `bytes` and returns its offset.
+    /// Writes the header of an entry (flags, lengths and expiry) at the end of `bytes`, and returns
+    /// its offset.
     fn append_head(&mut self, flags: u8, key_len: u8, value_len: u8, expires_at: u64) -> u16 {
         let offset = self.bytes.len() as u16;
         if expires_at == NEVER {
@@ -398,7 +400,8 @@ impl<V: Object> Segment<V> {
             self.earliest_expiry = self.earliest_expiry.min(expires_at);
             return;
         }
-        // The head becomes longer or shorter, so the entry is written again at the end.
+        // Adding or removing the expiry changes the length of the header, so the entry is copied to
+        // the end of `bytes`.
         self.reserve(HEAD + EXPIRY + 2 * INLINE_MAX);
         let head = self.head(number);
         let content = head.key..head.offset() + head.size();

@@ -45,8 +45,9 @@ pub struct Store {
     pub is_replica: bool,
     /// Whether the store has only the keys of some slots. `SORT` then refuses patterns, because they can name keys of any slot.
     pub is_in_cluster: bool,
-    /// Unix time of the current turn in milliseconds. Relative expiry times are added to it. It stays the real time while a
-    /// log is applied, unlike `now.unix_ms`.
+    /// Unix time of the current turn in milliseconds. Relative expiry times count from this time.
+    /// It differs from `now.unix_ms` only while a log is applied: `now.unix_ms` is then 0, so that
+    /// no key expires.
     pub(crate) clock_ms: u64,
     pub(crate) sweep: Sweep,
     pub(crate) trash: Trash,
@@ -160,7 +161,8 @@ impl Store {
         command.first_key(args).map_or(KeyLocation::default(), |key| self.locate(key))
     }
 
-    /// Loads the keys of a batch into the processor's caches before its first command runs.
+    /// Prefetches the keys of a batch of commands into the processor's caches. Call it before the
+    /// first command of the batch runs.
     pub fn touch(&self, locations: &[KeyLocation]) {
         self.keys.touch(locations);
     }
@@ -308,7 +310,8 @@ impl Store {
         Some(found.entry())
     }
 
-    /// Returns a collection.
+    /// Returns the collection at a key, or `None` if the key is missing. Fails if the value has
+    /// another type.
     pub(crate) fn collection<C: Collection>(
         &mut self,
         at: KeyLocation,
@@ -369,7 +372,8 @@ impl Store {
         }
     }
 
-    /// Removes all keys. The log gets an effect only if a command calls this, such as `FLUSHALL`.
+    /// Removes all keys. This function writes nothing to the log; if a command such as `FLUSHALL`
+    /// calls it, that command is logged.
     pub fn clear(&mut self) {
         let watched: Vec<Box<[u8]>> = self.observers.watched_keys().map(Box::from).collect();
         for key in watched {

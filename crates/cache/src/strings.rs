@@ -25,7 +25,8 @@ pub(crate) fn extend(bytes: &mut Vec<u8>, len: usize) {
 }
 
 impl Store {
-    /// Returns a string.
+    /// Returns the string at a key, or `None` if the key is missing. Fails if the value has another
+    /// type.
     pub(crate) fn string(
         &mut self,
         at: KeyLocation,

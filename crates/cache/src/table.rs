@@ -1,7 +1,8 @@
 //! A hash table that is split into segments of limited size. The segments form a tree, ordered by the hash of the keys.
 //!
-//! Each operation visits only one path of the tree, so its cost grows only logarithmically. Snapshots share the
-//! parts of the table. The first change of a shared part copies it.
+//! Each operation visits only one path of the tree, so its cost grows only logarithmically. A
+//! snapshot shares the segments and branches with the table. The table copies a shared segment or
+//! branch before it changes it (copy-on-write).
 
 mod entries;
 mod parts;
@@ -208,7 +209,8 @@ impl<V: Object> Table<V> {
         self.find(at, key).map(|found| found.entry())
     }
 
-    /// Segment that contains a position.
+    /// Returns the segment whose range of hash positions contains `at`, or `None` if the table is
+    /// empty.
     pub fn segment(&self, at: Location) -> Option<&Segment<V>> {
         self.root.as_ref().map(|root| root.segment(at.position))
     }

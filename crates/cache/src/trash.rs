@@ -4,7 +4,8 @@ use crate::{object::Object, value::Value};
 
 /// Values up to this size are freed at once. Larger values are freed step by step.
 const AT_ONCE_BYTES: usize = 64 * 1024;
-/// Size of the dummy allocation in `Trash::free`. It is too large for glibc's caches of small blocks.
+/// Size of the dummy allocation in `Trash::free`. It is large enough to bypass glibc's caches of
+/// small blocks.
 const UNCACHED_BYTES: usize = 4096;
 
 /// A part of a removed value.

@@ -124,7 +124,8 @@ fn eviction_keeps_memory_below_limit() {
     }
 }
 
-/// Keys that are used stay in the store, and other keys are evicted.
+/// Under LRU and LFU policies, keys that are read often stay in the store, while unread keys are
+/// evicted.
 #[test]
 fn unused_keys_are_evicted_first() {
     for name in ["allkeys-lru", "allkeys-lfu"] {

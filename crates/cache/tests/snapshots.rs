@@ -157,7 +157,8 @@ fn any_text() -> impl Strategy<Value = Vec<u8>> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
-    /// `DUMP` and `RESTORE` keep every value, also when a replica repeats the `RESTORE`.
+    /// `DUMP` followed by `RESTORE` preserves values of every type. A replica that replays the
+    /// logged `RESTORE` gets the same values.
     #[test]
     fn dumped_values_are_restored(
         texts in proptest::collection::vec(any_text(), 2..150),
@@ -195,7 +196,8 @@ proptest! {
     }
 }
 
-/// A small payload can contain a value that needs much memory.
+/// A small payload can decode to a value that needs much memory, so `RESTORE` must check the size
+/// of the decoded value.
 #[test]
 fn restored_value_respects_the_memory_limit() {
     let mut original = store(1);

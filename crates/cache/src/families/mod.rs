@@ -1,4 +1,4 @@
-//! Commands by family.
+//! Implementations of the commands, grouped by family: strings, hashes, lists and so on.
 
 mod bitmap;
 mod generic;

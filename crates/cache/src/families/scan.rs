@@ -52,7 +52,7 @@ impl<'a> Options<'a> {
     }
 }
 
-/// Refuses a pattern that is too long, because it would be matched against many keys.
+/// Refuses a pattern that is too long. Matching a long pattern against many keys would be slow.
 pub(super) fn check_pattern(pattern: &[u8]) -> Result<(), CommandError> {
     if pattern.len() > PATTERN_BYTES_MAX {
         return Err(CommandError::Other(

@@ -11,7 +11,8 @@ use base::Rng;
 use slots::SLOTS;
 use triomphe::Arc;
 
-/// Position of a `SCAN`: a slot, and a position within that slot. Its numeric form is less than 2^53.
+/// Position of a `SCAN`: a slot, and a hash position within that slot. As a number, it is less than
+/// 2^53.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Cursor(u64);
 
@@ -26,7 +27,8 @@ impl Cursor {
         Self::new(slot, 0)
     }
 
-    /// Converts a number that a client has sent. A number that is too large means the end of the keyspace.
+    /// Creates a cursor from the number that a client has sent. A number beyond the last slot means
+    /// the end of the keyspace.
     pub fn from_number(number: u64) -> Self {
         Self(number)
     }

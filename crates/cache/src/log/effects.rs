@@ -2,7 +2,7 @@
 //!
 //! An effect is the command that is written to the log. Most commands are logged unchanged. A command that depends on time or
 //! randomness is replaced in the log: `EXPIRE` is logged as `PEXPIREAT`, and `SPOP` as `SREM`.
-//! Effects are recorded only while the log has a reader.
+//! Effects are recorded only while the log has a reader, such as a replica or the append-only file.
 
 use crate::{
     arguments::Arguments,
@@ -23,7 +23,7 @@ pub(crate) struct Effects {
     group: usize,
     /// Number of effects in the current group.
     group_len: usize,
-    /// Encoded effects that replace the current command.
+    /// Encoded commands that are logged instead of the running command.
     named: Vec<u8>,
     named_len: usize,
 }
@@ -77,8 +77,8 @@ impl Effects {
         self.named_len = 0;
     }
 
-    /// Adds to the number of effects in the current group. Before the second effect, inserts `MULTI` at the start of
-    /// the group.
+    /// Counts `effects` more effects in the current group. When the group gets its second effect,
+    /// inserts `MULTI` at the start of the group.
     fn begin(&mut self, effects: usize) {
         if self.group_len < 2 && self.group_len + effects > 1 {
             self.log.splice(self.group..self.group, MULTI.iter().copied());

@@ -161,7 +161,8 @@ impl LogReader {
     }
 
     fn run(&mut self, store: &mut Store, args: Arguments<'_>) -> Result<(), LogError> {
-        // Redis selects the database before the first command.
+        // A log that Redis has written begins with `SELECT 0`. A store has only this database, so
+        // the command is skipped.
         if args[0].eq_ignore_ascii_case(b"select") && args.get(1) == Some(b"0") {
             return Ok(());
         }

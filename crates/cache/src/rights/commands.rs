@@ -63,7 +63,8 @@ fn is_target(command: &Command, target: &str) -> bool {
 /// Returns the error for a target that is neither a category nor a command.
 fn unknown_target(target: &str) -> RuleError {
     let name = target.split('|').next().unwrap_or(target);
-    // A command with subcommands matches several entries.
+    // Exactly one match means a command without subcommands, so the text after `|` was meant as its
+    // first argument. A command with subcommands has several matches.
     match command::all().iter().filter(|command| is_target(command, name)).count() {
         1 if !name.starts_with('@') => RuleError::FirstArgument,
         _ => RuleError::UnknownCommand,

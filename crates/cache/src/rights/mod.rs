@@ -15,8 +15,9 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// Commands that only an administrator may run, even if the user's ACL rules allow them. They could expose other accounts,
-/// and accounts also give access to the registry and the config center.
+/// Commands that only an administrator may run, even if the user's ACL rules allow them. These
+/// commands could expose other accounts, and the same accounts give access to the registry and the
+/// config center.
 ///
 /// The `ACL` commands read or change accounts. The other commands can make the store connect to a new primary. The store
 /// would send that primary the password of the replication account (setting `primary_user`).

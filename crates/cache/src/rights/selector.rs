@@ -4,8 +4,9 @@ use super::commands::CommandSet;
 use crate::{arguments::Arguments, client::Use, command::Command, error::CommandError, glob};
 use std::{fmt, sync::LazyLock};
 
-/// ACL rules for the commands that a `cache/PATTERN` permission allows. The `-` rules exclude commands that concern all keys
-/// or other clients. The final `+` rules allow some of them again: these reveal no keys, or check key permissions themselves.
+/// ACL rules for users who have a permission for the resource `cache/PATTERN`. The `-` rules
+/// exclude commands that affect all keys or other clients. The final `+` rules allow some of those
+/// commands again, because they reveal no keys or check key permissions themselves.
 const ORDINARY_COMMANDS: &str = "+@all -@admin -@dangerous -randomkey -script|flush -function|flush -function|restore \
                                  +info +role +psync +replconf +sync +sort +sort_ro";
 
@@ -36,7 +37,8 @@ pub struct Selector {
 }
 
 impl Selector {
-    /// Creates the selector for `cache/PATTERN` permissions. Each pattern covers both keys and channels.
+    /// Creates the selector for a user's permissions on resources of the form `cache/PATTERN`. Each
+    /// pattern applies to both keys and channels.
     #[must_use]
     pub fn for_patterns<'a>(patterns: impl IntoIterator<Item = (&'a str, Use)>) -> Self {
         static ORDINARY: LazyLock<Selector> =

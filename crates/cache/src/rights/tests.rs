@@ -1,4 +1,4 @@
-//! Rules, and the calls that they allow.
+//! Tests which commands, keys and channels ACL rules allow.
 
 use super::*;
 use crate::OwnedArguments;
@@ -81,7 +81,8 @@ fn rules() -> impl Strategy<Value = String> {
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// The access plane stores a selector as its text.
+    /// The access plane stores a selector as text, so formatting and parsing must not change the
+    /// selector.
     #[test]
     fn text_of_selector_parses_to_equal_selector(rules in rules()) {
         let selector = Selector::parse(&rules).expect("valid rules");

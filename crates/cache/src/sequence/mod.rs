@@ -109,7 +109,8 @@ impl Sequence {
     }
 }
 
-/// The part that was read last, and the index of its first element.
+/// The part that the iterator has read last, and the index of that part's first element in the
+/// sequence.
 type Cursor<'a> = Option<(&'a Part, usize)>;
 
 /// Iterates over the elements in a range, forwards or backwards.

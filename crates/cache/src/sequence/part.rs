@@ -38,7 +38,8 @@ impl Part {
         self.buffer.len() - self.len * OFFSET
     }
 
-    /// Offset of the element with this number. If `number` is past the last element, returns the end offset.
+    /// Offset of the element with this index in the buffer. If `number` is past the last element,
+    /// returns the offset at which the last element ends.
     fn offset(&self, number: usize) -> usize {
         let at = self.bytes() + number * OFFSET;
         match self.buffer.get(at..at + OFFSET) {

@@ -91,7 +91,7 @@ proptest! {
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(16))]
-    /// With an alphabet of three bytes, many elements have a common prefix.
+    /// The elements use only three different byte values, so many of them have a common prefix.
     #[test]
     fn ordered_sequence_behaves_like_a_set(
         elements in prop::collection::vec(prop::collection::vec(0..3_u8, 0..12), 1..10_000)

@@ -11,7 +11,8 @@ const CHILDREN_MAX: usize = 64;
 pub(super) struct Subtree {
     /// Number of elements.
     pub len: usize,
-    /// Prefix of the subtree's first element. A search compares the prefix first, and rarely needs to read the element itself.
+    /// First eight bytes of the subtree's first element, as `prefix` encodes them. A search
+    /// compares this number first, and rarely needs to read the element itself.
     first: u64,
     pub node: Node,
 }

@@ -21,7 +21,8 @@ impl<V: Object> Table<V> {
             .flat_map(|(segment, _)| (0..segment.len()).map(|number| segment.entry(number)))
     }
 
-    /// Returns a random entry. The keyed hash spreads the keys evenly, so all are about equally likely.
+    /// Returns a random entry. All entries are about equally likely, because the hash function
+    /// spreads the keys evenly over the segments.
     pub fn random(&self, rng: &mut Rng) -> Option<Entry<'_, V>> {
         let position = rng.next_u64() >> (u64::BITS - POSITION_BITS);
         let (segment, _) = self
@@ -47,7 +48,8 @@ mod tests {
         format!("key{number}").into_bytes()
     }
 
-    /// Other keys are added and removed between the calls, so segments split and merge at the cursor.
+    /// A key that exists during the whole scan is returned exactly once. Other keys are added and
+    /// removed between the calls, so that segments split and merge at the cursor.
     #[test]
     fn scan_finds_lasting_keys_once() {
         let mut rng = Rng::from_seed([8; 32]);

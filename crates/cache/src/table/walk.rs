@@ -1,4 +1,4 @@
-//! Reads a table part by part, in the order of positions.
+//! Reads a table part by part, in the order of the keys' hash positions.
 
 use super::{Node, Table};
 use crate::{
@@ -17,7 +17,7 @@ pub(crate) struct ReadCursor {
 }
 
 impl<V: Object> Table<V> {
-    /// Returns the entry at a cursor, and moves the cursor behind it.
+    /// Returns the entry at a cursor, and advances the cursor to the next entry.
     pub fn next_entry(&self, cursor: &mut ReadCursor) -> Option<Entry<'_, V>> {
         loop {
             let (segment, end) = self.segment_at(cursor.position)?;

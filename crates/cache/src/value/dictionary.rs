@@ -176,8 +176,9 @@ impl<V: Object> Dictionary<V> {
         packed.into_iter().flatten().chain(table.into_iter().flatten())
     }
 
-    /// Passes about `count` elements to `accept`, and returns the cursor for the next call, see [`Table::scan`]. Packed
-    /// elements have no positions, so all of them are passed at once.
+    /// Passes about `count` elements to `accept`, and returns the cursor for the next call, see
+    /// [`Table::scan`]. A packed dictionary has no hash positions for a cursor, so all its elements
+    /// are passed in one call.
     pub fn scan<'a>(
         &'a self,
         cursor: u64,

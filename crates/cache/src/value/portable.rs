@@ -33,7 +33,7 @@ impl Stored<'_, Value> {
         }
     }
 
-    /// Number of elements.
+    /// Number of elements. A string counts as one element.
     pub fn elements(&self) -> usize {
         match self {
             Self::Bytes(_) | Self::Object(Value::Text(_)) => 1,

@@ -1,4 +1,4 @@
-//! Sets of strings, ordered by a number.
+//! Sorted sets: strings that are ordered by their scores.
 
 use crate::{location::KeyHasher, sequence::Sequence};
 use std::ops::Range;
@@ -150,7 +150,7 @@ impl SortedSet {
         self.update_index(hasher);
     }
 
-    /// Number of members before this one.
+    /// Rank of a member with this score: the number of members that sort before it.
     pub fn rank(&self, member: &[u8], score: f64) -> usize {
         self.ordered.lower_bound(&encode(score, member))
     }
@@ -178,8 +178,9 @@ impl SortedSet {
         self.range(0..self.len())
     }
 
-    /// Passes about `count` members to `accept`, in the order of their hashes, beginning with the position `cursor`.
-    /// Returns the next position, or 0 at the end. Small sets are passed as a whole.
+    /// Passes about `count` members to `accept`, in the order of their hash positions, starting at
+    /// the position `cursor`. Returns the cursor for the next call, or 0 at the end. A small set is
+    /// passed in one call.
     pub fn scan<'a>(
         &'a self,
         cursor: u64,

@@ -38,8 +38,9 @@ pub fn type_of(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 pub fn randomkey(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    /// A replica returns an expired key after this many attempts, as Redis does. It cannot remove expired keys, so it may find
-    /// no other key. A primary has no such limit, because it removes each expired key that it finds.
+    /// After this many attempts, a replica returns a key even if it has expired, as Redis does. A
+    /// replica cannot remove expired keys, so it might otherwise search forever. A primary needs no
+    /// limit, because it removes each expired key that it finds.
     const TRIES_MAX: usize = 100;
     let (store, mut tries) = (&mut *call.store, 0);
     while let Some((_, segment)) = store.keys.random_segment(&mut store.rng) {

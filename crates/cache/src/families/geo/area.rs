@@ -1,7 +1,8 @@
 //! Areas to search, and the ranges of scores that cover them.
 //!
-//! All geohashes with a common prefix form a rectangle on the map, and one range of scores. A search reads the few
-//! rectangles that overlap the bounding box of its area, and checks each member in them.
+//! All geohashes with a common prefix form a rectangle on the map. In the sorted set, they form one
+//! contiguous range of scores. A search reads the few rectangles that overlap the bounding box of
+//! its area, and checks each member in them.
 
 use super::point::{EARTH_RADIUS, LATITUDE, LONGITUDE, Point, interleave};
 use std::{collections::BTreeSet, f64::consts::FRAC_PI_2, ops::Range};

@@ -74,7 +74,8 @@ impl Point {
         interleave(LONGITUDE.cell(self.longitude), LATITUDE.cell(self.latitude)) as f64
     }
 
-    /// The standard geohash with 11 characters. The last one is always `0`, because there are too few bits for it.
+    /// Returns the standard geohash with 11 characters. The last character is always `0`, because
+    /// 52 bits fill only ten characters.
     pub fn geohash(self) -> Vec<u8> {
         const ALPHABET: &[u8; 32] = b"0123456789bcdefghjkmnpqrstuvwxyz";
         let hash =

@@ -55,8 +55,9 @@ impl Store {
         Ok(Fields { hash: self.collection::<Hash>(at, key)?, hasher, now })
     }
 
-    /// Removes those of the given fields that have expired. Call it before a command changes fields, so that a replica with a
-    /// different clock gets the same result.
+    /// Removes the expired fields among `names`, and logs their removal as `HDEL`. Call it before a
+    /// command changes these fields. A replica then gets the same result, even if its clock
+    /// differs.
     fn expire_named_fields<'a>(
         &mut self,
         at: KeyLocation,

@@ -1,5 +1,5 @@
-//! Number of elements, estimated from the registers. The formulas are those of Otmar Ertl, arXiv:1702.01284, Algorithm
-//! 6.
+//! Estimates the number of elements from the registers. Source: Otmar Ertl, arXiv:1702.01284,
+//! Algorithm 6.
 
 use super::registers::REGISTERS;
 

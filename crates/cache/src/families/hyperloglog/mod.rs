@@ -1,7 +1,8 @@
 //! HyperLogLog: the approximate number of different elements, in at most 12 KB.
 //!
-//! The bytes are those of Redis: a header of 16 bytes, then 16384 registers, either as runs (`sparse`) or with six bits
-//! each (`dense`). See Philippe Flajolet et al., "HyperLogLog", and Otmar Ertl, arXiv:1702.01284.
+//! The stored format is the same as in Redis: a header of 16 bytes, then 16384 registers. The
+//! registers are run-length encoded (`sparse`), or take six bits each (`dense`). See Philippe
+//! Flajolet et al., "HyperLogLog", and Otmar Ertl, arXiv:1702.01284.
 
 mod commands;
 mod dense;

@@ -135,7 +135,7 @@ mod tests {
     }
 
     proptest! {
-        /// Clients can write any bytes after the header.
+        /// A sketch is an ordinary string, so clients can put any bytes after a valid header.
         #[test]
         fn corrupt_sketch_causes_no_panic(runs: Vec<u8>, element: u64) {
             let mut bytes = b"HYLL\x01\0\0\0\0\0\0\0\0\0\0\0".to_vec();

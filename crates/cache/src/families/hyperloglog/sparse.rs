@@ -1,4 +1,4 @@
-//! Registers as runs of equal values.
+//! The sparse form of a HyperLogLog: registers are run-length encoded.
 //!
 //! `00llllll` stands for up to 64 zeros, `01llllll llllllll` for up to 16384 zeros, and `1vvvvvll` for up to 4
 //! registers with a value of up to 32. The stored lengths `l` and values `v` are one less than the real ones.

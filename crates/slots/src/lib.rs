@@ -8,9 +8,10 @@
 //!
 //! # Roles
 //!
-//! A *store* is what Redis calls a node. It is a *primary*, or a *replica* that copies a primary. Only primaries can
-//! own slots. A primary that owns slots is a *voter*. [`Bus`] is the cluster bus of one store. It has no access to
-//! sockets, clocks or files.
+//! A *store* is what Redis calls a node. It is a *primary*, or a *replica* that copies a primary.
+//! Only primaries can own slots. A primary that owns slots is a *voter*. [`Bus`] is the cluster bus
+//! of one store. It has no access to sockets, clocks or files: the *host*, the code that runs the
+//! bus, does all I/O.
 //!
 //! ```text
 //! host                                       Bus
@@ -23,17 +24,17 @@
 //! | message | from → to | if it is lost |
 //! |---|---|---|
 //! | `Ping`, `Pong` | every store ⇄ every other store | the sender suspects the receiver after a node timeout |
-//! | `Meet` | store that runs `CLUSTER MEET` → store to add | repeated on each new connection for 15 s or a node timeout, and later by a store that the other one does not know |
-//! | `Fail` | store that has reports of a majority → all | other stores count the reports themselves |
+//! | `Meet` | store that runs `CLUSTER MEET` → store to add | repeated on each new connection for 15 s or a node timeout, whichever is longer. If only one side completes the handshake, that side sends `Meet` again |
+//! | `Fail` | store that has failure reports from a majority → all | other stores count the reports themselves |
 //! | `FailoverAuthRequest`, `FailoverAuthAck` | replica ⇄ voters | the replica starts another election |
-//! | `Update` | any store → sender of outdated slots | the next ping with outdated slots causes another `Update` |
+//! | `Update` | any store → store with an outdated claim to slots | the next ping with that claim causes another `Update` |
 //! | `Publish`, `PublishShard` | any store → all, or its own shard | subscribers miss the message, as in Redis |
 //!
 //! # A failover, step by step
 //!
 //! 1. Each store suspects a primary that has not answered for a node timeout (`PFAIL`), and reports the suspicion in
 //!    its pings.
-//! 2. A store that has the reports of a majority declares the failure (`FAIL`).
+//! 2. A store that has such reports from a majority declares the primary failed (`FAIL`).
 //! 3. The replica with the newest data increments the epoch and requests votes. A voter votes once per epoch, and saves
 //!    the vote before it answers.
 //! 4. With the votes of a majority, the replica claims the slots with the new epoch. All stores accept the claim with
@@ -41,16 +42,20 @@
 //!
 //! # Additions to the protocol
 //!
-//! Other implementations ignore them. They are fully effective only if all voters are stores of Trine.
+//! Other implementations ignore these additions. They are fully effective only if all voters run
+//! Trine.
 //!
-//! * **Write lease.** [`Bus::write_lease`] ends before another store can win the same slots. Redis has no lease: a
-//!   primary that is cut off continues to acknowledge writes for a while, and these are lost later.
+//! * **Write lease.** A primary acknowledges writes only while it holds a lease
+//!   ([`Bus::write_lease`]). The lease ends before another store can win the same slots. Redis has
+//!   no lease: a primary that is cut off continues to acknowledge writes for a while, and these
+//!   writes are lost later.
 //! * **Order of elections.** If several primaries fail, their replicas request votes one after another. In Redis,
 //!   simultaneous candidates split the votes.
 //! * **Introductions.** All members learn of a new store at once, and the new store receives the list of all members.
 //!   In Redis, both take seconds, because each message lists only a few random stores.
-//! * **Slots always have an owner during a planned failover.** As in Valkey 8, a primary that has become a replica
-//!   passes its slots to its new primary in the view of other stores. In Redis 7.0, the cluster can be down for a moment.
+//! * **Slots always have an owner during a planned failover.** A store that sees a primary become a
+//!   replica assigns that primary's slots to the successor at once, as in Valkey 8. In Redis 7.0,
+//!   the cluster can be down for a moment.
 //! * **Majorities do not shrink** while roles change. In Redis, a candidate can win with two of five votes when a voter
 //!   becomes a replica during the election.
 //!
@@ -65,15 +70,15 @@
 //! order:     `Output::Save` precedes every message that depends on it
 //! ```
 //!
-//! `tests/simulation` checks them after every event, with random faults.
+//! `tests/simulation` checks these invariants after every event, with random faults.
 //!
 //! # Limits
 //!
 //! * [`FRAME_BYTES_MAX`], [`PUBLISH_BYTES_MAX`]: a longer frame is an error, and the host closes the connection.
 //! * [`MEMBERS_LEN_MAX`]: further stores are ignored.
 //!
-//! The bus has no authentication: any process that can connect can join the cluster. The host must therefore restrict
-//! connections to allowed addresses, both accepted ones and those of `Output::Connect`.
+//! The bus has no authentication: any process that can connect can join the cluster. The host must
+//! therefore allow only trusted addresses, both for inbound connections and for `Output::Connect`.
 //!
 //! # Left out
 //!

@@ -5,7 +5,8 @@ use core::net::{IpAddr, SocketAddr};
 /// Address and ports of a store, as it announces them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NodeAddress {
-    /// `None` in the header of a message: the address of the connection. `None` elsewhere: unknown.
+    /// IP address. In a message header, `None` tells the receiver to use the peer address of the
+    /// connection. Elsewhere, `None` means that the address is unknown.
     pub ip: Option<IpAddr>,
     /// Port for clients: the TLS port if the cluster uses TLS.
     pub port: u16,

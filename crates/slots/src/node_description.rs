@@ -28,9 +28,11 @@ pub struct NodeDescription {
     pub connected: bool,
     /// Slots that it owns.
     pub slots: SlotSet,
-    /// Slots that the observer hands over, with their next owners. Only in its description of itself.
+    /// Slots that the observer migrates, with their next owners. Empty except in the observer's own
+    /// line.
     pub migrating: BTreeMap<u16, StoreId>,
-    /// Slots that the observer takes over, with their present owners. Only in its description of itself.
+    /// Slots that the observer imports, with their present owners. Empty except in the observer's
+    /// own line.
     pub importing: BTreeMap<u16, StoreId>,
 }
 

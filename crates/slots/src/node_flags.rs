@@ -1,4 +1,4 @@
-//! Flags of a store, with the numbers of the cluster bus.
+//! Flags of a store. The bit values are those of the cluster bus protocol.
 
 use core::ops::BitOr;
 

@@ -28,7 +28,7 @@ impl SlotSet {
         self.0[word] & bit != 0
     }
 
-    /// Adds `slot`. Returns `false` if the set contained it.
+    /// Adds `slot`. Returns `false` if the set already contained it.
     ///
     /// # Panics
     /// If `slot` is not below [`SLOTS`].
@@ -78,8 +78,8 @@ impl SlotSet {
         })
     }
 
-    /// Finds the first slot from `start` on that is in the set if `contained` is true, or else the first that is
-    /// missing.
+    /// Finds the first slot at or after `start` that is in the set. If `contained` is false, finds
+    /// the first slot that is not in the set.
     fn find(&self, start: usize, contained: bool) -> Option<usize> {
         let mut mask = u64::MAX << (start % 64);
         for (index, word) in self.0.iter().enumerate().skip(start / 64) {

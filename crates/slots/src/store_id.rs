@@ -32,7 +32,7 @@ impl StoreId {
         Some(Self(bytes))
     }
 
-    /// Returns the digits, which is the form of ids in messages.
+    /// Returns the id as 40 hexadecimal digits, as messages contain it.
     #[must_use]
     pub fn digits(&self) -> [u8; Self::DIGITS] {
         let mut digits = [0; Self::DIGITS];

@@ -163,7 +163,8 @@ fn bumped_epoch_stays_if_it_is_highest() {
     assert_eq!(bus.info().my_epoch, 3);
 }
 
-/// Near the highest epoch, no store could win an election, and other stores would refuse all messages.
+/// If a store adopted an epoch near the maximum, it could win no election, and other stores would
+/// refuse all its messages.
 #[test]
 fn impossible_epochs_are_ignored() {
     let ip = [10, 0, 0, 2].into();

@@ -1,4 +1,5 @@
-//! Redirects of clients. If there are several reasons for a redirect, the reply must be that of Redis.
+//! Redirects of clients. If several reasons for a redirect apply, the reply must be the one that
+//! Redis gives.
 
 use base::{Instant, Now, Rng};
 use slots::{

@@ -13,7 +13,7 @@ const REJOIN_DELAY_MAX: Duration = Duration::from_secs(5);
 #[derive(Clone, Debug, Default)]
 pub struct Availability {
     ok: bool,
-    /// Time at which this store last reached only a minority of the voters.
+    /// Latest time at which this store could not reach a majority of the voters.
     in_minority: Option<Instant>,
 }
 

@@ -6,8 +6,8 @@ use crate::{SlotSet, StoreId};
 use alloc::format;
 
 impl Bus {
-    /// Compares the slots in a header with the view of this store. Applies newer claims, and answers outdated claims
-    /// with an `UPDATE`.
+    /// Compares the slots that a header claims with the view of this store. Applies newer claims,
+    /// and answers outdated claims with an `UPDATE`.
     pub(super) fn compare_slots(&mut self, sender: StoreId, header: &Header) {
         let member = &self.members[sender];
         if self.members.shard_primary(member).slots == header.slots {
@@ -24,7 +24,8 @@ impl Bus {
         }
     }
 
-    /// Returns another store that owns some of the slots in a header with a higher epoch.
+    /// Returns a store other than the sender that owns some of the claimed slots, and has a higher
+    /// epoch than the claim.
     pub(super) fn newer_owner(&self, sender: StoreId, header: &Header) -> Option<StoreId> {
         let claimed = &header.slots - &self.unclaimed;
         let newer = self.members.iter().find(|owner| {
@@ -35,7 +36,8 @@ impl Bus {
         newer.map(|owner| owner.id)
     }
 
-    /// Gives `claimer` the slots that are free or have an owner with a lower epoch.
+    /// Gives `claimer` each claimed slot that is free, or whose owner has an epoch lower than
+    /// `epoch`.
     pub(super) fn apply_claims(&mut self, claimer: StoreId, epoch: u64, claimed: &SlotSet) {
         let held = &self.members[claimer].slots;
         self.unclaimed = &(&self.unclaimed - &(held & claimed)) | &(held - claimed);
@@ -52,8 +54,9 @@ impl Bus {
         self.leave_sub_replica();
     }
 
-    /// Gives slots to a store that claims `claimed_len` slots in total. If this store loses slots, it deletes their keys
-    /// or follows the new owner.
+    /// Gives the slots `taken` to `claimer`, which claims `claimed_len` slots in total. If this
+    /// store loses slots, it deletes their keys. If its shard loses all slots, it may become a
+    /// replica of `claimer` instead.
     pub(super) fn transfer_slots(&mut self, taken: &SlotSet, claimer: StoreId, claimed_len: usize) {
         let me = self.members.me();
         let lost = taken & &me.slots;
@@ -61,8 +64,9 @@ impl Bus {
         let lost_by_shard = taken & &self.members[shard].slots;
         self.give_slots(taken, claimer, self.cause_of_claim(claimer));
         self.unclaimed = &self.unclaimed - taken;
-        // Redis 7 ignores claims to slots that it imports. After a failover of the source, such a slot then has no
-        // owner, and the store refuses all commands.
+        // A slot that this store imports changes its owner too, and the import continues from the
+        // new owner. Redis 7 ignores claims to such a slot: after a failover of the source, the
+        // slot has no owner there, and the node refuses all commands.
         for (_, source) in self.importing.iter_mut().filter(|(slot, _)| taken.contains(**slot)) {
             *source = claimer;
         }
@@ -78,15 +82,16 @@ impl Bus {
         }
     }
 
-    /// A store that was a replica a moment ago receives its first slots by a failover.
+    /// Classifies a claim. It is a failover if the claimer has no slots yet and was a replica until
+    /// recently.
     fn cause_of_claim(&self, claimer: StoreId) -> OwnerCause {
         let claimer = &self.members[claimer];
         let is_failover = claimer.slots.is_empty() && self.was_just_promoted(claimer);
         if is_failover { OwnerCause::Failover } else { OwnerCause::Claim }
     }
 
-    /// Avoids a replica of a replica: if the primary of this store has become a replica, this store follows the same
-    /// primary.
+    /// Avoids chained replication: if the primary of this store has itself become a replica, this
+    /// store switches to that replica's new primary.
     fn leave_sub_replica(&mut self) {
         let primary = self.members.me().primary.map(|primary| &self.members[primary]);
         let next = primary.and_then(|primary| primary.primary);

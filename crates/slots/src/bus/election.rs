@@ -8,12 +8,13 @@ use alloc::format;
 use base::{Duration, Instant};
 use journal::FailoverObstacle;
 
-/// Minimum delay of an election, in which the failure becomes known to all voters.
+/// Minimum delay before an election. It gives all voters time to learn of the failure.
 const DELAY: Duration = Duration::from_millis(500);
 /// Additional delay for each replica of the same primary that has newer data.
 const DELAY_PER_RANK: Duration = Duration::from_secs(1);
-/// Additional delay for each failed primary with a smaller id. A voter votes once per epoch, so the candidates of
-/// several shards would split the votes.
+/// Additional delay for each failed primary with a smaller id, so that shards hold their elections
+/// one after another. Simultaneous candidates would split the votes, because a voter votes only
+/// once per epoch.
 const DELAY_PER_SHARD: Duration = Duration::from_millis(50);
 /// Minimum time that a candidate still waits for votes after it has seen a competing request. It doubles with each
 /// attempt, so that a slow network cannot prevent every election.
@@ -28,7 +29,8 @@ pub struct Election {
     scheduled: Option<Instant>,
     /// Time from `scheduled` until this store requests votes.
     delay: Duration,
-    /// Time at which this store requests votes again, because another candidate may have received some of them.
+    /// Time at which this store requests votes again, because a competing candidate may have split
+    /// the vote.
     retry: Option<Instant>,
     retries: u32,
     /// Epoch of the election, once this store has requested votes.
@@ -90,8 +92,9 @@ impl Bus {
         }
     }
 
-    /// Schedules another attempt if the request of a candidate from another shard competes with that of this store.
-    /// Redis waits four node timeouts after such a split vote. The delay is random, so that both do not collide again.
+    /// Schedules a retry of this store's election if a candidate of another shard requests votes in
+    /// the same or a later epoch. The delay is random, so that the two candidates do not collide
+    /// again. Redis instead waits four node timeouts after such a split vote.
     pub(super) fn notice_competitor(&mut self, header: &Header) {
         let Election { epoch, retry, retries, .. } = self.election;
         let competes = epoch.is_some_and(|epoch| header.current_epoch >= epoch)
@@ -113,8 +116,9 @@ impl Bus {
         (!primary.slots.is_empty() && (manual || automatic)).then_some(primary.id)
     }
 
-    /// Reason why no replica replaces the owner of a slot. `None` if the owner answers, or if this store knows no
-    /// reason. Only a replica itself knows whether it is outdated.
+    /// Reason why no replica replaces the failing owner of a slot. `None` if the owner answers, or
+    /// if this store knows no reason. Only the replica itself can report `CandidateOutdated`,
+    /// because no other store knows the age of its data.
     #[must_use]
     pub fn failover_obstacle(&self, slot: u16) -> Option<FailoverObstacle> {
         let owner = self.members.voters().find(|voter| voter.slots.contains(slot));
@@ -149,7 +153,8 @@ impl Bus {
         self.election =
             Election { scheduled: Some(self.now.instant), delay, ..Election::default() };
         self.log(format!("election scheduled delay_ms={} primary={primary}", delay.as_millis()));
-        // The pong contains the offset of this store, with which the other replicas compare their own.
+        // The pong carries the replication offset of this store. The other replicas need it to rank
+        // themselves for the election.
         self.broadcast_pong(|bus, id| id == primary || bus.members[id].primary == Some(primary));
     }
 

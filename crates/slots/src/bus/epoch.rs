@@ -5,13 +5,15 @@ use crate::StoreId;
 use crate::message::{Body, Message};
 use alloc::format;
 
-/// Maximum difference between an epoch from outside and the highest epoch that this store knows. Elections raise the
-/// epoch by one, so a larger difference is an error or an attack. Near `EPOCH_MAX`, no store could win an election.
+/// Maximum amount by which a received or configured epoch may exceed the highest epoch that this
+/// store knows. An election raises the epoch by only one, so a larger jump is an error or an
+/// attack. Accepting it could bring the epoch to `EPOCH_MAX`, where no store could win another
+/// election.
 pub(super) const EPOCH_STEP_MAX: u64 = 1 << 32;
 
 impl Bus {
-    /// Whether the epochs of a message can be true. Other messages must be ignored. A store without an epoch accepts
-    /// all, because it may be joining an old cluster.
+    /// Whether the epochs in a message are plausible. If not, the message must be ignored. A store
+    /// whose epoch is still 0 accepts any epoch, because it may be joining an old cluster.
     pub(super) fn accepts_epochs(&mut self, link: LinkId, message: &Message) -> bool {
         let header = &message.header;
         let update = if let Body::Update(update) = &message.body { update.config_epoch } else { 0 };

@@ -36,8 +36,10 @@ impl Bus {
         }
     }
 
-    /// Declares the failure of a store whose address has belonged to another store for a node timeout, for example
-    /// after the loss of its disk. Gossip omits stores without an address, so no majority could confirm this failure.
+    /// Declares a store failed if another store has taken over its address more than a node timeout
+    /// ago. This happens, for example, when a store loses its disk and restarts with a new id. No
+    /// majority is required: gossip omits stores without an address, so no failure reports would
+    /// arrive.
     pub(super) fn check_store_without_address(&mut self, id: StoreId) {
         let (now, member) = (self.now.instant, &mut self.members[id]);
         let since = *member.ping_sent.get_or_insert(now);
@@ -69,8 +71,8 @@ impl Bus {
         self.changed();
     }
 
-    /// Clears the failure of a store that answers again. For a primary with slots, this is delayed, so that a replica
-    /// can replace it.
+    /// Clears the `FAIL` flag of a store that answers again. A primary with slots keeps the flag
+    /// for two node timeouts, so that a replica has time to replace it.
     pub(super) fn clear_failure(&mut self, id: StoreId) {
         let (now, delay) = (self.now.instant, self.settings.node_timeout * 2);
         let member = &mut self.members[id];

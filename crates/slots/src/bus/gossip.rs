@@ -54,8 +54,9 @@ impl Bus {
         }
     }
 
-    /// Adopts the time of the latest answer that the member gave to another store, which saves a ping. Changes nothing
-    /// while the member may have failed.
+    /// Adopts the time at which the gossip's sender last received a pong from the member. This
+    /// store then need not ping the member itself. Does nothing if the member has an unanswered
+    /// ping or a failure report.
     fn adopt_pong_time(&mut self, entry: &GossipEntry) {
         let received_ms = u64::from(entry.pong_received) * 1000;
         let age = Duration::from_millis(self.now.unix_ms.saturating_sub(received_ms));

@@ -7,9 +7,10 @@ use crate::{NodeAddress, NodeFlags, StoreId};
 use alloc::format;
 use base::Duration;
 
-/// Minimum time for a handshake. Redis allows one node timeout, which can be too short on an overloaded machine.
+/// Lower limit for the handshake timeout. Redis uses the node timeout, which can be too short on an
+/// overloaded machine.
 const TIMEOUT_MIN: Duration = Duration::from_secs(15);
-/// Interval of `MEET` to a member that does not know this store.
+/// Interval at which `MEET` is repeated to a member that does not know this store.
 const MEET_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Bus {
@@ -42,8 +43,9 @@ impl Bus {
         }
     }
 
-    /// Checks that a connection of this store leads to the expected store. Returns `false` if the connection was
-    /// closed: it leads to another store, or the handshake has found a store that is already a member.
+    /// Checks that an outbound connection leads to the expected store, and completes a pending
+    /// handshake. Closes the connection and returns `false` if it leads to another store, or if the
+    /// handshake finds a store that is already a member.
     pub(super) fn verify_peer(
         &mut self,
         id: LinkId,
@@ -115,8 +117,9 @@ impl Bus {
         self.remove_member(id);
     }
 
-    /// Whether another `MEET` is due, because the member has given up its handshake with this store. A member that has
-    /// once known this store receives none: it has forgotten this store because of `CLUSTER FORGET` or `CLUSTER RESET`.
+    /// Whether `MEET` must be repeated, because the member seems to have given up its own handshake
+    /// with this store. Always false if the member has known this store before. Such a member has
+    /// forgotten this store on purpose, by `CLUSTER FORGET` or `CLUSTER RESET`.
     pub(super) fn needs_meet(&self, id: StoreId) -> bool {
         let member = &self.members[id];
         member.may_not_know_me
@@ -138,8 +141,8 @@ impl Bus {
         }
     }
 
-    /// Sends the list of members to a new store, after the answer to its first ping. Without this answer, the new store
-    /// does not know the sender yet, and would ignore the list.
+    /// Sends the list of members to a new store. Must follow the answer to that store's first ping:
+    /// before this answer, the new store does not know this store, and would ignore the list.
     pub(super) fn send_members(&mut self, link: LinkId, sender: StoreId) {
         if core::mem::take(&mut self.members[sender].needs_members) {
             let hidden = NodeFlags::MYSELF | NodeFlags::HANDSHAKE | NodeFlags::NO_ADDRESS;

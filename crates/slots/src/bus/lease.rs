@@ -1,10 +1,13 @@
 //! The write lease of a primary, an addition to the protocol that other implementations do not notice.
 //!
-//! A primary acknowledges writes only while a majority of the voters has recently answered its pings. A voter that has
-//! answered does not vote for a replica of this primary within a node timeout. The lease is shorter, and starts when
-//! the ping was *sent*, so it has ended before any replica can win. Because a lease and an election both need a
-//! majority, at least one voter takes part in both. The lease does not protect against `CLUSTER FAILOVER FORCE` and
-//! `TAKEOVER`, and all voters must implement it.
+//! A primary acknowledges writes only while a majority of the voters has recently answered its
+//! pings. After answering, a voter does not vote for a replica of this primary for one node
+//! timeout. The lease is shorter than a node timeout, and starts when the ping was *sent*. A lease
+//! and an election both need a majority, so at least one voter takes part in both. The lease
+//! therefore ends before any replica can win.
+//!
+//! All voters must implement the lease. It does not protect against `CLUSTER FAILOVER FORCE` and
+//! `TAKEOVER`.
 
 use super::member::Member;
 use super::{Bus, Instant, LinkId, Output};
@@ -13,7 +16,8 @@ use crate::{NodeFlags, StoreId};
 use alloc::vec::Vec;
 use base::Duration;
 
-/// Maximum time for which a new primary delays writes until it has a lease. Afterwards, it refuses them.
+/// Maximum time for which a new primary delays writes while it waits for its first lease. If it has
+/// no lease by then, it refuses the writes.
 const FIRST_LEASE_WAIT: Duration = Duration::from_secs(1);
 
 impl Bus {
@@ -24,8 +28,8 @@ impl Bus {
         self.lease_end(|voter| voter.lease_ping).filter(|_| is_owner)
     }
 
-    /// End of the lease that a majority of the voters has granted. `ping` returns the time of the latest ping that a
-    /// voter has confirmed.
+    /// End of the lease that a majority of the voters has granted. For each voter, `ping` returns
+    /// the send time of the latest ping whose answer counts.
     fn lease_end(&self, ping: impl Fn(&Member) -> Option<Instant>) -> Option<Instant> {
         let others = self.members.voters().filter(|voter| {
             voter.id != self.id()
@@ -33,7 +37,7 @@ impl Bus {
         });
         let mut pings: Vec<Instant> = others.filter_map(ping).collect();
         pings.sort_unstable_by(|a, b| b.cmp(a));
-        // This store itself belongs to the majority.
+        // This store counts towards the majority, so it needs one answer fewer than the quorum.
         let start = match self.strict_quorum() - 1 {
             0 => self.now.instant,
             needed => *pings.get(needed - 1)?,
@@ -41,7 +45,9 @@ impl Bus {
         Some(start.after(self.settings.node_timeout * 4 / 5))
     }
 
-    /// Extends the lease by the answer to a ping that was sent at time `ping`.
+    /// Records a voter's answer to the ping that was sent at time `ping`. The answer extends the
+    /// lease, unless it has the flag `REPLACED` or `UNCONFIRMED`, or the ping is older than
+    /// `lease_start`.
     pub(super) fn extend_lease(&mut self, voter: StoreId, ping: Instant, header: &Header) {
         let flags = header.message_flags;
         if ping >= self.lease_start && !flags.all(MessageFlags::REPLACED) {
@@ -69,7 +75,8 @@ impl Bus {
         self.voters_len.0 / 2 + 1
     }
 
-    /// Ends the lease. Answers to later pings begin another one.
+    /// Ends the lease, and pings all voters for a new one. Answers to earlier pings no longer
+    /// count.
     pub(super) fn restart_lease(&mut self) {
         self.lease_start = self.now.instant;
         for member in self.members.iter_mut() {
@@ -83,7 +90,8 @@ impl Bus {
         }
     }
 
-    /// Delays writes on a new primary. Its first lease takes a round trip, and redirected clients can be faster.
+    /// Delays writes on a new primary until it has its first lease. Getting the lease takes a round
+    /// trip, and redirected clients can arrive sooner.
     pub(super) fn begin_lease_wait(&mut self) {
         self.awaits_lease = true;
         self.output(Output::PauseWrites(self.now.instant.after(FIRST_LEASE_WAIT)));
@@ -95,8 +103,8 @@ impl Bus {
         }
     }
 
-    /// Whether the write lease needs another ping. Voters ping each other every fifth of a node timeout, because the
-    /// interval of other pings can exceed the length of the lease.
+    /// Whether the write lease needs another ping to this member. Voters ping each other five times
+    /// per node timeout, because regular pings can be further apart than the lease lasts.
     pub(super) fn needs_lease_ping(&self, id: StoreId) -> bool {
         let member = &self.members[id];
         let voters = self.members.me().is_voter() && member.is_voter();

@@ -1,6 +1,7 @@
-//! Connections to other stores. Each store opens a connection to every other store, so each pair has two. The answer to
-//! a ping uses the connection of the ping. So does the list of members for a new store. All other messages use the
-//! connection that their sender has opened.
+//! Connections to other stores. Each store opens a connection to every other store, so each pair of
+//! stores has two. A store sends its messages over the connection that it has opened. There are two
+//! exceptions, which use the connection on which a ping arrived: the answer to that ping, and the
+//! list of members for a new store.
 
 use super::member::Member;
 use super::{Bus, LinkId, Output};
@@ -24,7 +25,8 @@ pub struct Link {
     /// Times of unanswered pings. Answers arrive in the same order.
     pub pings: VecDeque<Instant>,
     pub last_ping: Option<Instant>,
-    /// Whether messages were ignored because of their epochs. Only the first one is logged.
+    /// Whether a message on this connection was ignored because of an implausible epoch. Only the
+    /// first such message is logged.
     pub has_impossible_epochs: bool,
 }
 
@@ -71,7 +73,8 @@ impl Bus {
             && !link.open
             && let Some(member) = link.member
         {
-            // Without the time of a ping, a dead store would never be suspected.
+            // A failed connection attempt counts as an unanswered ping. Otherwise a dead store
+            // would never be suspected.
             self.members[member].ping_sent.get_or_insert(now.instant);
         }
         self.finish();
@@ -103,8 +106,9 @@ impl Bus {
         }
     }
 
-    /// Closes all connections after the store has hung. Other stores wait for answers that were not sent, and would
-    /// never ping again.
+    /// Closes all connections when the store resumes after a hang. The bus has answered no pings
+    /// during the hang. Other stores still wait for these answers, and would not ping again on the
+    /// same connection.
     pub(super) fn restart_links(&mut self) {
         for id in self.links.keys().copied().collect::<Vec<_>>() {
             self.disconnect(Some(id));
@@ -127,7 +131,8 @@ impl Bus {
     pub(super) fn identify_inbound(&mut self, id: LinkId, sender: StoreId) {
         let Some(link) = self.links.get_mut(&id).filter(|link| link.inbound) else { return };
         if link.member == Some(sender) {
-            // A handshake sends one message per connection, so a further message proves that it is complete.
+            // During its handshake, the sender sends only one message per connection. A second
+            // message proves that it has completed the handshake and knows this store.
             self.members[sender].may_not_know_me = false;
             return;
         }

@@ -7,8 +7,8 @@ use alloc::format;
 use base::{Duration, Instant};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// The pause of the primary is longer than [`TIMEOUT`], in which the replica must win, so that they never both accept
-/// writes.
+/// Time for which the primary pauses writes. The replica must win within [`TIMEOUT`], which is
+/// shorter, so the two never accept writes at the same time.
 const PAUSE: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, Default)]
@@ -57,7 +57,8 @@ impl Bus {
         self.log(format!("manual failover started primary={primary} force={force}"));
     }
 
-    /// Pauses writes on the primary. The replica receives the offset after the store has reported the pause.
+    /// Pauses writes on the primary. The final replication offset is sent to the replica later,
+    /// once a `StoreReport` confirms the pause.
     pub(super) fn pause_for_failover(&mut self, replica: StoreId) {
         if self.members[replica].primary != Some(self.id()) {
             return;
@@ -71,7 +72,8 @@ impl Bus {
         self.log(format!("writes paused for manual failover replica={replica}"));
     }
 
-    /// Whether the offset in the latest report is final. A report can be older than the pause.
+    /// Whether the latest `StoreReport` confirms the pause, so that its offset is final. A report
+    /// that arrives after the request to pause may have been created before the pause.
     pub(super) fn has_paused(&self) -> bool {
         let pause = self.manual_failover.pause;
         pause.is_some() && pause == self.report.paused_until
@@ -110,7 +112,8 @@ impl Bus {
     pub(super) fn compare_paused_offset(&mut self) {
         let failover = &mut self.manual_failover;
         let StoreReport { offset, primary_contact, .. } = self.report;
-        // Without the keys of its primary, the store still reports the offset of its former stream.
+        // Until the store has all keys of its primary, it reports the offset of its previous
+        // replication stream. That offset must not be compared.
         let has_keys = primary_contact.is_some();
         if failover.is_waiting()
             && has_keys

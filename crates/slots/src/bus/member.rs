@@ -34,7 +34,7 @@ pub struct Member {
     /// Time of the latest message of any type.
     pub data_received: Option<Instant>,
     pub failed: Option<Instant>,
-    /// Time at which this replica became a primary.
+    /// Time at which this member changed from replica to primary.
     pub promoted: Option<Instant>,
     /// Time at which this store last voted for a replica of this member, and that replica.
     pub voted: Option<(Instant, StoreId)>,
@@ -42,10 +42,11 @@ pub struct Member {
     pub orphaned: Option<Instant>,
     /// Primaries that suspect this member, with the times of their latest reports.
     pub failure_reports: BTreeMap<StoreId, Instant>,
-    /// Time of the latest `PING` to this member whose answer confirmed that this store owns its slots.
+    /// Send time of the latest `PING` that this member answered without the flag `REPLACED`. Such
+    /// an answer confirms that this store still owns its slots.
     pub confirming_ping: Option<Instant>,
-    /// As `confirming_ping`, but only if a majority has also confirmed the member itself. Only these answers extend the
-    /// write lease.
+    /// As `confirming_ping`, but the answer also lacks the flag `UNCONFIRMED`: a majority confirms
+    /// that the member still owns its own slots. Only these answers extend the write lease.
     pub lease_ping: Option<Instant>,
 }
 

@@ -164,7 +164,8 @@ impl Members {
         changed
     }
 
-    /// If the last replica of a primary has left on purpose, no other replica may migrate to this primary.
+    /// Clears `MIGRATE_TO` if the primary has no replicas left. The last replica has left on
+    /// purpose, so no other replica should migrate to this primary.
     fn clear_migration_target(&mut self, primary: StoreId) {
         if self.replicas(primary).next().is_none()
             && let Some(member) = self.map.get_mut(&primary)

@@ -53,8 +53,8 @@ use traffic::Traffic;
 
 /// The cluster bus of one store: its view of the cluster, as a state machine.
 ///
-/// The host calls [`Bus::tick`] at [`Bus::deadline`], passes on messages and events of connections, and carries out the
-/// outputs of [`Bus::poll`] after each call.
+/// The host calls [`Bus::tick`] at [`Bus::deadline`], and passes in received messages and
+/// connection events. After each call, it carries out the outputs that [`Bus::poll`] returns.
 #[derive(Debug)]
 pub struct Bus {
     settings: Settings,
@@ -80,14 +80,15 @@ pub struct Bus {
     election: Election,
     manual_failover: ManualFailover,
     open_votes: OpenVotes,
-    /// Number of voters for `strict_quorum`, and the latest time at which there were at least as many.
+    /// Number of voters that `strict_quorum` uses, and the latest time at which the cluster had at
+    /// least that many voters.
     voters_len: (usize, Instant),
     /// Answers to pings before this time do not extend the write lease.
     lease_start: Instant,
     /// Whether this store has replaced its primary, and delays writes until it has its first lease.
     awaits_lease: bool,
     report: StoreReport,
-    /// Time of the latest report of the store.
+    /// Time at which the latest `StoreReport` arrived.
     reported: Instant,
     traffic: Traffic,
     next_tick: Instant,
@@ -95,7 +96,8 @@ pub struct Bus {
     rng: Rng,
     changes: Changes,
     slot_map_version: u64,
-    /// Outputs of the present call. `finish` moves them to `outputs`, after the nodes file on which they may depend.
+    /// Outputs of the present call. `finish` appends them to `outputs` after any `Output::Save`,
+    /// because they may depend on the saved state.
     step_outputs: Vec<Output>,
     outputs: VecDeque<Output>,
 }
@@ -109,7 +111,7 @@ struct Changes {
     sync: bool,
     /// An election may be able to proceed.
     election: bool,
-    /// All other stores must know the slots of this one at once.
+    /// The slots of this store must be announced to all other stores at once.
     broadcast: bool,
 }
 
@@ -191,7 +193,7 @@ impl Bus {
         self.finish();
     }
 
-    /// Takes the latest report of the store.
+    /// Passes the latest report of the store to the bus.
     pub fn report(&mut self, now: Now, report: StoreReport) {
         self.begin(now);
         if self.store_hangs() {
@@ -247,7 +249,8 @@ impl Bus {
         self.changes.any = true;
     }
 
-    /// As `changed`, for epochs, votes and owners of slots, which must be durable before they are announced.
+    /// Like `changed`, but also syncs the nodes file to disk. Changes of epochs, votes and slot
+    /// owners must be durable before they are announced.
     fn changed_durably(&mut self) {
         self.changes.any = true;
         self.changes.sync = true;

@@ -1,7 +1,7 @@
 //! Votes of this store in elections whose result it does not know.
 //!
-//! Any of these candidates may have won. Until the result is known, this store must not extend the write lease of
-//! another owner of the same slots.
+//! Each candidate that received such a vote may have won. Until the result is known, this store
+//! must not extend the write lease of any other store that claims the candidate's slots.
 
 use super::members::Members;
 use crate::nodes_file::SavedVote;
@@ -34,7 +34,8 @@ impl OpenVotes {
         self.0.push(OpenVote { saved: SavedVote { primary, candidate, epoch }, slots, deadline });
     }
 
-    /// Whether the owner of `slots` may have been replaced by a candidate.
+    /// Whether a candidate with an open vote may have taken some of `slots` from `owner`, whose
+    /// epoch is `epoch`.
     pub fn may_replace(&self, owner: StoreId, epoch: u64, slots: &SlotSet) -> bool {
         self.0.iter().any(|vote| {
             vote.saved.candidate != owner
@@ -43,7 +44,8 @@ impl OpenVotes {
         })
     }
 
-    /// Removes votes whose slots all have newer owners. Returns whether a vote was removed.
+    /// Removes the votes of decided elections: none of the contested slots still belongs to the old
+    /// primary, or to another owner with an older epoch. Returns whether a vote was removed.
     pub fn settle_won(&mut self, members: &Members) -> bool {
         self.retain(|vote| {
             members.iter().any(|owner| {
@@ -53,8 +55,9 @@ impl OpenVotes {
         })
     }
 
-    /// Removes the vote for a candidate that has lost: as a replica, it has answered a ping that was sent after the
-    /// deadline. Returns whether a vote was removed.
+    /// Removes the vote for a candidate that has lost. Call it when the candidate answers as a
+    /// replica to a ping that was sent at time `ping`. If that time is after the vote's deadline,
+    /// the candidate can no longer win. Returns whether a vote was removed.
     pub fn settle_lost(&mut self, candidate: StoreId, ping: Instant) -> bool {
         self.retain(|vote| vote.saved.candidate != candidate || ping <= vote.deadline)
     }

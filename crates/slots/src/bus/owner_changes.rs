@@ -17,7 +17,8 @@ pub struct OwnerChange {
     pub cause: OwnerCause,
 }
 
-/// Changes by the first slot of a range. Each range ends where the next one begins.
+/// The latest change for each range of slots. The key is the first slot of a range, and each range
+/// ends where the next one begins.
 #[derive(Debug, Default)]
 pub struct OwnerChanges(BTreeMap<u16, Option<OwnerChange>>);
 
@@ -41,8 +42,8 @@ impl OwnerChanges {
 }
 
 impl Bus {
-    /// The change that gave a slot its present owner. `None` if the slot has no owner, or has had the same one since
-    /// the start.
+    /// The change that gave a slot its present owner. `None` if the slot has no owner, or if its
+    /// owner has not changed since this store started.
     #[must_use]
     pub fn owner_change(&self, slot: u16) -> Option<OwnerChange> {
         self.owner_changes.get(slot).filter(|_| self.members.owned_slots().contains(slot))

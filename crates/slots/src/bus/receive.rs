@@ -42,8 +42,9 @@ impl Bus {
         let sender = &mut self.members[id];
         sender.data_received = Some(now);
         sender.offset = header.offset;
-        // The header of a replica contains the epoch of its primary. This epoch must not strengthen a claim that the
-        // sender made before it became a replica.
+        // The header of a replica contains the epoch of its primary. If this store still lists the
+        // sender as an owner of slots, it must not adopt that epoch. Otherwise the sender's
+        // outdated claim would look new.
         let is_demoted = header.primary.is_some() && sender.is_voter();
         if header.config_epoch > sender.config_epoch && !is_demoted {
             sender.config_epoch = header.config_epoch;
@@ -116,9 +117,10 @@ impl Bus {
         }
     }
 
-    /// Whether the sender, a new primary, sent the header while it was still a replica. The answer to a ping and the
-    /// claim of the winner use different connections, so they can arrive in the wrong order. If the old header were
-    /// applied last, the slots would lose their owner.
+    /// Whether the header is outdated, because the sender sent it as a replica and has become a
+    /// primary since. The answer to a ping and the announcement of a won election use different
+    /// connections, so they can arrive in the wrong order. If the old header were applied last, the
+    /// slots would lose their owner.
     fn precedes_promotion(&self, sender: StoreId, header: &Header) -> bool {
         let member = &self.members[sender];
         self.was_just_promoted(member)
@@ -149,8 +151,9 @@ impl Bus {
         }
     }
 
-    /// Takes the slots from a primary that has become a replica of `successor`. The claim of the successor may still be
-    /// on its way. So the header, which repeats this claim, counts like an `UPDATE` for these slots.
+    /// Takes the slots from a primary that has become a replica of `successor`. The successor's own
+    /// claim may not have arrived yet. But a replica's header repeats the slots and the epoch of
+    /// its primary, so the header is treated like an `UPDATE` for these slots.
     fn release_slots(&mut self, sender: StoreId, successor: StoreId, header: &Header) {
         let (former, epoch) = (&self.members[sender], header.config_epoch);
         let slots = former.slots.clone();
@@ -161,7 +164,8 @@ impl Bus {
         if is_newest && !moved.is_empty() {
             self.promote(successor);
             self.members[successor].config_epoch = epoch;
-            // The new epoch must not count for slots that the successor has given away.
+            // This store may still list slots that the successor has given away. They are marked as
+            // unclaimed, so that the successor's new epoch does not win them back.
             self.unclaimed = &self.unclaimed | &(&self.members[successor].slots - &header.slots);
             self.transfer_slots(&moved, successor, header.slots.len());
         }

@@ -23,7 +23,8 @@ pub fn members(file: &NodesFile, now: Instant) -> Members {
             members.demote(node.id, Some(primary));
         }
     }
-    // Redis allows `ADDSLOTS` on a replica, and then writes these slots to the file.
+    // Drops the slots of replicas. A file from Redis can list such slots, because Redis allows
+    // `ADDSLOTS` on a replica.
     for replica in members.iter_mut().filter(|member| member.is_replica()) {
         replica.slots = SlotSet::default();
     }
@@ -38,7 +39,7 @@ fn member(node: &NodeDescription, now: Instant) -> Member {
     let mut member = Member::new(node.id, node.flags, node.address, now);
     member.hostname.clone_from(&node.hostname);
     member.slots = node.slots.clone();
-    // The line of a replica contains the epoch of its primary.
+    // The line of a replica contains the epoch of its primary, not its own epoch.
     member.config_epoch = if node.primary.is_some() { 0 } else { node.config_epoch };
     member.ping_sent = (node.ping_sent > 0).then_some(now);
     member.pong_received = (node.pong_received > 0).then_some(now);

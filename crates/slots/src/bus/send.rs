@@ -10,7 +10,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use base::{Instant, Now};
 
-/// Flags of another store that gossip may contain. Redis 7.0 stores all flags that it receives, without a check.
+/// Flags of a store that may be sent in gossip. All other flags are left out, because Redis 7.0
+/// stores the flags that it receives without a check.
 pub(super) const GOSSIP_FLAGS: u16 =
     NodeFlags::PRIMARY.0 | NodeFlags::REPLICA.0 | NodeFlags::FAILING.0 | NodeFlags::NO_FAILOVER.0;
 
@@ -29,8 +30,8 @@ impl Bus {
         self.finish();
     }
 
-    /// Sends a message if the connection is open. While the store of this bus hangs, the bus sends nothing, because any
-    /// message would prove to other stores that the store works.
+    /// Sends a message if the connection is open. While the store hangs, its bus sends nothing,
+    /// because any message would make other stores believe that the store works.
     pub(super) fn send(&mut self, link: Option<LinkId>, body: Body, flags: MessageFlags) {
         let Some(link) = link.filter(|link| self.can_send(*link)) else { return };
         if matches!(body, Body::Ping(_) | Body::Meet(_))

@@ -10,9 +10,11 @@ pub struct Settings {
     /// A replica does not start a failover by itself if its last contact with the primary is older than `factor + 1`
     /// node timeouts plus 10 s. 0: no limit.
     pub replica_validity_factor: u32,
-    /// Replicas that a primary must keep when others migrate to primaries without replicas.
+    /// Number of replicas that must stay with a primary when one of its replicas migrates to a
+    /// primary without replicas.
     pub migration_barrier: usize,
-    /// Whether replicas migrate, and empty primaries become replicas.
+    /// Whether replicas migrate to primaries without replicas, and whether a primary that loses its
+    /// last slot becomes a replica.
     pub allow_replica_migration: bool,
     /// Whether all slots must have a reachable owner for the cluster to be available.
     pub require_full_coverage: bool,

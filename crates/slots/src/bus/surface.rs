@@ -11,16 +11,19 @@ use core::net::SocketAddr;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LinkId(pub u64);
 
-/// Report of the store to its bus, at least four times per node timeout. A store without a report for half a node
-/// timeout counts as hung. Its bus then sends nothing until the next report, so that a replica can take over.
+/// Status that the store sends to its bus, at least four times per node timeout. If no report
+/// arrives for half a node timeout, the store counts as hung. Its bus then sends nothing until the
+/// next report, so that a replica can take over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StoreReport {
     /// Replication offset that a primary has produced, or a replica has processed.
     pub offset: u64,
-    /// Time at which a replica last received the stream of its primary. `None` until it has all keys: only then may it
-    /// replace its primary.
+    /// Time at which a replica last received replication data from its primary. `None` until the
+    /// replica has all keys of the primary. While it is `None`, the replica does not start an
+    /// automatic failover.
     pub primary_contact: Option<Instant>,
-    /// Value of `Output::PauseWrites`, while the store pauses writes. `offset` must not grow during the pause.
+    /// While the store pauses writes, the time that it received in `Output::PauseWrites`. `offset`
+    /// must not grow during the pause.
     pub paused_until: Option<Instant>,
 }
 

@@ -6,9 +6,10 @@ use base::{Duration, Now};
 
 /// Time between two ticks.
 const INTERVAL: Duration = Duration::from_millis(100);
-/// Number of ticks between two pings to random stores.
+/// Number of ticks between two pings to a randomly chosen store.
 const RANDOM_PING_TICKS: u64 = 10;
-/// Number of random candidates for such a ping. The candidate with the oldest answer receives it.
+/// Number of stores that are drawn for a random ping. The store whose latest pong is oldest
+/// receives the ping.
 const RANDOM_PING_CANDIDATES: usize = 5;
 
 impl Bus {
@@ -30,7 +31,8 @@ impl Bus {
         if self.members.me().is_replica() {
             self.proceed_with_failover();
             self.migrate_to_orphan();
-            // The delays that separate the candidates of several shards are shorter than a tick.
+            // Moves the next tick forward to the time of the vote request. The delays that separate
+            // the elections of different shards are shorter than the tick interval.
             let request = self.election.next_request(now.instant);
             self.next_tick = request.map_or(self.next_tick, |time| time.min(self.next_tick));
         }
@@ -88,7 +90,9 @@ impl Bus {
         let pending = member.ping_sent.is_some();
         let link = member.link.map(|link| &self.links[&link]);
         let link_age = link.map(|link| self.now.instant.since(link.created));
-        // The other store may have restarted. Its own messages prove that it works, but not that this connection does.
+        // A ping that stays unanswered means a broken connection, for example after a restart of
+        // the other store. This holds even if messages from that store still arrive, because they
+        // can use the other connection.
         let oldest_ping = link.and_then(|link| link.pings.front());
         let unanswered = oldest_ping.is_some_and(|time| age(Some(*time)) > timeout);
         let broken = unanswered || (pending && silence > timeout / 2);

@@ -39,8 +39,9 @@ impl Bus {
             if !primary.has_failed() {
                 return Err("its primary has not failed");
             }
-            // Answers of this store may still extend the write lease of the primary. After a restart, this store does
-            // not remember them.
+            // The primary may still hold a write lease from this store's recent answers to its
+            // pings. A restarted store does not remember when it last answered, so it waits for a
+            // node timeout after its start.
             if recent(primary.data_received, timeout) || recent(Some(self.started), timeout) {
                 return Err("its primary may have a write lease");
             }

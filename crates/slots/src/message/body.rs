@@ -58,8 +58,8 @@ impl Body {
     ) -> Result<Self, MessageError> {
         let body = match shape.kind {
             0..=2 => {
-                // Redis 7.0 sets the flag only if extensions follow. Later releases also set it in messages without
-                // extensions.
+                // Redis 7.0 sets the flag `EXTENSIONS` only if extensions follow. Later releases
+                // also set it in messages without extensions.
                 let has_extensions = header.message_flags.all(MessageFlags::EXTENSIONS);
                 let extensions_len = if has_extensions { shape.extensions_len } else { 0 };
                 let gossip = Gossip::decode(reader, shape.gossip_len, extensions_len)?;

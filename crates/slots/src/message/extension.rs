@@ -8,7 +8,8 @@ use alloc::vec::Vec;
 const HEAD_BYTES: u32 = 8;
 const NAME_BYTES_MAX: usize = 255;
 
-/// Optional fact about the sender, at the end of `PING`, `PONG` and `MEET`. Redis 7.0 knows only the host name.
+/// Optional information about the sender, at the end of `PING`, `PONG` and `MEET`. Redis 7.0 knows
+/// only the host name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Extension {
     /// Host name for clients.

@@ -9,7 +9,7 @@ pub const FRAME_BYTES_MAX: usize = 1 << 20;
 /// Maximum length of a frame with `Publish` or `PublishShard`.
 pub const PUBLISH_BYTES_MAX: usize = 16 << 20;
 
-/// Number of bytes from which the length and the type of a frame can be read.
+/// Number of bytes at the start of a frame that are needed to read its length and its type.
 const HEAD_BYTES: usize = 14;
 
 /// Buffer for the received bytes of one connection. Its size depends only on the bytes received, not on the length that
@@ -17,7 +17,7 @@ const HEAD_BYTES: usize = 14;
 #[derive(Clone, Debug, Default)]
 pub struct FrameReader {
     buffer: Vec<u8>,
-    /// Number of bytes at the start of `buffer` whose messages were returned.
+    /// Number of bytes at the start of `buffer` that `next_message` has already decoded.
     consumed: usize,
 }
 

@@ -10,7 +10,7 @@ const ENTRY_BYTES: usize = 104;
 pub struct Gossip {
     /// Some other stores that the sender knows.
     pub entries: Vec<GossipEntry>,
-    /// Optional facts about the sender.
+    /// Optional information about the sender.
     pub extensions: Vec<Extension>,
 }
 

@@ -19,7 +19,8 @@ pub struct Header {
     pub slots: SlotSet,
     /// Primary of a replica.
     pub primary: Option<StoreId>,
-    /// Address of the sender. Without an IP, the address of the connection counts.
+    /// Address of the sender. If it has no IP, the receiver uses the peer address of the
+    /// connection.
     pub address: NodeAddress,
     /// Flags of the sender. Receivers derive its role from `primary`, not from these flags.
     pub flags: NodeFlags,
@@ -41,11 +42,13 @@ impl MessageFlags {
     /// Extensions follow the gossip entries. Some releases also set the flag only to announce that they understand
     /// extensions.
     pub const EXTENSIONS: Self = Self([4, 0, 0]);
-    /// Addition of Trine, ignored by other implementations: the store that receives this answer may have been replaced.
-    /// The answer does not extend its write lease.
+    /// Set in the answer to a ping if the receiver may have lost its slots to another store. The
+    /// answer then does not extend the receiver's write lease. Only Trine uses this flag; other
+    /// implementations ignore it.
     pub const REPLACED: Self = Self([0, 0, 128]);
-    /// Addition of Trine, ignored by other implementations: the sender of this answer may have been replaced, because no
-    /// majority confirms it. The answer extends no write lease.
+    /// Set in the answer to a ping if no majority has recently confirmed that the sender still owns
+    /// its slots. The sender may have been replaced, so the answer does not extend the receiver's
+    /// write lease. Only Trine uses this flag; other implementations ignore it.
     pub const UNCONFIRMED: Self = Self([0, 0, 64]);
 
     /// Whether all of `flags` are set.

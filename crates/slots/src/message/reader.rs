@@ -45,7 +45,8 @@ impl<'a> Reader<'a> {
         Ok(u64::from_be_bytes(*self.array()?))
     }
 
-    /// Reads an epoch. An epoch near `u64::MAX` would leave no higher ones for later elections.
+    /// Reads an epoch. Refuses epochs above `EPOCH_MAX`, because an epoch near `u64::MAX` would
+    /// leave no higher numbers for later elections.
     pub fn epoch(&mut self) -> Result<u64, MessageError> {
         let epoch = self.u64()?;
         if epoch <= EPOCH_MAX { Ok(epoch) } else { Err(MessageError::Epoch(epoch)) }

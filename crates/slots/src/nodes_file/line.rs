@@ -56,7 +56,8 @@ fn parse_id(text: &str) -> Result<StoreId, Problem> {
     text.parse().map_err(|()| Problem::NodeId)
 }
 
-/// Parses `ip:port@busport[,hostname][,key=value…]`. Redis 7.2 and later add the pairs, which are not needed here.
+/// Parses `ip:port@busport[,hostname][,key=value…]`. The `key=value` pairs, which Redis 7.2 and
+/// later write, are ignored.
 fn parse_address(text: &str) -> Result<(NodeAddress, String), Problem> {
     let mut parts = text.split(',');
     let address = parts.next().unwrap_or_default();

@@ -80,8 +80,8 @@ impl NodesFile {
         }
     }
 
-    /// Checks that each mentioned store has a line. A missing line is reported with the line number after the last
-    /// store.
+    /// Checks that every store that a line refers to has its own line. The error points to the line
+    /// after the last store.
     fn check_references(&self) -> Result<(), NodesFileError> {
         let line = self.nodes.len() + 1;
         if self.myself().is_none() {

@@ -6,7 +6,8 @@ use base::Duration;
 use slots::{Command, FailoverMode};
 
 impl World {
-    /// Lets time pass with faults, then repairs everything and waits until the cluster works again.
+    /// Causes `count` random faults, then repairs everything and waits until the cluster works
+    /// again.
     pub fn survive_faults(&mut self, count: usize) {
         for _ in 0..count {
             self.cause_fault();

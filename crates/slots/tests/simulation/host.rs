@@ -11,28 +11,31 @@ pub const BUS_PORT: u16 = 16379;
 pub struct Host {
     pub ip: IpAddr,
     pub bus: Option<Bus>,
-    /// Counts starts, so that events for an earlier process are recognized.
+    /// Number of process starts. It identifies events that were meant for an earlier process.
     pub generation: u64,
     pub boot: Instant,
     /// While stopped, the process handles no events.
     pub stopped_until: Option<Instant>,
     /// Whether the thread of the store hangs, while the bus works.
     pub store_hangs: bool,
-    /// Nodes file after the latest `fsync`, and the latest one in the page cache.
+    /// Content of the nodes file at the latest `fsync`. `cached` is the latest content in the page
+    /// cache.
     disk: Option<String>,
     cached: Option<String>,
     pub following: Option<StoreId>,
     pub offset: u64,
     pub primary_contact: Option<Instant>,
     pub writes_paused_until: Option<Instant>,
-    /// End of a requested pause, and the offset at which the pause begins. The store has its own thread, so it first
-    /// completes some more writes.
+    /// A requested pause of writes: its end, and the offset at which it begins. The pause begins a
+    /// few writes after the request, because a real store runs in its own thread.
     pub pause_request: Option<(Instant, u64)>,
-    /// Number of messages for subscribers.
+    /// Number of Pub/Sub messages that the bus has delivered.
     pub published: usize,
-    /// Slots for which the store may acknowledge writes, with the end of its lease in true time.
+    /// Slots for which the store may acknowledge writes, and the end of its lease in simulation
+    /// time (not on the host's clock).
     pub lease: Option<(SlotSet, Instant)>,
-    /// Slots that the store hands over. It writes only keys that the next owner does not have yet.
+    /// Slots that the store migrates. They are exempt from the lease check, because the store
+    /// writes only keys that the next owner does not have yet.
     migrating: SlotSet,
     rng: Rng,
 }
@@ -64,7 +67,7 @@ impl Host {
         SocketAddr::new(self.ip, BUS_PORT)
     }
 
-    /// The clocks of this process at the true time `now`.
+    /// Returns what the clocks of this process show at the simulation time `now`.
     pub fn clock(&self, now: Instant) -> Now {
         let instant = Instant::from_nanos(now.as_nanos() - self.boot.as_nanos());
         Now { instant, unix_ms: 1_700_000_000_000 + now.as_nanos() / 1_000_000 }

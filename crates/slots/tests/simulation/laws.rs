@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub struct Laws {
-    /// Candidate that received the vote of a store in an epoch.
+    /// For each voter and epoch, the candidate that received the vote.
     votes: BTreeMap<(StoreId, u64), usize>,
     /// Store that won the election of an epoch.
     winners: BTreeMap<u64, StoreId>,
@@ -17,7 +17,8 @@ pub struct Laws {
 impl Laws {
     /// A store votes once per epoch, even if it restarts.
     pub fn check_vote(&mut self, frame: &[u8], candidate: usize) {
-        // The type is at a fixed position, which saves decoding most frames.
+        // Reads the message type at its fixed position first, so that only votes need to be
+        // decoded.
         if frame[12..14] != [0, 6] {
             return;
         }

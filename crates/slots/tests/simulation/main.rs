@@ -24,7 +24,8 @@ fn cluster_forms_after_meet() {
     assert_eq!((info.known_nodes, info.size, info.slots_ok), (6, 3, 16384));
 }
 
-/// Redis needs seconds, because it informs random members only.
+/// All stores learn of a new store within half a second. Redis needs seconds, because it informs
+/// only random members.
 #[test]
 fn new_store_is_known_everywhere_at_once() {
     let mut world = World::new(16, 12);
@@ -96,9 +97,9 @@ fn manual_failover_swaps_roles_quickly() {
     assert_eq!(world.hosts[1].following, Some(world.id(4)));
 }
 
-/// The primary stops before it can pause writes, and continues at about the time at which the others declare its
-/// failure. The manual failover must then respect the write lease, as an automatic failover does. `Laws::check_leases`
-/// checks this after every event.
+/// The primary's process is stopped before it can pause writes. It resumes at about the time at
+/// which the others declare it failed. The manual failover must then respect the write lease, as an
+/// automatic failover does. `Laws::check_leases` checks this after every event.
 #[test]
 fn planned_failover_respects_lease_of_stopped_primary() {
     for stopped in (2000..3000).step_by(100) {
@@ -151,8 +152,9 @@ fn replicas_without_majority_stay_replicas() {
     assert!((3..6).all(|host| world.hosts[host].following.is_some()));
 }
 
-/// The new primary is cut off together with one voter before the other voter learns of its victory. The old primary
-/// returns to that other voter, and must not get a majority with it.
+/// Host 3 replaces host 0, and is cut off together with voter 2 before voter 1 learns the result.
+/// Host 0 then reaches voter 1 again. Voter 1 has an open vote for host 3, so its answers must not
+/// give host 0 a lease.
 #[test]
 fn returning_primary_gets_no_lease_from_open_vote() {
     let mut world = World::new(6, 6);
@@ -202,7 +204,8 @@ fn simultaneous_candidates_share_no_voter() {
     });
 }
 
-/// Redis needs about 9 s more for several shards than for one, because their candidates split the votes.
+/// Replacing eight primaries takes hardly longer than replacing one. Redis needs about 9 s more for
+/// several shards, because their candidates split the votes.
 #[test]
 fn many_lost_primaries_are_replaced_in_order() {
     for seed in testkit::seeds(0..2) {
@@ -245,7 +248,7 @@ fn sharded_message_reaches_only_its_shard() {
     assert_eq!(published(&world), [1, 2, 1, 1, 0, 1]);
 }
 
-/// The steps of `redis-cli --cluster reshard`.
+/// Moves a slot with the same commands as `redis-cli --cluster reshard`.
 #[test]
 fn moved_slot_gets_owner_everywhere() {
     let mut world = World::new(10, 6);

@@ -33,7 +33,8 @@ fn meet_of_hung_store_is_repeated() {
     world.pass_until(Duration::from_secs(1), World::has_joined);
 }
 
-/// One store completes its handshake. The handshake of the other store times out.
+/// Only one of the two stores completes its handshake; the other handshake times out. The first
+/// store must repeat `MEET`.
 #[test]
 fn store_that_knows_the_other_one_meets_it_again() {
     for first in 0..2 {

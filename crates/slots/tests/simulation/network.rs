@@ -8,7 +8,7 @@ use testkit::Pipe;
 pub struct End {
     pub host: usize,
     pub generation: u64,
-    /// Unknown until the other side has accepted the connection.
+    /// `None` on the accepting end until it has accepted the connection.
     pub link: Option<LinkId>,
 }
 

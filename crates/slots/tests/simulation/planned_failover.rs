@@ -25,7 +25,8 @@ fn owns(world: &World, host: usize, owner: usize) -> bool {
     world.bus(host).nodes().iter().any(|it| it.id == world.id(owner) && it.slots.contains(SLOT))
 }
 
-/// Host 2 is a voter, host 7 the other replica of host 1. Both miss the claim of the new primary.
+/// Host 4 replaces host 1. Host 2 (a voter) and host 7 (another replica of host 1) miss the claim
+/// of host 4. They must learn the new owner from the messages of host 1.
 #[test]
 fn demotion_before_claim_moves_slots_to_successor() {
     let mut world = World::new(20, 8);
@@ -39,7 +40,8 @@ fn demotion_before_claim_moves_slots_to_successor() {
     world.pass_until(Duration::from_secs(5), World::is_settled);
 }
 
-/// The messages of a demoted primary contain the epoch of its successor. This epoch must not count for the old claim.
+/// The messages of a demoted primary contain the epoch of its successor. Other stores must not
+/// apply this epoch to the demoted primary's old claim.
 #[test]
 fn demoted_primary_does_not_defend_its_slots() {
     let mut world = World::new(21, 6);
@@ -65,8 +67,9 @@ fn new_primary_delays_writes_until_it_has_a_lease() {
     assert!(world.hosts[4].lease.is_some());
 }
 
-/// Host 1 gives a slot to host 3, and then receives the last slot of host 0. Host 2 learns only of the second change, from
-/// host 0. If host 2 defended the first slot with the new epoch of host 1, host 3 would delete the keys of this slot.
+/// Host 1 gives `SLOT` to host 3, and then receives the last slot of host 0. Host 2 learns only of
+/// the second change, from host 0, so it still lists `SLOT` under host 1. It must not announce this
+/// outdated owner with the new epoch of host 1, or host 3 would delete the keys of `SLOT`.
 #[test]
 fn successor_does_not_regain_a_slot_that_it_gave_away() {
     let mut world = World::new(23, 4);

@@ -1,4 +1,4 @@
-//! Bytes on the bus of a quiet cluster. A measurement:
+//! Measures the bus traffic of an idle cluster. Run it with:
 //!
 //! ```sh
 //! cargo test --release -p slots --test simulation bus_bytes -- --ignored --nocapture

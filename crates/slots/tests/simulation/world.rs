@@ -343,7 +343,8 @@ impl World {
         }
     }
 
-    /// Forms a cluster of `primaries` primaries with equal shares of the slots, and one replica for each other host.
+    /// Forms a cluster of `primaries` primaries with equal shares of the slots. All remaining hosts
+    /// become replicas.
     pub fn form_cluster(&mut self, primaries: usize) {
         for host in 0..primaries {
             let share = 16384 / primaries;

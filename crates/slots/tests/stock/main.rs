@@ -39,8 +39,9 @@ fn run(process: &mut Process, command: Command) {
     process.carry_out();
 }
 
-/// A real primary dies: its real replica needs our report and our vote. Then a second one dies, and our replica wins with
-/// the vote of the promoted server.
+/// A Redis primary dies, and its Redis replica needs the failure report and the vote of our primary
+/// to replace it. Then a second Redis primary dies, and our replica wins with the vote of the
+/// server that was just promoted.
 #[test]
 fn failovers_beside_real_servers_need_both_sides() {
     let servers: Vec<Server> = (0..3).map_while(|_| Server::start()).collect();
@@ -58,7 +59,8 @@ fn failovers_beside_real_servers_need_both_sides() {
         assert_eq!(a.run(&format!("CLUSTER MEET 127.0.0.1 {port} {bus_port}")), "+OK");
     }
     for index in 0..2 {
-        // A real server sends `MEET` to our first store. Our second store sends it to the real server.
+        // Tests both directions: a real server sends `MEET` to our first store, and our second
+        // store sends `MEET` to that server.
         let port = ours[index].bus_port;
         if index == 0 {
             a.run(&format!("CLUSTER MEET 127.0.0.1 {port} {port}"));
@@ -115,7 +117,7 @@ fn failovers_beside_real_servers_need_both_sides() {
     wait(&mut ours, 10, |_| a2.run("CLUSTER NODES").contains(&id2.to_string()));
 }
 
-/// Subscribers of each side receive the messages that are published on the other one.
+/// Checks that Pub/Sub messages travel in both directions between the real server and our store.
 fn exchange_publications(server: &Server, ours: &mut [&mut Process]) {
     let publication = Publication { channel: b"news".into(), message: b"hello".into() };
     server.run("PUBLISH news hello");
@@ -164,7 +166,8 @@ fn planned_failover_replaces_real_primary() {
     wait(&mut ours, 5, |_| server.run("INFO replication").contains("role:slave"));
 }
 
-/// A store moves to Redis with its identity, slots and epochs. Redis skips the variables that it does not know.
+/// A Redis server that starts with our nodes file takes over the store's id, slots and epochs. It
+/// skips the variables that it does not know.
 #[test]
 fn real_server_starts_with_our_nodes_file() {
     let (me, other) = ("1".repeat(40), "2".repeat(40));

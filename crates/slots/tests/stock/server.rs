@@ -1,4 +1,4 @@
-//! A real server, and its command port.
+//! A real Redis server as a child process, and a minimal client for it.
 
 use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -82,7 +82,7 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // Fails if the test has ended the process.
+        // The error is ignored, because the test may have killed the process already.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }

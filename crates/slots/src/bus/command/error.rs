@@ -19,7 +19,7 @@ pub enum CommandError {
     /// `REPLICAS` with the id of a replica.
     #[error("The specified node is not a master")]
     NotPrimary,
-    /// `FORGET` with the own id.
+    /// `FORGET` with the id of this store.
     #[error("I tried hard but I can't forget myself...")]
     ForgetMyself,
     /// `FORGET` of the primary of this replica.
@@ -43,7 +43,7 @@ pub enum CommandError {
     /// `SETSLOT MIGRATING` for a slot of another store.
     #[error("I'm not the owner of hash slot {0}")]
     NotOwner(u16),
-    /// `SETSLOT IMPORTING` for an own slot.
+    /// `SETSLOT IMPORTING` for a slot that this store already owns.
     #[error("I'm already the owner of hash slot {0}")]
     AlreadyOwner(u16),
     /// `SETSLOT` with the id of a replica.
@@ -54,7 +54,7 @@ pub enum CommandError {
         "Can't assign hashslot {0} to a different node while I still hold keys for this hash slot."
     )]
     SlotWithKeys(u16),
-    /// `REPLICATE` with the own id.
+    /// `REPLICATE` with the id of this store.
     #[error("Can't replicate myself")]
     ReplicateMyself,
     /// `REPLICATE` with the id of a replica.
@@ -69,7 +69,7 @@ pub enum CommandError {
     /// `FAILOVER` on a replica whose primary was removed.
     #[error("I'm a replica but my master is unknown to me")]
     PrimaryUnknown,
-    /// `FAILOVER` without an option, although the primary does not answer.
+    /// `FAILOVER` without `FORCE` or `TAKEOVER` while the primary is unreachable.
     #[error("Master is down or failed, please use CLUSTER FAILOVER FORCE")]
     PrimaryDown,
     /// `SET-CONFIG-EPOCH` with an epoch so high that other stores would ignore this one.

@@ -14,7 +14,7 @@ use alloc::format;
 use base::{Duration, Now};
 use core::net::IpAddr;
 
-/// Time for which gossip does not add a removed store again.
+/// After `CLUSTER FORGET`, gossip cannot add the removed store again for this long.
 const FORGET_TIME: Duration = Duration::from_secs(60);
 
 /// A `CLUSTER` command that changes the cluster.
@@ -29,19 +29,19 @@ pub enum Command {
         /// Bus port of the other store.
         bus_port: u16,
     },
-    /// Removes a store from the list of this one.
+    /// Removes a store from this store's list of members.
     Forget(StoreId),
-    /// Takes slots without an owner. Also used for `ADDSLOTSRANGE`.
+    /// Assigns unowned slots to this store. Also used for `ADDSLOTSRANGE`.
     AddSlots(SlotSet),
     /// Removes the owner of slots, only in the view of this store. Also used for `DELSLOTSRANGE`.
     DelSlots(SlotSet),
-    /// Gives up all own slots.
+    /// Gives up all slots of this store.
     FlushSlots,
     /// Performs one step of moving a slot.
     SetSlot(u16, SlotChange),
-    /// Becomes a replica.
+    /// Makes this store a replica of the given primary.
     Replicate(StoreId),
-    /// Replaces the primary of this replica.
+    /// Makes this replica take over from its primary.
     Failover(FailoverMode),
     /// Leaves the cluster, and removes all other stores from the list of this store.
     Reset {
@@ -59,9 +59,9 @@ pub enum Command {
 /// A step of moving a slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SlotChange {
-    /// This store hands the slot over to another one.
+    /// This store migrates the slot to the given store.
     Migrating(StoreId),
-    /// This store takes the slot over from another one.
+    /// This store imports the slot from the given store.
     Importing(StoreId),
     /// Cancels `Migrating` or `Importing`.
     Stable,
@@ -90,7 +90,8 @@ pub struct Keys {
 }
 
 impl Bus {
-    /// Runs a command. Returns `true`, or `false` if `BumpEpoch` changes nothing.
+    /// Runs a command. Returns `false` if `BumpEpoch` leaves the epoch unchanged, and `true` in all
+    /// other cases.
     ///
     /// # Errors
     /// If the present state does not allow the command. The command has changed nothing then.

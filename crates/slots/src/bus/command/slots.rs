@@ -37,8 +37,9 @@ impl Bus {
         self.changed_durably();
     }
 
-    /// Reports the slots of all keys that the store has loaded from disk at its start. A primary takes the slots that
-    /// have no owner. It marks slots of other stores as importing, so that `redis-cli --cluster fix` finds the keys.
+    /// Reports which slots have keys after the store has loaded its data from disk. A primary
+    /// takes those slots that have no owner. It marks those of other stores as importing, so that
+    /// `redis-cli --cluster fix` finds the keys.
     pub fn adopt_keys(&mut self, now: Now, slots: &SlotSet) {
         self.begin(now);
         let me = self.members.me();
@@ -118,7 +119,8 @@ impl Bus {
         self.unclaimed = &self.unclaimed - &slots;
         self.give_slots(&slots, owner, OwnerCause::Migration);
         if is_mine {
-            // Only the new owner must persist the change. A store that loses it receives it again from the owner.
+            // Only the new owner must sync the change to disk. Another store that loses the change
+            // in a crash learns it again from the owner's messages.
             self.changed_durably();
         }
         let lost_all = was_mine && !is_mine && self.members.me().slots.is_empty();
@@ -127,7 +129,7 @@ impl Bus {
             self.follow(owner);
         }
         if is_mine && self.importing.remove(&slot).is_some() {
-            // The new epoch makes all other stores accept the owner.
+            // With the highest epoch, the claim of this store wins on all other stores.
             self.bump_epoch();
             self.changes.broadcast = true;
         }

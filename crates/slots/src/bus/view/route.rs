@@ -17,7 +17,7 @@ pub struct KeyAccess {
     pub migrates: bool,
 }
 
-/// Keys of a command that are in the store.
+/// Result of checking which keys of a command exist in this store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeysPresent {
     /// All keys of the command.
@@ -35,7 +35,8 @@ pub enum Route<'a> {
     Local,
     /// `MOVED`: the owner of the slot runs the command.
     Moved(&'a ShardNode),
-    /// `ASK`: the next owner of the slot runs the command. Later commands still start at this store.
+    /// `ASK`: the store that imports the slot runs the command. The client still sends later
+    /// commands to this store first.
     Ask(&'a ShardNode),
     /// `TRYAGAIN`: the slot moves, and the keys are not all on one store at present.
     TryAgain,

@@ -64,7 +64,7 @@ impl SlotMap {
         self.owner(slot).is_some_and(|owner| owner.primary.id == self.me)
     }
 
-    /// Whether this store owns any slots. Only then, it can have a write lease.
+    /// Whether this store owns any slots. A store without slots never has a write lease.
     #[must_use]
     pub fn has_slots(&self) -> bool {
         self.owners.iter().any(|owner| owner.primary.id == self.me)

@@ -12,7 +12,7 @@ pub use writer::FileWriter;
 
 const MAGIC_REDIS: &[u8] = b"REDIS";
 const MAGIC_VALKEY: &[u8] = b"VALKEY";
-/// Magic and version together.
+/// Length of the magic string and the version together, in bytes.
 const MAGIC_LEN: usize = 9;
 
 /// Opcodes of a file. Any other number in their place is the type of a value.

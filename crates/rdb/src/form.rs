@@ -82,7 +82,8 @@ impl Form {
             }
             Element::Field { name, value, expires_at } => {
                 if let Self::ExpiringSince(earliest) = self {
-                    // 0 means that the field does not expire, so the stored distance is one greater.
+                    // Stores the time after the earliest expiry, plus one. The value 0 is reserved
+                    // for a field that does not expire.
                     let distance = expires_at.map_or(0, |time| time.saturating_sub(earliest) + 1);
                     write_length(output, distance);
                 }

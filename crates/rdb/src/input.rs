@@ -15,7 +15,7 @@ pub struct Input<'a> {
     string_max: usize,
 }
 
-/// A length, or the special encoding of a string that begins without a length.
+/// The prefix of a string: either its length, or the number of a special encoding (integer or LZF).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Length {
     Plain(u64),
@@ -29,7 +29,8 @@ impl<'a> Input<'a> {
         Self { rest: bytes, string_max: STRING_BYTES_MAX }
     }
 
-    /// Refuses strings that are longer than `string_max`. A compressed string can need much more memory than the input.
+    /// Makes the input refuse strings that are longer than `string_max`. This limits memory use,
+    /// because a compressed string can expand to many times its size.
     #[must_use]
     pub fn with_string_max(self, string_max: usize) -> Self {
         Self { string_max: string_max.min(STRING_BYTES_MAX), ..self }

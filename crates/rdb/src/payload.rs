@@ -6,7 +6,7 @@ use crate::{checksum::CRC, error::Error, form::Form, input::Input, value::ValueR
 const FOOT: usize = 2 + 8;
 /// First RDB version of Valkey 9. Redis uses only lower versions.
 pub(crate) const VALKEY_VERSION_MIN: u16 = 80;
-/// Newest supported RDB version of Redis, and of Valkey.
+/// Newest supported RDB versions: first for Redis, then for Valkey.
 const VERSIONS_MAX: [u16; 2] = [13, 80];
 
 /// Whether data of this version can be read. All older versions are supported, too.

@@ -43,9 +43,9 @@ pub enum Element<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shape {
     Text,
-    /// A member and its score as text, whose length is stored in one byte.
+    /// A member and its score. The score is text with a one-byte length prefix.
     TextScore,
-    /// A member and its score: a float of eight bytes, or text in a packed collection.
+    /// A member and its score. The score is an eight-byte float, or text in a packed collection.
     Score,
     Field,
     /// An expiry, a field and its value. The expiry is relative to the earliest one in the hash.
@@ -173,7 +173,8 @@ impl ValueReader {
                 let value = input.string()?;
                 let expires_at = match expiry {
                     0 => None,
-                    // The stored distance is one greater, because 0 means that the field does not expire.
+                    // The stored number is the time after the earliest expiry, plus one. The value
+                    // 0 is reserved for a field that does not expire.
                     _ => Some(self.earliest_expiry.checked_add(expiry - 1).ok_or(EXPIRY)?),
                 };
                 accept(Element::Field { name: &text, value: &value, expires_at })

@@ -7,7 +7,7 @@ use crate::{
     value::{Element, Kind, ValueReader},
 };
 
-/// First version with a checksum at the end of the file. Files of Redis 2.4 have an older version.
+/// First RDB version that has a checksum at the end of the file. Files from Redis 2.4 have none.
 const CHECKSUM_VERSION_MIN: u16 = 5;
 
 /// Metadata of a key.
@@ -24,8 +24,8 @@ pub struct KeyFacts {
 /// A part of a file.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Event<'a> {
-    /// An auxiliary field (`AUX`): name and value of a fact about the server or the file, such as the replication
-    /// offset.
+    /// An auxiliary field (`AUX`), as name and value. It describes the server or the file, for
+    /// example the replication offset.
     Fact(&'a [u8], &'a [u8]),
     /// A key. Its value follows.
     Key(&'a [u8], Kind, KeyFacts),
@@ -170,7 +170,8 @@ impl FileReader {
         match input.byte()? {
             code::FACT => accept(Event::Fact(&input.string()?, &input.string()?))?,
             code::DATABASE => self.database = input.length()?,
-            // Numbers of keys, by which Redis chooses the size of its hash tables. Not needed here.
+            // The numbers of keys and of expiring keys. Redis sizes its hash tables by them; this
+            // reader skips them.
             code::SIZES => {
                 input.length()?;
                 input.length()?;

@@ -1,7 +1,7 @@
 //! ```text
 //!  total length (u32) · number of elements (u16) · (element · length of the element)* · end
 //! ```
-//! The length after each element is for reading backwards.
+//! The length after each element lets Redis traverse the listpack backwards.
 
 use super::integer;
 use crate::{
@@ -47,8 +47,8 @@ pub fn read<'a>(first: u8, input: &mut Input<'a>) -> Result<Cow<'a, [u8]>, Error
     Ok(element)
 }
 
-/// Number of bytes in which the length of an element is stored. As in Redis, the greatest length of each range already
-/// takes one more byte than necessary.
+/// Size in bytes of the length field that follows an element of `size` bytes. The limits match
+/// Redis, which uses one byte more than necessary for 16 383, 2 097 151 and 268 435 455.
 fn size_of_length(size: usize) -> usize {
     match size {
         0..=127 => 1,

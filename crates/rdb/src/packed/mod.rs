@@ -1,4 +1,4 @@
-//! Small collections that Redis stores as one string, with one element after the other.
+//! Small collections that Redis packs into a single string, one element after the other.
 
 mod intset;
 mod listpack;

@@ -238,7 +238,8 @@ impl Clients {
         self.server.scripts.blocks_silently()
     }
 
-    /// Runs the next part of the running script. The store's clock stands still until the script has ended.
+    /// Runs the next part of the running script. The store's clock, which decides when keys expire,
+    /// does not advance until the script has ended.
     fn continue_script(&mut self, now: Now) {
         let Some(running) = &mut self.server.scripts.running else { return };
         let client = running.client;
@@ -256,7 +257,8 @@ impl Clients {
             self.server.is_busy = false;
             self.server.store.serve_waiting();
             self.take_next_role();
-            // The store's clock must advance first, because the end of a migration releases waiting commands.
+            // Advances the store's clock before `end_migration`, because that call runs the
+            // commands that the migration has paused.
             self.begin_store_turn(now);
             if let Some(result) = self.server.migration_result.take() {
                 self.end_migration(result);
@@ -300,7 +302,8 @@ impl Clients {
     /// Delays the next commands of a connection until [`Self::resume`], because the client has not received earlier
     /// replies.
     pub fn pause(&mut self, client: ClientId) {
-        // Ignores replicas, because their offset reports must be handled even while they have unsent output.
+        // Never pauses a replica, because its `REPLCONF ACK` commands must be handled even while it
+        // has unsent output.
         if self.is_replica(client) {
             return;
         }
@@ -570,7 +573,8 @@ mod tests {
         assert_eq!(clients.take_output(), None);
     }
 
-    /// In Redis 7.0, this pause never ends, so that only a restart stops the script.
+    /// In Redis 7.0, a `CLIENT PAUSE` does not end while a script runs. It then blocks
+    /// `SCRIPT KILL`, and only a restart stops the script.
     #[test]
     fn pause_ends_during_script() {
         let mut clients = clients(false);

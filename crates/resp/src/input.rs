@@ -15,9 +15,9 @@ use cache::{
 /// requests can be prefetched into the CPU cache together.
 const BATCH_MAX: usize = 32;
 
-/// Maximum bytes of one client's requests, and of its replies, in one turn (an iteration of the event loop). Above this
-/// limit, the client's next commands wait until its replies are sent. This keeps a long pipeline from using much memory
-/// or delaying other clients.
+/// Limit for the bytes of one client's requests in one turn (an iteration of the event loop), and
+/// separately for its replies. Above the limit, the client's next commands wait until its replies
+/// are sent. This keeps a long pipeline from using much memory or delaying other clients.
 const TURN_BYTES: usize = 1024 * 1024;
 
 /// Maximum size of the input that is buffered for a client while one of its commands is blocked. A client that sends more

@@ -17,9 +17,11 @@ impl Clients {
     /// Answers a request. The caller has checked the rights.
     pub fn answer(&mut self, request: CacheRequest) -> CacheReply {
         let uses_keys = matches!(request, CacheRequest::Key(_) | CacheRequest::Set { .. });
-        // Refuses access to a key in two cases:
-        // - A script is running. The request's changes would be recorded as part of the script's transaction.
-        // - The store is loading. The request could delete an expired key that the rest of the append-only file still uses.
+        // Refuses to read or write a key in two cases:
+        // - A script is running. The request's changes would be recorded as part of the script's
+        //   transaction.
+        // - The store is loading. The request could delete an expired key that later commands in
+        //   the append-only file still use.
         if uses_keys && (self.is_running_script() || self.server.store.is_loading) {
             return CacheReply::Unavailable;
         }

@@ -19,7 +19,7 @@ const BYTES_MAX: usize = 1 << 30;
 /// Timeout that applies if the `TIMEOUT` argument of `MIGRATE` is zero or negative.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Error if the store has become a replica during `MIGRATE`.
+/// Error for the client if this store has become a replica while `MIGRATE` was running.
 const NOT_DELETED: &str = "READONLY the keys were copied, but not deleted, because this store is a replica now: send MIGRATE with REPLACE to its primary";
 
 /// Request to send keys to another store, in the form of `RESTORE` commands.
@@ -165,7 +165,7 @@ impl Server {
         commands: &mut Commands,
     ) -> Result<(), CommandError> {
         let dump = self.run_internally(&[b"dump", key]);
-        // The reply is `$LENGTH`, the value, and a line break.
+        // Extracts the payload from the RESP bulk string `$LENGTH\r\nPAYLOAD\r\n`.
         let payload =
             memchr::memchr(b'\n', &dump).and_then(|end| dump.get(end + 1..dump.len() - 2));
         let payload = payload.filter(|_| dump.starts_with(b"$")).ok_or(CommandError::TooLong)?;

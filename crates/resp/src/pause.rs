@@ -8,8 +8,8 @@ use crate::{
 use base::Instant;
 use cache::{Arguments, command::Command};
 
-/// Commands that lack the flag `write`, but can be sent to replicas. As in Redis, they count as writes: a pause delays them,
-/// and read-only scripts may not call them.
+/// Commands that lack the flag `write`, but may still be replicated. As in Redis, they count as
+/// writes: a write pause delays them, and read-only scripts may not call them.
 pub(crate) const REPLICATED: [&str; 3] = ["pfcount", "publish", "spublish"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

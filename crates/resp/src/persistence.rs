@@ -17,7 +17,8 @@ pub enum SaveRequest {
     Base,
 }
 
-/// Results of the save tasks for one type of file. Each task writes one file with all keys.
+/// Results of the background tasks that save one type of file. Each task writes a snapshot of all
+/// keys.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SaveStatus {
     /// Number of tasks that have ended, successfully or not.
@@ -117,8 +118,9 @@ impl Persistence {
         }
     }
 
-    /// Refuses a command that cannot run now, because the store is loading its keys or cannot write to disk.
-    /// `writes` is true for an `EXEC` whose transaction contains a write.
+    /// Refuses a command if the store is loading its keys or cannot write to disk. If `writes` is
+    /// true, the command counts as a write; an example is an `EXEC` whose transaction contains a
+    /// write.
     pub fn check(&self, command: &Command, writes: bool) -> Result<(), CommandError> {
         let has = |flag| command.flags.contains(&flag);
         if self.loading.is_some() && !has("loading") {

@@ -96,8 +96,9 @@ pub(crate) struct Server {
     pub persistence: Persistence,
     pub replication: Replication,
     pub scripts: Scripts,
-    /// Start of the current turn. It advances while a script runs, so timeouts use it. `store.now()` stands still during a
-    /// script, so that no key expires and no write is refused in the middle of it.
+    /// Start of the current turn. Timeouts use this time, because it advances even while a script
+    /// runs. In contrast, `store.now()` does not advance during a script, so that no key expires
+    /// and no write is refused in the middle of the script.
     pub now: Now,
     /// Whether a script has been running for so long that other clients receive errors.
     pub is_busy: bool,
@@ -155,8 +156,8 @@ impl Server {
         (self.read_usage)()
     }
 
-    /// Whether the store might refuse commands at present. This check is cheap and runs for every command, before the full check
-    /// in `check_state`.
+    /// Whether the store is in a state in which it refuses some commands. This cheap check runs for
+    /// every command; only if it returns true does the full check in `check_state` follow.
     pub fn refuses_commands(&self) -> bool {
         self.persistence.refuses_commands()
             || self.replication.link.is_some()

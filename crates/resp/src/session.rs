@@ -48,7 +48,7 @@ impl Transaction {
     }
 }
 
-/// Event that the connection waits for before it continues.
+/// Event that a blocked connection waits for before it runs its next command.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Waits {
     /// A change of a key, for a blocking command such as `BLPOP`.
@@ -238,7 +238,8 @@ impl Session {
         }
         server.errors.observe(&output[start..]);
         if server.scripts.running.is_none() {
-            // If the command waits, `CLIENT REPLY` applies to the reply that is written later.
+            // A blocked command has no reply yet. `CLIENT REPLY` is applied later, when that reply
+            // is written.
             if !self.is_waiting() {
                 self.suppress(start, output);
             }
@@ -423,7 +424,8 @@ impl Session {
         if !command.accepts(args.len()) {
             return Err(CommandError::Arity(command.name));
         }
-        // A missing right must fail the whole transaction, as in Redis. The rights are checked again when the command runs.
+        // Checks the rights when a command is queued, because a missing right must fail the whole
+        // transaction, as in Redis. They are checked again when the command runs.
         if self.transaction.is_some() {
             self.caller.rights.check(command, args)?;
         }
@@ -453,7 +455,8 @@ impl Session {
                 server.replication.check_freshness()?;
             }
         }
-        // A transaction is checked against the memory limit here. For a single command, the store does this check.
+        // Checks the memory limit for the commands of a transaction. Outside a transaction, the
+        // store checks it when the command runs.
         if let Some(transaction) = &self.transaction {
             let queued = transaction.commands.iter().map(|(command, _)| *command);
             let is_exec = command.name == "exec";

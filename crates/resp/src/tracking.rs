@@ -129,8 +129,8 @@ impl Tracking {
     pub fn disable(&mut self, client: ClientId, options: &TrackingOptions) {
         self.clients.remove(&client);
         if self.clients.is_empty() {
-            // Clears `readers`, because key changes are not recorded while no client uses tracking, and the entries would
-            // become wrong.
+            // Clears `readers`, because the store records no key changes while no client uses
+            // tracking. The entries would therefore become stale.
             (self.readers, self.items) = (BTreeMap::new(), 0);
         }
         for prefix in &options.prefixes {
@@ -193,8 +193,8 @@ impl Tracking {
         }
     }
 
-    /// Sends each client in broadcast mode the changed keys that match its prefixes. `changes` maps each changed key to
-    /// whether `client` has changed it.
+    /// Sends each client in broadcast mode the changed keys that match its prefixes. In `changes`,
+    /// a key's value is true if a command of `client` has changed the key.
     fn broadcast(&mut self, changes: &BTreeMap<Box<[u8]>, bool>, client: ClientId) {
         for (prefix, receivers) in &self.prefixes {
             let matching = || {

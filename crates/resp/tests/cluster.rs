@@ -61,7 +61,7 @@ impl Cluster {
             links: BTreeMap::new(),
             now: Now::START,
         };
-        // After a restart, a store refuses commands for a while. This skips that period.
+        // A store that has just started refuses commands for a while. Lets that time pass.
         cluster.advance(Duration::from_secs(20));
         cluster
     }

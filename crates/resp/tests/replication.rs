@@ -431,7 +431,8 @@ fn primary_refuses_writes_without_enough_replicas() {
     assert!(pair.primary.ask("set a 2").starts_with("-NOREPLICAS"), "the replica lags");
 }
 
-/// The clock of the keys stands still during a script. An offset report must not get that time, or the replica seems to lag.
+/// The store's clock does not advance during a script. A `REPLCONF ACK` that arrives meanwhile must
+/// not be dated by that clock, or the replica would seem to lag.
 #[test]
 fn offset_report_during_script_keeps_writes_allowed() {
     let mut pair = Pair::new(1);

@@ -112,7 +112,8 @@ fn user_may_sort_own_keys_but_not_flush_scripts() {
     }
 }
 
-/// Otherwise the connection would keep receiving data with the rights of a user who may later be removed.
+/// A subscriber or replica that logs in again as a user with fewer rights is disconnected.
+/// Otherwise, it would keep receiving data that only the former user may read.
 #[test]
 fn login_with_fewer_rights_closes_receiving_connection() {
     for command in ["subscribe secret", "psync ? -1"] {
@@ -127,7 +128,8 @@ fn login_with_fewer_rights_closes_receiving_connection() {
     }
 }
 
-/// The removal of a user can reach the store before the result of a password check that ended just before it.
+/// A user can be removed just after a successful password check, and the removal can reach the
+/// store before the result of the check.
 #[test]
 fn login_of_removed_user_is_refused() {
     let mut store = Store::new();
@@ -135,7 +137,8 @@ fn login_of_removed_user_is_refused() {
     assert!(store.authenticate(client, "removed").starts_with("-WRONGPASS"));
 }
 
-/// The clock of the keys stands still during a script, but the login timeout and `TIME` must not use that clock.
+/// The store's clock, which decides when keys expire, does not advance during a script. The login
+/// timeout and `TIME` must not use that clock.
 #[test]
 fn new_connection_can_log_in_during_long_script() {
     let mut store = Store::new();

@@ -15,7 +15,8 @@ pub(crate) struct UserAcl {
 }
 
 impl UserAcl {
-    /// Parses the stored text. An empty text belongs to a user that was not created with `ACL SETUSER`; this user is enabled.
+    /// Parses the stored rules. The text is empty for a user that was not created with
+    /// `ACL SETUSER`. Such a user is enabled.
     pub fn parse(rules: &str) -> Result<Self, RuleError> {
         let mut acl = Self { is_enabled: true, ..Self::default() };
         rules.split_whitespace().try_for_each(|rule| acl.apply(rule))?;
@@ -54,7 +55,8 @@ pub(crate) fn rights(view: &access::View, user: &str) -> Option<Arc<Rights>> {
         return Some(Rights::all());
     }
     let access::CachePermissions { patterns, rules } = view.cache_permissions(user);
-    // Rules from a newer release may name commands that this release does not know. Such rules allow nothing.
+    // Ignores rules that cannot be parsed, so they allow nothing. A newer release may have stored
+    // rules with commands that this release does not know.
     let acls = rules.iter().filter_map(|rules| UserAcl::parse(rules).ok());
     let mut selectors: Vec<Selector> =
         acls.filter(|acl| acl.is_enabled).map(|acl| acl.selector).collect();

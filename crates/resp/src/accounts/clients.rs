@@ -35,7 +35,8 @@ impl Clients {
 
     /// Applies new users and permissions. Closes all connections of users who were removed or disabled.
     ///
-    /// If a user loses a permission, also closes that user's replica connections, subscribers and clients blocked on a key.
+    /// If a user loses a permission, also closes those of the user's connections that are replicas,
+    /// subscribers, or blocked in a command such as `BLPOP`.
     pub fn set_access(&mut self, view: Arc<access::View>) {
         // Views arrive from two sessions on the node, so an older view can arrive after a newer one.
         if self.server.access.as_ref().is_some_and(|known| known.revision > view.revision) {
@@ -65,8 +66,10 @@ impl Clients {
 }
 
 impl Session {
-    /// Whether the connection may stay open when its rights are replaced. A replica, a subscriber or a client that is blocked
-    /// on a key must not lose any right. They receive data without sending commands, and only commands are checked.
+    /// Whether the connection may stay open when its rights are replaced by `rights`. Rights are
+    /// checked only when a command runs, but replicas, subscribers and clients blocked on a key
+    /// receive data without sending commands. So such a connection must close if it loses any
+    /// right.
     fn may_continue_with(&self, rights: &Rights) -> bool {
         let receives_data =
             self.is_replica || self.waits == Some(Waits::Key) || !self.subscriptions.is_empty();
@@ -111,7 +114,8 @@ impl Session {
 fn rights_at_login(server: &Server, user: &str, revision: Revision) -> Option<Arc<Rights>> {
     match &server.access {
         Some(view) if view.revision >= revision || is_disabled(view, user) => server.rights(user),
-        // The store's view is older and may lack the user. `Clients::set_access` then adds the rights.
+        // The store's view is older than the login, and may not contain the user yet. The login
+        // still succeeds; `Clients::set_access` sets the rights when the newer view arrives.
         Some(_) | None => Some(server.rights(user).unwrap_or_default()),
     }
 }

@@ -63,7 +63,7 @@ pub enum AccountReply {
     Right {
         /// Name of the user.
         user: Arc<str>,
-        /// Revision of the users at the end of the check.
+        /// Revision of the node's users and permissions when the password check ended.
         revision: base::Revision,
     },
     /// The user is unknown or the password is wrong.

@@ -1,7 +1,8 @@
 //! Carries out `ACL SETUSER` and `ACL DELUSER` on the node.
 //!
-//! ACL rules modify the present state of a user. So the change reads this state from the view, and proposes the new state as a
-//! compare-and-swap. After a conflict with another change, it starts again with the newer view.
+//! ACL rules modify the current state of a user. So this module reads that state from the node's
+//! view of the users, and proposes the new state as a compare-and-swap. After a conflict with
+//! another change, it retries with the newer view.
 
 use super::{AccountReply, UserAcl};
 use access::{CacheUser, Change, NO_PASSWORD, Outcome};
@@ -9,7 +10,8 @@ use base::Consistency;
 use edge::{HostReply, HostRequest, Password, Reply, Request, Unavailable};
 use std::{collections::VecDeque, sync::Arc};
 
-/// Maximum number of conflicts with other changes. The client then receives an error.
+/// Maximum number of retries after conflicts with other changes. At the next conflict, the client
+/// receives an error.
 const CONFLICTS_MAX: usize = 16;
 
 /// Next step of an operation on the node.
@@ -38,7 +40,7 @@ pub(super) struct UserUpdate {
 pub(super) struct UserChange {
     /// Users that are not changed yet.
     names: VecDeque<Arc<str>>,
-    /// `None` removes the users.
+    /// The update of `ACL SETUSER`. `None` for `ACL DELUSER`, which removes the users.
     update: Option<UserUpdate>,
     /// Hash that the update's password is being compared with.
     compared_hash: Option<Arc<str>>,
@@ -49,7 +51,8 @@ pub(super) struct UserChange {
 }
 
 impl UserChange {
-    /// Creates the change and its first request, a linearizable read. Otherwise a stale view could cause a wrong refusal.
+    /// Creates the change and returns its first request. That request is a linearizable read,
+    /// because a stale view of the users could make a valid change fail.
     pub fn begin(names: Vec<Arc<str>>, update: Option<UserUpdate>) -> (Self, Step) {
         let names = names.into();
         let change = Self {
@@ -119,7 +122,7 @@ impl UserChange {
         if self.update.is_none() {
             self.names.retain(|name| view.users.contains_key(name));
         }
-        // Checks all names, so that a refusal comes before the first removal.
+        // Checks all users before removing the first one, so that a refused command removes nobody.
         if self.changed == 0 {
             self.names.iter().try_for_each(|name| read_user(view, name).map(drop))?;
         }
@@ -142,8 +145,11 @@ impl UserChange {
         Ok(Step::send(Request::Access(access::Request::Change(change))))
     }
 
-    /// Gives the password to `user`, or returns the request that is needed first. If the user already has a different password,
-    /// the change is refused: Redis would keep both, so the caller expects the old one to stay valid, but Trine stores only one.
+    /// Sets the password hash of `user`. If the host must first hash or verify the password,
+    /// returns that request instead.
+    ///
+    /// The change fails if the user already has a different password. Redis would keep both
+    /// passwords, so the client expects the old one to stay valid, but Trine stores only one.
     fn add_password(&mut self, user: &mut CacheUser, password: Password) -> Option<HostRequest> {
         match (&*user.password_hash, &self.matching_hash) {
             (NO_PASSWORD, Some(hash)) => user.password_hash = hash.clone(),
@@ -159,7 +165,8 @@ impl UserChange {
 }
 
 impl UserUpdate {
-    /// Returns the user after the rules. As in Redis, a new user starts disabled, without a password and without rights.
+    /// Applies the rules to `before`, and returns the resulting user. As in Redis, a new user
+    /// starts disabled, without a password and without rights.
     fn apply_rules(&self, before: Option<&CacheUser>) -> Result<CacheUser, String> {
         let before =
             before.filter(|_| !self.rules.iter().any(|it| it.eq_ignore_ascii_case("reset")));

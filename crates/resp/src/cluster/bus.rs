@@ -86,8 +86,8 @@ pub struct PendingOutputs {
 /// The cluster bus of a store, shared by the store's thread and the bus task, which runs the connections to other stores.
 pub struct ClusterBus {
     state: Mutex<State>,
-    /// Number of `CLUSTER` commands that are complete, which means that the bus task has carried out their outputs. The store
-    /// replies to a command only when it is complete.
+    /// Number of `CLUSTER` commands whose outputs the bus task has carried out. The store holds
+    /// back its reply to a command until this number includes the command.
     carried_out: AtomicU64,
     /// Wakes the bus task.
     task: Waker,
@@ -147,8 +147,9 @@ impl ClusterBus {
         PendingOutputs { outputs, commands: state.commands }
     }
 
-    /// Records the number of `CLUSTER` commands that are complete. Returns true if this number has grown. The store can then
-    /// send further replies.
+    /// Records that the outputs of the first `commands` `CLUSTER` commands have been carried out.
+    /// Returns true if this number has grown; the store can then send the replies to these
+    /// commands.
     pub fn carried_out(&self, commands: u64) -> bool {
         self.carried_out.swap(commands, Ordering::AcqRel) < commands
     }

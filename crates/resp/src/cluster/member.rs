@@ -16,7 +16,7 @@ pub enum PreferredEndpoint {
     Ip,
     /// By host name.
     Hostname,
-    /// Without a host: clients reuse the host that they used to connect to this store.
+    /// No host is given: clients reuse the host through which they reached this store.
     Unknown,
 }
 
@@ -145,8 +145,8 @@ impl Member {
 }
 
 impl Server {
-    /// Deletes all old keys of each lost slot that the store has regained. Without this, clients could read keys from before
-    /// the loss.
+    /// Deletes the remaining old keys of each slot that the store has lost and now owns or imports
+    /// again. Otherwise, clients could read keys from before the loss.
     pub fn clear_regained_slots(&mut self) {
         let Some(member) = &mut self.cluster else { return };
         let regained = member.served(&member.lost_slots);

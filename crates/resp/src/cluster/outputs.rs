@@ -61,8 +61,9 @@ impl Clients {
 
     /// Makes this store a replica of `primary`, or a primary if `primary` is `None`.
     ///
-    /// The role change is deferred while the store loads its files or runs a script. Otherwise, replicas could receive only a
-    /// part of the script's writes, or of the transaction that contains the script.
+    /// The role change is deferred while the store loads its files or runs a script. A change in
+    /// the middle of a script could leave the replicas with only a part of the writes of that
+    /// script or its transaction.
     fn take_role(&mut self, primary: Option<(String, u16)>) {
         let reads_files =
             self.server.persistence.loading.is_some() && self.server.replication.link.is_none();
@@ -92,7 +93,8 @@ impl Clients {
         // While a script or `MIGRATE` is running, the offset is not final, because both can still add changes to the stream.
         let is_final = !self.is_running_script() && self.server.migration.is_none();
         let pause = pause.filter(|pause| pause.until > now && is_final);
-        // The store does not delete expired keys during a manual failover, because its replication offset must stay fixed.
+        // During a manual failover, the store behaves like a replica and does not delete expired
+        // keys. Such deletions would raise the replication offset, which must stay fixed.
         self.server.store.is_replica = status.is_replica || pause.is_some();
         let Some(member) = &self.server.cluster else { return };
         member.bus.report(StoreReport {

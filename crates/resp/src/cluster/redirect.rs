@@ -101,8 +101,8 @@ impl Session {
             request.access.several_keys = request.keys.iter().any(|key| *key != request.keys[0]);
             member.route(&request, store)?;
         }
-        // All writes need the write lease, even `FLUSHALL` and writes to a slot that is being imported. The exception is a
-        // store that owns no slots, because a failover cannot replace such a store.
+        // Every write needs the write lease, even `FLUSHALL` and a write to a slot that is being
+        // imported. Only a store without slots needs no lease, because no failover can replace it.
         let needs_lease = request.access.writes && member.view.map.has_slots();
         if needs_lease && !member.begin_write(self.caller.client, store.now().instant) {
             return Err(Redirect::ClusterDown);

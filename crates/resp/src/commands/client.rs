@@ -181,7 +181,7 @@ struct Victims {
     local_address: Option<String>,
     user: Option<String>,
     kind: Option<&'static str>,
-    /// Whether the connection of the caller stays open.
+    /// Whether the caller's own connection stays open even if it meets the conditions (`SKIPME`).
     skips_own: bool,
 }
 

@@ -50,7 +50,7 @@ struct Number {
 }
 
 impl Number {
-    /// Reads a new value. The error is the reason for refusing it.
+    /// Parses a new value for the setting. The error text says why the value is refused.
     fn parse(&self, text: &str) -> Result<i64, String> {
         let value = cache::parse_integer(text.as_bytes());
         let value = value.ok_or("argument couldn't be parsed into an integer")?;

@@ -27,7 +27,7 @@ fn check_rights(context: &Context<'_, '_>) -> Result<(), CommandError> {
     Err("NOPERM a replica needs the right to read all keys: add the permission `cache/*`".into())
 }
 
-/// The state of the replica at the other end of this connection.
+/// Returns the state of the replica on this connection. Creates the state on first use.
 fn replica<'c>(context: &'c mut Context<'_, '_>) -> &'c mut Replica {
     let (session, now) = (&context.session, context.server.now.instant);
     let replicas = &mut context.server.replication.replicas;

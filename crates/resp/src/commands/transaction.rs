@@ -45,8 +45,9 @@ fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Continues a transaction that was waiting for a script to end. Refuses the remaining commands if the store may no longer run
-/// them. For example, the store may have lost its primary role, its write lease or the keys' slot during the script.
+/// Continues a transaction after one of its scripts has ended. During the script, the store may
+/// have lost its primary role, its write lease or the slot of the keys. In that case, the remaining
+/// commands are refused.
 pub(crate) fn resume_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8>) {
     if !session.is_waiting()
         && !session.executing.is_empty()
@@ -81,8 +82,8 @@ fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8
     if !session.is_waiting()
         && let Some(primary) = server.replication.role_after_exec.take()
     {
-        // `serve_waiting` also completes the transaction in the replication stream. Call it before `follow`: once the store is
-        // a replica, it no longer sends its own changes.
+        // `serve_waiting` also ends the transaction in the replication stream. It must run before
+        // `follow`, because a store that has become a replica no longer sends its own changes.
         server.store.serve_waiting();
         server.follow(primary);
     }

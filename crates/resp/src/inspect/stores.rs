@@ -73,8 +73,8 @@ impl Server {
             _ => return None,
         };
         let (slot, is_here) = (slots::slot(key), self.store.contains(key));
-        // All stores receive an operator's request. A store that is importing the key's slot answers only reads of keys that
-        // it has already received.
+        // An operator's request is sent to all stores. A store that is importing the key's slot
+        // answers only if the request is a read and the key has already arrived.
         let access = KeyAccess { slot, writes, asking: is_here && !writes, ..KeyAccess::default() };
         let present = || if is_here { KeysPresent::All } else { KeysPresent::None };
         let other = |id| find(&bus.read(Bus::nodes), id);

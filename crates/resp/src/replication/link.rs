@@ -50,13 +50,14 @@ enum Question {
 enum State {
     /// Connects again at this time.
     Waiting(Instant),
-    /// The store could not apply a command from the primary. It stays disconnected until [`Clients::follow`] is called,
-    /// because a new full synchronisation would delete its keys and probably fail, too.
+    /// The store has refused a command from the primary, and stays disconnected until
+    /// [`Clients::follow`] is called. Reconnecting would start a full synchronisation, which
+    /// deletes the store's keys and would probably fail, too.
     Stopped,
     Connecting,
     /// Waits for the replies to these handshake commands. The list is in reverse order: the next reply is for the last element.
     Greeting(Vec<Question>),
-    /// Receives the file with all keys.
+    /// Receives the RDB file of a full synchronisation.
     Receiving(Box<Transfer>),
     Streaming(Box<Stream>),
 }
@@ -183,7 +184,7 @@ pub(super) struct Failure {
     pub reason: String,
     /// Whether the primary has sent damaged or unsupported data.
     pub is_unsupported: bool,
-    /// Whether the store has refused a command of the stream.
+    /// Whether this store has refused a command from the primary's replication stream.
     is_refusal: bool,
 }
 
@@ -416,7 +417,8 @@ impl Server {
             replication.replaces_files = true;
             // Drops a pending `BGREWRITEAOF`, because the store's files are rewritten anyway after the full synchronisation.
             persistence.requests.retain(|request| *request != SaveRequest::Base);
-            // Marks the store as not synchronised, because it must not be promoted while it has only a part of the keys.
+            // Marks the store as not synchronised, because a failover must not promote it while it
+            // has only a part of the keys.
             (link.has_synced, link.contact) = (false, None);
         }
         let is_complete = transfer.receive(store, &mut link.input)?;
@@ -463,8 +465,8 @@ impl Server {
         replication.backlog.push(&link.input[..applied]);
         replication.unsent.extend_from_slice(&link.input[..applied]);
         link.input.drain(..applied);
-        // The reader has stopped at a comment line (`#`). This is an error here, because only append-only files may contain
-        // comments.
+        // The log reader stops at a comment line (`#`). Only append-only files may contain
+        // comments, so a comment in the replication stream is an error.
         let has_comment = link.input.get(rest) == Some(&b'#');
         if wants_offset {
             link.send_offset(replication.backlog.end, store.now().instant);

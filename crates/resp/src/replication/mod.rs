@@ -1,9 +1,13 @@
 //! Replication. A store can be the primary or the replica of another store, or of a Redis or Valkey server.
 //!
-//! A primary sends its replicas one stream of bytes. The stream contains the *log*: the changes that commands have made
-//! (their *effects*), encoded as commands. An offset is a position in this stream, in bytes. A replica continues at its
-//! offset (`PSYNC`) if it knows the id of the stream and the offset is still in the primary's backlog. Otherwise, the
-//! replica first receives an RDB file with a snapshot of all keys, and then the stream from the moment of that snapshot.
+//! A primary sends its replicas one stream of bytes. The stream contains the *log*: the changes
+//! that commands have made (their *effects*), encoded as commands. An offset is a position in this
+//! stream, in bytes.
+//!
+//! A replica that reconnects sends `PSYNC` with the id of the stream and its own offset. If the id
+//! matches and the offset is still in the primary's backlog, the stream continues there (partial
+//! synchronisation). Otherwise, the replica first receives an RDB file with a snapshot of all keys,
+//! and then the stream from the moment of that snapshot (full synchronisation).
 //!
 //! A replica passes the received stream on unchanged, so its own replicas have the same offsets. When a replica is
 //! promoted, it gives the stream a new id. The old id stays valid up to the offset of the promotion, so other replicas of
@@ -47,7 +51,7 @@ pub struct ReplicationStatus {
     pub has_synced: bool,
 }
 
-/// An event for the log of the server.
+/// Replication event, to be written to the server's diagnostic log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReplicationEvent {
     /// A replica has all keys and receives the stream.
@@ -102,7 +106,8 @@ pub(crate) struct Replication {
     pub backlog: Backlog,
     /// Newest bytes of the stream, which are not passed to replicas yet.
     unsent: Vec<u8>,
-    /// Encoded changes that wait for `Clients::take_log`. Its caller writes them to the append-only file.
+    /// Encoded changes that `flush_log` has already taken from the store. `Clients::take_log`
+    /// passes them to its caller, which writes them to the append-only file.
     taken: Vec<u8>,
     /// Pub/Sub messages that clients have published and that are not in the stream yet.
     messages: Vec<u8>,
@@ -249,8 +254,8 @@ impl Server {
     /// Changes the interval of `PING` in the stream.
     pub(crate) fn set_ping_interval(&mut self, interval: Duration) {
         self.replication.ping_interval = interval;
-        // `next_ping` stays unchanged during a manual failover. An earlier `PING` would raise the offset while the replica
-        // tries to reach it.
+        // Leaves `next_ping` unchanged during a manual failover. A `PING` would raise the
+        // replication offset while the replica is catching up to that offset.
         if !self.pauses.contains_key(&PauseSource::Failover) {
             self.replication.next_ping = self.now.instant.after(interval);
         }
@@ -284,8 +289,9 @@ impl Server {
         self.killed.extend(self.replication.replicas.keys());
         let now = self.now.instant;
         let has_partial_keys = self.replication.replaces_files && self.store.is_loading;
-        // Whether the store's keys match a known offset of the stream, as a partial synchronisation requires.
-        // False before a first synchronisation, after a part of an RDB file, and after damaged or unsupported data.
+        // Whether the store's keys match a known offset of the stream, as a partial synchronisation
+        // requires. False before the first synchronisation, after an incomplete RDB file, and after
+        // damaged or unsupported data.
         let fits_stream = !has_partial_keys
             && self.replication.link.as_ref().is_none_or(|link| link.can_continue);
         match primary {
@@ -367,13 +373,14 @@ impl Clients {
         }
     }
 
-    /// Next event for the log of the server.
+    /// Takes the next replication event, to be written to the server's diagnostic log.
     pub fn take_replication_event(&mut self) -> Option<ReplicationEvent> {
         self.server.replication.events.pop_front()
     }
 
-    /// Whether the store's files still contain the keys from before a full synchronisation. The caller must not append changes
-    /// to such files. The result is false again after [`Self::begin_replacement`].
+    /// Whether a full synchronisation has begun, while the store's files on disk still contain the
+    /// old keys. The caller must not append changes to these files. Becomes false when
+    /// [`Self::begin_replacement`] returns true.
     #[must_use]
     pub fn replaces_files(&self) -> bool {
         self.server.replication.replaces_files

@@ -10,8 +10,9 @@ use std::mem;
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum number of stream bytes that are buffered for a replica during its full synchronisation.
 const PENDING_BYTES_MAX: usize = 256 << 20;
-/// Upper bound for the speed of a replication stream, in bytes per millisecond. In a cluster, a new stream starts at the
-/// offset `unix_ms * STREAM_BYTES_PER_MS`. So the offsets after a restart are higher than all offsets before it.
+/// Assumed maximum growth of a replication stream, in bytes per millisecond. In a cluster, a new
+/// stream starts at the offset `unix_ms * STREAM_BYTES_PER_MS`. No earlier stream has grown faster,
+/// so offsets after a restart are higher than all offsets before it.
 const STREAM_BYTES_PER_MS: u64 = 1 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +26,8 @@ pub(crate) enum ReplicaState {
     /// The replica is loading the RDB file. The stream is held back until the replica sends `REPLCONF ACK`, because Redis
     /// finds the file's end mark only if no data follows the mark.
     Loading,
-    /// The replica is ready for the stream. `accept_offsets` sends the held-back part of the stream next.
+    /// The replica is ready for the stream. `accept_offsets` will send it the buffered part of the
+    /// stream, and mark it `Online`.
     Loaded,
     /// The replica receives the stream.
     Online,
@@ -81,11 +83,11 @@ pub(crate) struct ReplicaWait {
     pub until: Option<Instant>,
 }
 
-/// A file with all keys for a new replica.
+/// RDB file that the caller must send to a replica in a full synchronisation.
 pub struct FullSync {
     /// Connection of the replica.
     pub client: ClientId,
-    /// The file.
+    /// Produces the bytes of the RDB file.
     pub snapshot: SnapshotWriter,
     /// Random string that must be sent after the file to mark its end. Empty if the file's length is announced instead.
     pub mark: String,
@@ -135,13 +137,14 @@ impl Clients {
         log.append(&mut server.replication.taken);
         let start = log.len();
         server.store.take_log(log);
-        // `REPLCONF GETACK` is part of the stream. It is not sent during a manual failover, because the offset must stay fixed
-        // while the replica catches up.
+        // Sends no `REPLCONF GETACK` during a manual failover. The command is part of the stream,
+        // so it would raise the offset while the replica is catching up to that offset.
         let may_ask = !server.pauses.contains_key(&PauseSource::Failover);
         let replication = &mut server.replication;
         if replication.writes_stream() {
             replication.feed_log(&log[start..]);
-            // As in Redis, no `PING` becomes due during a script.
+            // Uses the store's clock, which does not advance during a script. So, as in Redis, no
+            // `PING` becomes due while a script runs.
             let now = server.store.now().instant;
             if !replication.replicas.is_empty() && now >= replication.next_ping {
                 replication.next_ping = now.after(replication.ping_interval);

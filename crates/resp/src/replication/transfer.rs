@@ -13,7 +13,8 @@ const MARK_BYTES: usize = 40;
 enum End {
     /// Number of bytes of the file that have not arrived yet.
     Length(u64),
-    /// The file must be followed by this mark. Its length is unknown, so the RDB parser detects where it ends.
+    /// The file must be followed by this mark. The file's length is unknown, so the RDB parser
+    /// detects where the file ends.
     Mark(String),
 }
 

@@ -114,8 +114,8 @@ fn admit(
     if running.is_read_only && (command.is_write || REPLICATED.contains(&command.name)) {
         return Err("ERR Write commands are not allowed from read-only scripts.".into());
     }
-    // A script that has written must be able to finish. So `min-replicas-to-write` and the memory limit are not checked after
-    // its first write.
+    // Checks `min-replicas-to-write` and the memory limit only up to the script's first write.
+    // After that, the script must be able to finish, or its changes would be half done.
     if command.is_write && !running.has_written {
         server.replication.check_replicas_min(server.store.now().instant)?;
     }

@@ -6,8 +6,9 @@ use cache::CommandError;
 /// Flags that a script declares in its first line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ScriptFlags {
-    /// Whether the script has a `#!` line. Such a script is refused before it starts if it may write but the store refuses
-    /// writes. In a script without this line, each command is checked separately.
+    /// Whether the script has a `#!` line. If such a script lacks `no-writes` and the store refuses
+    /// writes, the whole script is refused before it starts. A script without the line always
+    /// starts, and each of its commands is checked separately.
     pub are_declared: bool,
     /// `no-writes`
     pub is_read_only: bool,

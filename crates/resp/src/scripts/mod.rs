@@ -40,7 +40,7 @@ pub(crate) struct Running {
     pub is_killed: bool,
     pub is_read_only: bool,
     pub ignores_memory_limit: bool,
-    /// Slot of the keys that the script has used, in a cluster.
+    /// Slot of the first key that the script has used. Only set in a cluster.
     pub slot: Option<u16>,
     /// Whether the script may use keys of several slots.
     pub allows_slots: bool,
@@ -53,7 +53,7 @@ pub(crate) struct Running {
 
 /// The interpreter and its scripts.
 pub(crate) struct Scripts {
-    /// Seed of the next interpreter.
+    /// Seed for `math.random`. It is incremented for each new interpreter.
     seed: u64,
     /// The Lua interpreter. `None` until a script needs it.
     interpreter: Option<Interpreter>,

@@ -44,8 +44,8 @@ pub(super) fn set_user(context: &mut Context<'_, '_>) -> Result<(), CommandError
     send_to_node(context, operation, Waits::SetUser)
 }
 
-/// Refuses the rules of Redis that the accounts of Trine cannot express. The error does not quote the rule, because it may
-/// contain a password.
+/// Refuses the Redis ACL rules that Trine does not support. The error does not quote the rule,
+/// because the rule may contain a password.
 fn check_supported(rule: &str) -> Result<(), CommandError> {
     Err(CommandError::from(match rule.as_bytes() {
         [b'#' | b'!', ..] => {

@@ -114,7 +114,8 @@ fn read_accounts(context: &Context<'_, '_>) -> Result<Arc<View>, CommandError> {
     context.server.access.clone().ok_or(accounts::STARTING.into())
 }
 
-/// Returns the rights of an existing user in the form of Redis: the user's own rules, and further selectors.
+/// Returns the rights of an existing user as Redis shows them: the user's main rules, and
+/// additional selectors.
 fn describe(view: &View, name: &str) -> (UserAcl, Vec<Selector>) {
     let parse = |rules| UserAcl::parse(rules).unwrap_or_default();
     match accounts::rights(view, name) {

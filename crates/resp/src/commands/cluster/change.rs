@@ -18,8 +18,9 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
     let is_reset = matches!(command, Command::Reset { .. });
     let changed = member(context)?.run(client, now, command, keys).map_err(refuse)?;
     if is_reset {
-        // On a replica, `CLUSTER RESET` deletes all keys. This happens in one step, because a deletion over several turns
-        // could also remove newly written keys.
+        // `CLUSTER RESET` on a replica deletes all keys. They are deleted at once, because a
+        // deletion spread over several turns could also remove keys that are written after the
+        // reset.
         context.server.run_internally(&[b"flushall"]);
     }
     context.server.clear_regained_slots();

@@ -14,7 +14,8 @@ use std::cell::Cell;
 
 /// Maximum memory of the Lua state, which all scripts share.
 const MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Number of Lua instructions that a script runs between two pauses. This takes less than a millisecond.
+/// Number of Lua instructions that a script runs before it yields to the caller. They take less
+/// than a millisecond.
 const SLICE: u32 = 100_000;
 /// Registry key of the function that the instruction hook calls.
 const PAUSE: &str = "pause";
@@ -47,8 +48,8 @@ impl Engine<'_> {
         let ended = lua.scope(|scope| {
             let native = functions::register(&lua, scope, &host)?;
             lua.set_named_registry_value(PAUSE, native.get::<Function>(PAUSE)?)?;
-            // Stores the chunk name in Lua's registry to protect it from garbage collection, because the parser does
-            // not.
+            // Stores the chunk name in Lua's registry, so that the garbage collector cannot free
+            // it. Lua's parser does not protect the name itself.
             lua.set_named_registry_value(SCRIPT, SCRIPT)?;
             let sandbox = Sandbox::new(&lua, native)?;
             lua.set_memory_limit(MEMORY_BYTES_MAX)?;

@@ -47,7 +47,7 @@ pub(crate) fn to_lua(lua: &Lua, value: Value) -> mlua::Result<Value> {
     }
 }
 
-/// The error without the stack traces around it.
+/// Returns the original error, without the wrappers that add stack traces or context.
 fn root(error: &mlua::Error) -> &mlua::Error {
     match error {
         mlua::Error::CallbackError { cause, .. } | mlua::Error::WithContext { cause, .. } => {

@@ -12,10 +12,11 @@ use corosensei::Yielder;
 use mlua::{Function, Lua, MultiValue, Scope, Table, Value};
 use std::cell::Cell;
 
-/// Argument of `redis.set_repl` that sends effects to both the disk and replicas.
+/// Value of `redis.REPL_ALL`, the highest argument of `redis.set_repl`. It sends the script's
+/// writes to both the append-only file and the replicas.
 const REPLICATE_ALL: f64 = 3.0;
 
-/// State of the running script that its functions use.
+/// State of the running script that the functions of the table `redis` use.
 pub(crate) struct Host<'y> {
     pub yielder: &'y Yielder<Option<Input>, Output>,
     /// Protocol version of the replies that the script receives.

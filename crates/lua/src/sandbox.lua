@@ -43,7 +43,7 @@ end
 
 -- Errors. Rust functions raise userdata, which scripts must not see. A killed script cannot catch the error.
 local function stop_if_killed()
-  -- `pause` raises the error again that ends the script.
+  -- In a killed script, `pause` raises the kill error again.
   if native.is_killed() then native.pause() end
 end
 
@@ -85,8 +85,8 @@ local function unwrap(ok, ...)
   return ...
 end
 
--- Code. The chunk name must stay alive while the parser runs. Lua keeps only the whole argument alive, so a name with a
--- zero byte is cut here and not by the parser.
+-- Loads code. Lua protects the chunk name from garbage collection only as the whole argument. So a
+-- name with a zero byte is truncated here: a copy truncated by the parser would be unprotected.
 local function load_text(code, name)
   if type(code) ~= "string" then error("bad argument #1 to 'loadstring' (string expected)", 2) end
   if byte(code) == 27 then return nil, "binary code cannot be loaded" end
@@ -107,11 +107,11 @@ local function load_pieces(reader, name)
 end
 
 local function unpack_checked(list, first, last)
-  -- Arguments of `unpack` take the same stack as its results, so none is added to a call without a range.
+  -- Passes no range if the script gave none, because arguments and results share the stack limit.
   if first == nil and last == nil then return unpack(list) end
   local from = tonumber(first) or 1
   local to = tonumber(last) or type(list) == "table" and #list or 0
-  -- `not <` also refuses NaN.
+  -- Written as `not (… < …)`, so that NaN is refused, too.
   if not (to - from < UNPACKED_MAX) then error("too many results to unpack", 2) end
   return unpack(list, first, last)
 end

@@ -3,7 +3,8 @@
 use crate::{error, libraries};
 use mlua::{Function, Lua, Table, Value};
 
-/// Chunk name of `sandbox.lua`. Error messages skip stack frames of this chunk and name a line of the user's script.
+/// Chunk name of `sandbox.lua`. Error messages skip the stack frames of this chunk, so that they
+/// name a line of the user's script.
 const SANDBOX: &str = "=sandbox";
 /// Chunk name of scripts, for error messages.
 pub(crate) const SCRIPT: &str = "@user_script";

@@ -3,7 +3,8 @@
 use super::parameters::Parameters;
 use mlua::{Lua, MultiValue, Table};
 
-/// Adding this constant to a number moves its integer part into the lowest bits of the mantissa.
+/// Equals 2^52 + 2^51. Adding it to an `f64` rounds that number to an integer, and puts the integer
+/// into the lowest bits of the mantissa.
 const SHIFT: f64 = 6_755_399_441_055_744.0;
 
 fn bits(parameters: &Parameters<'_>, number: usize) -> mlua::Result<u32> {

@@ -4,7 +4,8 @@ use super::{DEPTH_MAX, parameters::Parameters};
 use crate::error::raise;
 use mlua::{IntoLua, Lua, MultiValue, Table, Value};
 
-/// Deepest nesting of tables. Deeper ones are written as nil, because a table can contain itself.
+/// Maximum nesting depth of tables. Deeper tables are written as nil. The limit is needed because a
+/// table can contain itself.
 const NESTING_MAX: usize = 16;
 
 pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
@@ -56,9 +57,10 @@ fn write(value: &Value, depth: usize, output: &mut Vec<u8>) -> mlua::Result<()> 
     Ok(())
 }
 
-/// Writes a length in the shortest form. Each of `forms` is a marker byte with its exclusive upper limit of the length.
-/// The first marker contains the length itself. The second is followed by one byte, the third by two, and `longest` by
-/// four.
+/// Writes a length in the shortest form that fits. Each of `forms` is a marker byte and the
+/// exclusive upper limit of the lengths that it can encode. The first form stores the length in the
+/// marker byte itself. The second form adds one byte, the third two bytes, and the marker `longest`
+/// four bytes.
 fn write_length(len: usize, forms: [(u8, usize); 3], longest: u8, output: &mut Vec<u8>) {
     let [(short, short_end), (byte, byte_end), (word, word_end)] = forms;
     if len < short_end {

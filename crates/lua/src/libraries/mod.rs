@@ -9,10 +9,11 @@ mod structure;
 
 use mlua::{Lua, Table};
 
-/// Deepest nesting of values that are read or written. Scripts can only choose a lower limit.
+/// Maximum nesting depth of the values that the libraries encode or decode. A script can lower the
+/// limit for `cjson`, but cannot raise it above this value.
 const DEPTH_MAX: usize = 2000;
 
-/// Creates all libraries, by name.
+/// Creates a table that maps the name of each library to the library.
 pub(crate) fn create(lua: &Lua) -> mlua::Result<Table> {
     let libraries = lua.create_table()?;
     libraries.raw_set("bit", bit::create(lua)?)?;

@@ -21,7 +21,7 @@ struct Element {
 /// Reads a format, element by element.
 struct Format<'l> {
     lua: &'l Lua,
-    /// Name of the library function for errors.
+    /// Name of the library function, for error messages.
     function: &'static str,
     rest: Vec<u8>,
     next: usize,
@@ -132,7 +132,7 @@ fn push_bytes(output: &mut Vec<u8>, bytes: &[u8], is_big_endian: bool) {
 
 /// `struct.pack(format, value...)`
 fn pack(lua: &Lua, mut values: MultiValue) -> mlua::Result<mlua::LuaString> {
-    // If an argument is missing, the error message names nil, as in Redis.
+    // Appends a nil, so that the error for a missing argument says "got nil", as in Redis.
     values.push_back(Value::Nil);
     let parameters = Parameters::new(lua, "pack", values);
     let mut format = Format::new(&parameters)?;

@@ -18,11 +18,11 @@ enum InvalidNumbers {
 /// Settings of `cjson`. A script can change them; the change also applies to all later scripts.
 #[derive(Clone, Copy, Debug)]
 struct Settings {
-    /// Whether arrays with many gaps are written as objects. If false, they cause an error.
+    /// Whether sparse arrays are written as objects. If false, they cause an error.
     converts_sparse_arrays: bool,
-    /// An array has many gaps if its length is more than this many times its number of elements.
+    /// An array is sparse if its highest index exceeds its number of elements times this ratio.
     sparse_ratio: f64,
-    /// Arrays up to this length can have any number of gaps.
+    /// An array whose highest index is at most this value never counts as sparse.
     sparse_safe: f64,
     encode_depth: f64,
     decode_depth: f64,
@@ -30,7 +30,7 @@ struct Settings {
     reads_invalid_numbers: bool,
     /// Significant digits of written numbers.
     precision: f64,
-    /// Has no effect, because buffers are never kept.
+    /// Value of `encode_keep_buffer`. It has no effect, because this encoder never reuses a buffer.
     keeps_buffer: bool,
 }
 
@@ -96,7 +96,8 @@ fn single(value: mlua::Result<Value>) -> mlua::Result<MultiValue> {
     value.map(|value| [value].into_iter().collect())
 }
 
-/// Reads `true`, `false`, `"on"` or `"off"` as first argument.
+/// Updates `setting` from the first argument, if there is one: `true`, `false`, `"on"` or `"off"`.
+/// Returns the resulting value.
 fn switch(parameters: &Parameters<'_>, setting: &mut bool) -> mlua::Result<Value> {
     match parameters.get(1) {
         None => {}

@@ -75,7 +75,8 @@ pub(crate) fn line(line: &str) {
     text(&format!("{line}\n"));
 }
 
-/// Prints text unchanged. Exits the process if that fails: without an error if the reader has closed the pipe (`| head`).
+/// Prints text unchanged. If writing fails, exits the process. The exit code is 0 if the reader has
+/// only closed the pipe, as `| head` does.
 pub(crate) fn text(text: &str) {
     let mut out = io::stdout().lock();
     let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) else { return };
@@ -88,13 +89,13 @@ pub(crate) fn text(text: &str) {
     std::process::exit(Exit::Failed.code().into());
 }
 
-/// Prints a message. Replaces all control characters except line breaks.
+/// Prints a message to standard error. Replaces all control characters except line breaks.
 pub(crate) fn message(text: &str) {
     let lines: Vec<String> = text.split('\n').map(replace_control_characters).collect();
     eprintln!("{}", lines.join("\n"));
 }
 
-/// Prints a note about nodes that did not answer, whose data can therefore be missing.
+/// Prints a note that names the nodes that did not answer, because the output may lack their data.
 pub(crate) fn silent_nodes(nodes: &[String]) {
     if !nodes.is_empty() {
         message(&format!("note: {} did not answer", nodes.join(", ")));

@@ -28,7 +28,8 @@ impl EventStream {
         Self { body, parser: EventParser::default() }
     }
 
-    /// Id of the last event. A later stream can continue after this event. Empty if the events have no ids.
+    /// Id of the last complete event. A new stream can use it to resume after that event. Empty if
+    /// the events have no ids.
     pub(crate) fn last_id(&self) -> &str {
         &self.parser.last_id
     }
@@ -66,7 +67,7 @@ struct EventParser {
     line: Vec<u8>,
     event: Event,
     events: VecDeque<Event>,
-    /// Newest id in the data, which may belong to an incomplete event.
+    /// Last id that was parsed. Its event may still be incomplete.
     id: String,
     last_id: String,
 }

@@ -282,8 +282,8 @@ impl Client {
         }
     }
 
-    /// Error of a connection that broke after it was opened. With TLS 1.3, this also happens if the server requires a
-    /// client certificate.
+    /// Converts the error of a connection that broke after it was opened. With TLS 1.3, a missing
+    /// client certificate also causes such an error.
     fn lost(error: &hyper::Error) -> Failure {
         let mut cause: &(dyn Error + 'static) = error;
         while let Some(source) = cause.source() {
@@ -298,7 +298,8 @@ impl Client {
         }
     }
 
-    /// Adds `--server` to the commands in the advice, unless this server is the default.
+    /// Adds `--server` to each `trine` command in an error's advice, unless this server is the
+    /// default.
     fn with_server(&self, advice: &str) -> String {
         if self.server == Server::default() {
             return advice.to_owned();
@@ -311,7 +312,8 @@ impl Client {
             Ok(mut problem) => {
                 problem.location = format!("{} ({})", problem.location, self.server);
                 if problem.code == "unauthenticated" {
-                    // The server's advice also mentions the login over HTTP, which is not needed here.
+                    // Replaces the server's advice, which also mentions `POST /v1/login`. Users of
+                    // the command line need only `trine login`.
                     problem.next = "log in with `trine login`".to_owned();
                 }
                 problem.next = self.with_server(&problem.next);
@@ -375,8 +377,8 @@ fn unexpected_reply(why: &str) -> Failure {
     )
 }
 
-/// Note about a reply that is less fresh than requested. A server without a leader replies with the
-/// data it has.
+/// Returns a note for the user if the reply is less fresh than requested. This can happen because a
+/// server without a leader replies with its local data.
 fn staleness(headers: &HeaderMap, requested: Option<&str>) -> Option<String> {
     let [level, lag, _, node] =
         FRESHNESS_HEADERS.map(|name| headers.get(name).and_then(|value| value.to_str().ok()));

@@ -19,8 +19,8 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Parses the listen address of a server on this machine. Clients connect to loopback if it listens on all
-    /// addresses.
+    /// Returns the address at which to reach a server on this machine, given its listen address. An
+    /// unspecified address such as `0.0.0.0` becomes the loopback address.
     pub(crate) fn of_listener(text: &str) -> Result<Self, String> {
         let server: Self = text.parse()?;
         let host = match server.host.parse() {
@@ -83,7 +83,7 @@ impl FromStr for Server {
             return Err(wrong());
         }
         let host = authority.host().trim_start_matches('[').trim_end_matches(']').to_owned();
-        // `Authority::port` ignores an invalid port.
+        // Parses the port here, because `Authority::port` would silently ignore an invalid port.
         let port = match authority.as_str().strip_prefix(authority.host()) {
             Some("") => PORT,
             Some(port) => port[1..].parse().map_err(|_| wrong())?,

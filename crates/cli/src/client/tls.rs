@@ -9,8 +9,8 @@ use tls::{ClientIdentity, TlsClient};
 /// Files for connections over https. `trine login` stores their paths with the token.
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct TlsOptions {
-    /// Trust a server with a certificate of this authority, in PEM; default: the file that `trine login` was given, or
-    /// the authorities of the system
+    /// Trust server certificates signed by this CA, in PEM; default: the file given to
+    /// `trine login`, or the system's CAs
     #[arg(long, global = true, env = "TRINE_CA_FILE", value_name = "FILE")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) ca_file: Option<PathBuf>,
@@ -25,7 +25,8 @@ pub(crate) struct TlsOptions {
 }
 
 impl TlsOptions {
-    /// Uses the stored files for options that are not given.
+    /// Fills in the options that were not given from `stored`, the files that `trine login` has
+    /// saved. Certificate and key are always taken as a pair.
     pub(super) fn or(self, stored: Self) -> Self {
         let has_identity = self.client_cert.is_some() || self.client_key.is_some();
         let identity = if has_identity { &self } else { &stored };

@@ -1,4 +1,5 @@
-//! `trine cluster agreement`: shows the periods in which a node listed other instances than the other nodes.
+//! `trine cluster agreement`: shows the periods in which a node's instance lists differed from
+//! those of the other nodes.
 
 use crate::{
     client::{Call, Client},

@@ -37,7 +37,8 @@ pub(crate) enum Verb {
 /// Backup to write.
 #[derive(clap::Args, Debug)]
 pub(crate) struct CreateArgs {
-    /// New file, which replaces an existing one when it is complete; `-` for standard output
+    /// File to write; an existing file is replaced only once the backup is complete; `-` for
+    /// standard output
     file: PathBuf,
     #[command(flatten)]
     consistency: ConsistencyOption,

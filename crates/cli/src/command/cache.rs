@@ -216,7 +216,8 @@ fn state(store: &CacheStore) -> &'static str {
 }
 
 fn name_with_problem(store: &CacheStore) -> String {
-    // A broken link matters most for a replica, because it prevents a failover without loss.
+    // Shows a broken link to the primary before any other problem, because a failover to this
+    // replica would lose writes.
     let is_unlinked = store.numbers.as_ref().is_some_and(|it| it.link_up == Some(false));
     match state(store) {
         _ if is_unlinked => format!("{} (link down)", store.name),

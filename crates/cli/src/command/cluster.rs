@@ -16,7 +16,8 @@ use console::api::{
 use http::Method;
 use std::{collections::BTreeSet, time::Duration};
 
-/// Time after which changes in transit have arrived, and lost ones have been repaired.
+/// Time to wait before comparing the nodes again. By then, changes in transit have arrived, and
+/// lost changes have been repaired.
 const SETTLE_TIME: Duration = Duration::from_secs(5);
 
 /// Maximum number of addresses shown for a service that differs.
@@ -30,7 +31,7 @@ pub(crate) enum Verb {
     /// Create a join token for a new node, and print the command to run there
     #[command(args_conflicts_with_subcommands = true)]
     JoinToken(JoinTokenArgs),
-    /// Remove a node from the cluster permanently; its id cannot return
+    /// Remove a node from the cluster permanently; its id can never join again
     Remove {
         /// Node name, as shown by `trine cluster members`
         node: String,
@@ -40,11 +41,12 @@ pub(crate) enum Verb {
     },
     /// Compare the service lists of all nodes with those of the node at --server
     Verify {
-        /// Repair differing nodes by a full exchange with that node, then compare again
+        /// Make each differing node exchange all its registrations with the node at --server, then
+        /// compare again
         #[arg(long)]
         fix: bool,
     },
-    /// Show the periods in which a node listed other instances than the other nodes
+    /// Show the periods in which a node's instance lists differed from those of the other nodes
     Agreement {
         /// Start of the period, such as 2026-11-21T03:44:55Z; default: one hour ago
         #[arg(long, value_name = "TIME")]
@@ -97,7 +99,7 @@ pub(crate) struct JoinTokenArgs {
     verb: Option<JoinTokenVerb>,
 }
 
-/// Commands for open join tokens.
+/// Commands for existing join tokens.
 #[derive(Debug, Subcommand)]
 enum JoinTokenVerb {
     /// Show the open join tokens
@@ -201,7 +203,8 @@ fn join_token_rows(tokens: &[JoinToken]) -> Rows {
     rows
 }
 
-/// Compares the nodes. Differences are checked twice, because most are changes in transit.
+/// Compares the service lists of the nodes. If they differ, compares again after `SETTLE_TIME`,
+/// because most differences are only changes in transit.
 async fn verify(client: &Client, format: Format, fix: bool) -> Result<(), Failure> {
     let mut report = compare_all(client).await?;
     if !report.differences.is_empty() {
@@ -230,7 +233,8 @@ async fn compare_all(client: &Client) -> Result<Verification, Failure> {
         report.services += page.services;
         report.differences.extend(page.differences);
         report.more_differences |= page.more_differences;
-        // A node that missed one page was not compared completely.
+        // A node that did not answer for one of the pages was not compared completely, so it counts
+        // as silent.
         report.silent.extend(page.silent);
         report.silent.sort();
         report.silent.dedup();
@@ -361,7 +365,7 @@ fn member_rows(members: &[Member]) -> Rows {
     rows
 }
 
-/// Advice about voters that are down.
+/// Returns advice for the operator if voters are down.
 fn advice(members: &[Member]) -> Option<String> {
     let voters: Vec<&Member> = members.iter().filter(|member| member.role == "voter").collect();
     let down: Vec<&str> = voters

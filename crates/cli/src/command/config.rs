@@ -66,7 +66,8 @@ pub(crate) enum Verb {
     /// Show, publish and remove gray versions, which only some clients receive
     #[command(subcommand)]
     Gray(config_gray::Verb),
-    /// Publish a content in steps, and undo it if instances become unhealthy
+    /// Publish new content to a growing share of the clients, and roll it back if instances become
+    /// unhealthy
     #[command(subcommand)]
     Rollout(config_rollout::Verb),
     /// Remove a config

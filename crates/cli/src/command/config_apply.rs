@@ -70,7 +70,8 @@ pub(super) fn changes(apply: &ApplyArgs) -> Result<Vec<PlannedChange>, Failure> 
         let listed: Vec<PlannedChange> = serde_json::from_str(&text(path)?)
             .map_err(|error| unreadable(path, &format!("it is not a list of changes: {error}")))?;
         for mut change in listed {
-            // The options are the defaults for the changes in the file.
+            // `--namespace` and `--group` are the defaults for changes in the file that do not name
+            // their own.
             let PlannedChange { namespace, group, .. } = change_of("".into());
             change.namespace = change.namespace.or(namespace);
             change.group = change.group.or(group);

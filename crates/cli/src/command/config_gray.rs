@@ -19,7 +19,7 @@ use std::{path::PathBuf, sync::Arc};
 pub(crate) enum Verb {
     /// Show the gray versions of a config
     List(ConfigArgs),
-    /// Publish a content for some clients only
+    /// Publish content that only some clients receive
     Put {
         #[command(flatten)]
         version: VersionArgs,
@@ -47,7 +47,7 @@ pub(crate) struct VersionArgs {
     /// Tag that selects the clients; default: the clients are selected by their addresses
     #[arg(long)]
     tag: Option<String>,
-    /// Name of an existing version that selects its clients by labels
+    /// Name of an existing gray version that selects its clients by labels
     #[arg(long = "name", id = "gray_name", conflicts_with = "tag", value_name = "NAME")]
     name: Option<String>,
 }

@@ -17,7 +17,8 @@ use std::{path::PathBuf, sync::Arc, time::Duration};
 
 /// Pause between two requests for the progress.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// Maximum number of requests in a row without a reply, for example while a new leader is elected.
+/// The command gives up when this many progress requests in a row have failed. Requests can fail
+/// for a while, for example during a leader election.
 const FAILURES_MAX: u32 = 30;
 /// Maximum number of instances that an error lists.
 const NAMED_MAX: usize = 10;
@@ -25,8 +26,8 @@ const NAMED_MAX: usize = 10;
 /// Commands for rollouts.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
-    /// Publish a content to more and more clients, and show the progress until the end. An interrupt stops only the
-    /// command, not the rollout
+    /// Publish content to a growing share of the clients, and show the progress until the rollout
+    /// ends. An interrupt stops only this command, not the rollout
     Start {
         #[command(flatten)]
         config: ConfigArgs,
@@ -37,7 +38,8 @@ pub(crate) enum Verb {
     Status {
         #[command(flatten)]
         config: ConfigArgs,
-        /// Show each change until the end. The exit code is 0 only if the content was published to all clients
+        /// Show the progress until the rollout ends. The exit code is 0 only if the content was
+        /// published to all clients
         #[arg(long)]
         wait: bool,
     },
@@ -61,10 +63,10 @@ pub(crate) struct StartArgs {
     /// Roll back the rollout if instances of this service become unhealthy; NAME or GROUP@@NAME
     #[arg(long, value_name = "SERVICE")]
     guard: Option<Arc<str>>,
-    /// Number of instances that may become unhealthy
+    /// Number of instances of the --guard service that may become unhealthy without a rollback
     #[arg(long, default_value_t = 0, requires = "guard", value_name = "COUNT")]
     max_unhealthy: u32,
-    /// Do not wait for the end
+    /// Do not wait for the rollout to end
     #[arg(long)]
     no_wait: bool,
 }
@@ -112,7 +114,8 @@ async fn read(client: &Client, config: &ConfigArgs) -> Result<Rollout, Failure> 
     client.call(config.call(Method::GET, &["rollout"])).await
 }
 
-/// Prints each change until the end. Succeeds only if the content was published to all clients.
+/// Prints the progress until the rollout ends. Succeeds only if the content was published to all
+/// clients.
 async fn follow(client: &Client, format: Format, config: &ConfigArgs) -> Result<(), Failure> {
     let (mut printed, mut failures) = (None, 0);
     loop {

@@ -7,14 +7,16 @@ use std::{fs, io, path::Path};
 pub(super) const RUN_AS_SERVER: &str =
     "run the command as the user of the server, for example with `sudo -u trine`";
 
-/// Fails if this user cannot read the directory. Otherwise its files would seem to be missing.
+/// Fails if this user may not read the directory. Without this check, the command would report the
+/// files as missing.
 pub(super) fn check(data: &Path) -> Result<(), Failure> {
     // Every data directory contains the file `lock`.
     match fs::read_dir(data).and_then(|_| fs::File::open(data.join("lock"))) {
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
             Err(failure(data, &error, RUN_AS_SERVER))
         }
-        // The commands explain other errors, such as a missing directory.
+        // Ignores other errors, such as a missing directory, because the calling command reports
+        // them.
         Ok(_) | Err(_) => Ok(()),
     }
 }

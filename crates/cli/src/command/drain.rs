@@ -18,16 +18,16 @@ const NAMED_MAX: usize = 10;
 pub(crate) struct Args {
     #[command(flatten)]
     instance: InstanceArgs,
-    /// Time to wait after the last confirmation, because callers may cache the list; Spring Cloud
-    /// LoadBalancer does so for 35s
+    /// Extra time to wait after the last subscriber has confirmed, because callers may cache the
+    /// instance list; Spring Cloud LoadBalancer caches it for 35s
     #[arg(long, value_parser = duration, value_name = "DURATION")]
     settle: Option<Duration>,
     // Replaces the global option of this name.
     /// Maximum time until every subscriber has confirmed a list without the instance
     #[arg(long, default_value = "60s", value_parser = duration, value_name = "DURATION")]
     timeout: Duration,
-    /// Drain the instance even if no other instance takes traffic. Its callers continue to use it, because SDKs ignore
-    /// an empty list
+    /// Drain the instance even if it is the last one that takes traffic. Its callers will keep
+    /// using it, because SDKs ignore an empty list
     #[arg(long)]
     last: bool,
 }

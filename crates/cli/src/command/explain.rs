@@ -92,7 +92,8 @@ pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Resu
             }
             events::print_missing(&explanation.history);
             output::line(&explanation.sentence);
-            // Scripts read the sentence from the last line, so only a terminal gets the advice.
+            // Prints the advice only on a terminal, because shell scripts expect the explanation on
+            // the last line.
             if std::io::stdout().is_terminal() {
                 std::iter::once(&explanation.cause).chain(&explanation.also).for_each(print_advice);
             }

@@ -15,12 +15,13 @@ pub(crate) struct Args {
     /// Listen address of the node, as in its settings; --server overrides it
     #[arg(long, value_name = "ADDR", env = "TRINE_LISTEN_API", value_parser = Server::of_listener)]
     listen_api: Option<Server>,
-    /// The port in the settings of Nacos's container image.
+    /// API port, as configured for the container image of Nacos
     #[arg(long, env = "NACOS_APPLICATION_PORT", hide = true)]
     port: Option<u16>,
 }
 
-/// Every failure has exit code 1, because container engines reserve the other codes.
+/// Runs the health check. Every failure has exit code 1, because container engines reserve the
+/// other codes.
 pub(crate) async fn run(global: &GlobalOptions, args: Args) -> Result<(), Failure> {
     let mut global = global.clone();
     if global.server == Server::default() {

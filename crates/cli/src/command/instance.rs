@@ -64,8 +64,8 @@ pub(crate) enum Verb {
     Delete(InstanceArgs),
     /// Show an instance to callers again
     Enable(InstanceArgs),
-    /// Hide an instance from its callers, even after it registers again; `trine drain` also waits for their
-    /// confirmation
+    /// Hide an instance from its callers, even after it registers again; `trine drain` also waits
+    /// until the callers have confirmed the change
     Disable(InstanceArgs),
     /// Change the share of the traffic that an instance gets
     Weight {

@@ -18,7 +18,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Minutes with load, and their sum.
+/// Returns a row for each minute that had any load, and a last row with the totals.
 fn rows(load: &Load) -> Rows {
     let mut rows = Rows::new(&["TIME", "REGISTRATIONS", "PUSHES", "CONFIG WRITES", "REQUESTS"]);
     let mut push = |time: String, numbers: [u64; 4]| {

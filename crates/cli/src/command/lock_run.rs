@@ -1,10 +1,14 @@
 //! `trine lock run KEY -- COMMAND`: runs a command while a lock is held.
 //!
-//! The client measures the lease from the moment before each request, so the server never ends it earlier. The lock is
-//! renewed after a third of its ttl. If renewals fail until a sixth of the ttl is left, the command gets SIGTERM, and
-//! SIGKILL at the end of the lease. If the server reports that the lock is lost, the command gets SIGTERM at once, and
-//! SIGKILL after 5 seconds. Only the command itself gets the signals, not its child processes. The command may still
-//! write after the lease has ended. The fencing token protects against such writes.
+//! The client counts the lease from just before it sends each request, so the lease never ends
+//! earlier on the server than on the client. The lock is renewed after a third of its ttl.
+//!
+//! If renewals fail until only a sixth of the ttl is left, the command gets SIGTERM, and then
+//! SIGKILL at the end of the lease. If the server reports that the lock is lost, the command gets
+//! SIGTERM at once, and SIGKILL after 5 seconds.
+//!
+//! Only the command itself gets the signals, not its child processes. So writes can still happen
+//! after the lease has ended. The fencing token protects against such writes.
 
 use super::lock::{LockArgs, millis};
 use crate::{
@@ -42,7 +46,8 @@ struct Lease {
     key: String,
     token: u64,
     ttl: Duration,
-    /// End of the lease. If the lock was lost earlier, the moment at which the command is killed.
+    /// End of the lease. After the server has reported the lock as lost, the time at which the
+    /// command gets SIGKILL.
     until: Instant,
     renew_at: Instant,
 }
@@ -142,7 +147,8 @@ async fn supervise(
             biased;
             _ = &mut exited => break Outcome::Exited,
             _ = terminate.recv() => send(pid, Signal::TERM),
-            // A terminal sends SIGINT to the command itself.
+            // Does not forward SIGINT on a terminal, because the terminal already sends it to the
+            // command.
             _ = interrupt.recv() => if !io::stdin().is_terminal() { send(pid, Signal::INT) },
             renewal = lease.renew_when_due(client) => match renewal {
                 RenewalOutcome::Renewed => {}
@@ -164,8 +170,8 @@ async fn supervise(
     Ok((status, outcome))
 }
 
-/// Completes when the process has exited. The process stays in the process table, so its id cannot
-/// be reused before `wait`.
+/// Completes when the process has exited, but does not reap it. So its pid cannot be reused until
+/// `Child::wait` is called.
 fn wait_for_exit(pid: Pid) -> JoinHandle<()> {
     tokio::task::spawn_blocking(move || {
         let options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
@@ -230,7 +236,8 @@ impl Lease {
         }
     }
 
-    /// Releases the lock, so that others do not have to wait. If that fails, the lock expires.
+    /// Releases the lock, so that other clients need not wait for it to expire. A failure is only
+    /// reported, because the lock expires anyway.
     async fn release(&self, client: &Client) {
         let call =
             Call::new(Method::DELETE, &["v1", "locks", &self.key]).with("token", Some(self.token));

@@ -25,8 +25,9 @@ pub(super) fn read(file: Option<&Path>, prompt: &str) -> Result<String, Failure>
     }
 }
 
-/// Reads a password from the terminal. Switches the echo off before the prompt appears. `rpassword` alone would do this
-/// after the prompt, and could show a password that is pasted or typed at once.
+/// Reads a password from the terminal. Switches echo off before the prompt appears. `rpassword`
+/// alone does so only after the prompt, so a password that is pasted or typed immediately could
+/// become visible.
 fn at_terminal(prompt: &str) -> io::Result<String> {
     let terminal = fs::File::open("/dev/tty")?;
     let before = tcgetattr(&terminal)?;

@@ -46,7 +46,7 @@ struct Recovery {
     done: bool,
 }
 
-/// A former member that cannot return.
+/// Member of the former cluster. It cannot join the new cluster with its old data.
 #[derive(Debug, Serialize)]
 struct FormerMember {
     node: String,

@@ -29,7 +29,7 @@ pub(crate) enum Verb {
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct RoleOfUser {
-    /// Name of the role; `grant` creates a new one
+    /// Name of the role; `grant` creates the role if it does not exist
     role: String,
     /// Name of the user
     user: String,

@@ -19,7 +19,7 @@ use std::path::PathBuf;
 pub(crate) enum Verb {
     /// Show the users and their roles
     List(PageOptions),
-    /// Show the clients that `--auth on` would refuse, while `--auth warn` accepts them
+    /// Show the clients that `--auth warn` accepts, but `--auth on` would refuse
     Anonymous,
     /// Create a user, or set its password
     Put {
@@ -29,7 +29,7 @@ pub(crate) enum Verb {
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
     },
-    /// Set a lost administrator password, on a machine with the data directory of a node
+    /// Reset a lost administrator password; run this on a machine with the data directory of a node
     Reset(user_reset::Args),
     /// Delete a user
     Delete {

@@ -55,8 +55,8 @@ pub(crate) async fn run(args: &Args) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Writes the request into a data directory. Returns the path of the file, which the node removes once the new
-/// password is valid.
+/// Writes the reset request as a file into the data directory, and returns the file's path. The
+/// node removes the file once the new password is valid.
 fn write(reset: &PasswordReset, data: &Path) -> io::Result<PathBuf> {
     let path = data.join(PasswordReset::FILE);
     let mut file = NewFile::create(&path)?;

@@ -29,7 +29,8 @@ pub(crate) async fn watch(
                 if event.name == "end" {
                     return Err(Failure::of(data::<Problem>(&event)?));
                 }
-                // A reopened stream starts with the latest event, which may be known already.
+                // Skips a repeated event: a reopened stream starts with the latest event, which may
+                // have been shown already.
                 if last.as_ref() != Some(&event) {
                     show(&event)?;
                     last = Some(event);
@@ -40,7 +41,7 @@ pub(crate) async fn watch(
             Err(_) => "note: the connection was lost; reconnecting".to_owned(),
         };
         output::message(&note);
-        // A stream that was lost before its first event has no id.
+        // Keeps the previous id if this stream was lost before its first event.
         if !stream.last_id().is_empty() {
             stream.last_id().clone_into(&mut last_id);
         }

@@ -22,7 +22,8 @@ use migrate::{
 use serde::Serialize;
 use std::sync::Arc;
 
-/// Limits of one request with several configs. A refused request is divided, so these limits need not be exact.
+/// Limits for the number and the total size of the configs in one request. They need not match the
+/// server's limits, because a refused request is split and sent again.
 const BATCH_CONFIGS_MAX: usize = 100;
 const BATCH_BYTES_MAX: usize = 1 << 20;
 
@@ -82,7 +83,8 @@ pub(super) async fn copy(
     Ok(uncopied)
 }
 
-/// Returns the item and the reason if this cluster refused the item. Returns any other error, which ends the command.
+/// Classifies the result of a write. Returns `Some` if this cluster refused the item, and `None` if
+/// it accepted the item. Any other failure is returned as an error, which ends the command.
 pub(super) fn refusal(
     item: String,
     result: Result<(), Failure>,
@@ -180,7 +182,8 @@ async fn copy_configs(
         }
         batches.last_mut().expect("never empty").push(change);
     }
-    // Divides a refused batch, until each refused config has its own request.
+    // Splits a refused batch in half and sends both halves, until each refused config is alone in
+    // its request.
     while let Some(mut batch) = batches.pop() {
         let call = Call::new(Method::POST, &["v1", "configs"]).json(&batch);
         let result = client.call::<WriteResult>(call).await.map(|_| ());
@@ -207,8 +210,8 @@ fn name(change: &PlannedChange) -> String {
     Item::Config(ConfigKey { namespace, group, data_id }).to_string()
 }
 
-/// Change that publishes the config. This cluster refuses it if its own version of the config has changed since the
-/// plan was made.
+/// Creates the change that publishes the config. The change is a compare-and-swap: this cluster
+/// refuses it if the config has changed here since the plan was made.
 fn change(key: &ConfigKey, config: &Config, state: &State, target: &Inventory) -> PlannedChange {
     let is_missing = *state == State::Missing;
     let current = target.configs.get(key).filter(|_| !is_missing);

@@ -1,9 +1,11 @@
-//! `trine migrate SOURCE --follow`: keeps copying while applications move.
+//! `trine migrate SOURCE --follow`: keeps copying configs and instances while applications move
+//! from the old server to this cluster.
 //!
-//! Each round reads the old server, then registers the live instances on the new server and keeps them alive. A copy
-//! has the metadata key [`COPIED_FROM`]. If an application registers itself on the new server, its instance has no such
-//! key, and this command stops copying it. If the old server does not answer, or may have restarted, the last known
-//! instances are kept alive (see `live.rs`).
+//! Each round reads the running instances from the old server, registers a *copy* of each on the
+//! new server, and keeps the copies alive with beats. A copy has the metadata key [`COPIED_FROM`].
+//! An application has *moved* when it registers itself on the new server. Its instance then lacks
+//! that key, and this command stops copying it. If the old server does not answer, or may have
+//! restarted, the last known instances are kept alive (see `live.rs`).
 
 use super::{
     copy::refusal,
@@ -27,8 +29,9 @@ use std::{
     time::Duration,
 };
 
-/// Metadata keys of the two timeouts after which a copy without beats becomes unhealthy and is removed. Both are ten
-/// minutes, so that an operator can start this command again after an interruption.
+/// Metadata keys of two Nacos timeouts: the time without beats until an instance becomes unhealthy,
+/// and until it is removed. Copies get ten minutes for both, so that they survive if an operator
+/// has to restart this command.
 const LIFETIME_KEYS: [&str; 2] = ["preserved.heart.beat.timeout", "preserved.ip.delete.timeout"];
 const LIFETIME_MS: &str = "600000";
 /// Pause between two rounds.
@@ -60,7 +63,8 @@ pub(super) async fn follow(global: &GlobalOptions, source: &ReadSource) -> Resul
     }
     let (mut reported, mut reported_problems) = (None, BTreeSet::new());
     loop {
-        // Reads the token again, because it expires before a long migration ends.
+        // Creates a new client to read the login token again, because a token expires before a long
+        // migration ends.
         let client = Arc::new(Client::new(global)?);
         let mut round = copy_instances(&client, &source.name, &live).await?;
         copy_configs(&client, server, &mut known, &mut round.problems).await;
@@ -131,7 +135,7 @@ async fn copy_configs(
             }
             Err(failure) => {
                 problems.insert(format!("config {key} is not copied now: {}", failure.why()));
-                // The next round finds the change again.
+                // Restores the former md5, so that the next round detects the change again.
                 match former {
                     Some(former) => known.insert(key, Arc::clone(former)),
                     None => known.remove(&key),
@@ -156,8 +160,8 @@ async fn copy_instances(
         let (client, origin) = (Arc::clone(client), Arc::clone(&origin));
         async move {
             let mut round = Round::default();
-            // The next round tries again. Until then the copy stays registered, because its timeouts are longer than a
-            // leader election.
+            // After a failure, the next round tries again. The copies stay registered meanwhile,
+            // because their timeouts are longer than an outage such as a leader election.
             if let Err(failure) = copy_service(&client, &origin, &key, &live, &mut round).await {
                 round.copies = live.len();
                 round.problems.insert(format!("{key} is not copied now: {}", failure.why()));
@@ -191,12 +195,13 @@ async fn former_copies(
     Ok(instances.filter(|(_, instance)| is_copy_from(instance, &source.name)).collect())
 }
 
-/// Whether the instance is a copy from this server. Another old server can have instances of the same service.
+/// Whether the instance was copied from the old server `origin`. The same service can also have
+/// copies from another old server.
 fn is_copy_from(instance: &Instance, origin: &str) -> bool {
     instance.metadata.get(COPIED_FROM).is_some_and(|from| **from == *origin)
 }
 
-/// Prints a message with the time, because the command runs for days.
+/// Prints a message with a timestamp, because the command can run for days.
 fn message(text: &str) {
     super::message(&format!("{} {text}", console::rfc3339(now_ms())));
 }
@@ -205,7 +210,7 @@ fn note(text: &str) {
     message(&format!("note: {text}"));
 }
 
-/// Adds the metadata of a copy.
+/// Marks an instance as a copy from `origin`, and gives it the long timeouts of `LIFETIME_KEYS`.
 fn mark(instance: &mut Instance, origin: &Arc<str>) {
     instance.metadata.insert(COPIED_FROM.into(), Arc::clone(origin));
     instance.metadata.extend(LIFETIME_KEYS.map(|key| (key.into(), LIFETIME_MS.into())));

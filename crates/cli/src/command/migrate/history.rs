@@ -1,6 +1,7 @@
-//! Copies the past versions of configs that this cluster does not have yet. The past versions are recorded before the
-//! config itself is published. If the source fails in between, this cluster still lacks the config, so the next run
-//! copies its past versions.
+//! Copies the history of each config that this cluster does not have yet.
+//!
+//! The history is copied before the config itself. If the source fails in between, the config is
+//! still missing here, so the next run copies its history too.
 
 use super::{
     copy::{Refused, Uncopied, refusal},
@@ -62,19 +63,21 @@ pub(super) async fn copy(
         done += keys.len();
         progress.show("copy", "the history of configs", done, planned.len());
         if done == uncopied.gaps.len() {
-            // The source has no history at all.
+            // No config so far had a history. Assumes that the source offers none, and reports one
+            // gap for all configs.
             let data = "the history of configs".to_owned();
             uncopied.gaps = vec![Gap { data, ..uncopied.gaps.swap_remove(0) }];
             return Ok(uncopied);
         }
     }
-    // Other configs have a history, so a config without one is reported as a problem.
+    // The source does offer histories, so each missing history is unexpected and fails the
+    // migration.
     uncopied.gaps.iter_mut().for_each(|gap| gap.is_normal = false);
     Ok(uncopied)
 }
 
-/// Records the oldest version of every config first, then the next ones. A request contains at most one version of each
-/// config.
+/// Writes the histories to this cluster in rounds: first the oldest version of every config, then
+/// the second oldest, and so on. So a request contains at most one version of each config.
 async fn record(
     client: &Arc<Client>,
     histories: Vec<Vec<PastVersion>>,

@@ -1,42 +1,47 @@
 //! Tracks the instances that run on the old server, and decides when an instance has ended.
 //!
-//! A server that has just restarted lists nothing, or only a part, until the applications connect again. So after a
-//! sign of a restart, no missing instance counts as ended for several rounds. The signs are: the server does not answer,
-//! more than half of its instances disappear at once, or a missing instance returns.
+//! A server that has just restarted lists few or no instances until the applications reconnect. So
+//! for several rounds after a suspected restart, an instance that is missing from the list does not
+//! count as ended. A restart is suspected if the server does not answer, if more than half of its
+//! instances disappear at once, or if a missing instance returns.
 
 use migrate::Service;
 use naming::{Instance, InstanceAddress, ServiceKey};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Number of rounds after a sign of a restart in which no missing instance counts as ended. They take 30 seconds, and
-/// applications connect again within that time.
+/// Number of rounds after a suspected restart of the old server in which missing instances do not
+/// count as ended. These rounds take 30 seconds, which is enough for applications to reconnect.
 const DOUBT_ROUNDS: u32 = 6;
 
-/// Number of rounds after which a moved instance that has ended on the new server is copied again, if the old server
-/// still lists it. They take longer than the 30 seconds for which the old server lists an instance without beats.
+/// Number of rounds that a moved instance must be absent from the new server before it is copied
+/// again, provided that the old server still lists it. The application has then moved back: these
+/// rounds take more than 30 seconds, after which the old server drops an instance that sends no
+/// beats.
 const RETURN_ROUNDS: u32 = 8;
 
 /// Service and address of an instance.
 pub(super) type InstanceId = (ServiceKey, InstanceAddress);
 type Instances = BTreeMap<InstanceId, Instance>;
 
-/// Live instances of the old server. All are copied, except those that have moved or are disabled.
+/// Running instances of the old server. All are copied, except those that are disabled or have
+/// moved to the new server.
 #[derive(Default)]
 pub(super) struct LiveInstances {
-    /// All services that were ever listed. Copies of their instances may still have to be removed.
+    /// All services that the old server has ever listed. They are kept because copies of their
+    /// instances may still have to be removed.
     services: BTreeSet<ServiceKey>,
     listed: Instances,
     /// Instances that the old server does not list, but that may still run. Their copies are kept.
     missing: Instances,
-    /// Instances that have registered themselves on the new server and are not copied, with the number of rounds since
-    /// they were last seen there.
+    /// Instances that have registered themselves on the new server, and so are not copied. The
+    /// value is the number of rounds since the instance was last seen on the new server.
     moved: BTreeMap<InstanceId, u32>,
     /// Remaining rounds in which the list of the old server may be incomplete.
     doubt: u32,
 }
 
 impl LiveInstances {
-    /// Records the instances that are registered on the new server by themselves.
+    /// Records the instances that have registered themselves on the new server.
     pub(super) fn record_moved(&mut self, moved: &BTreeSet<InstanceId>) {
         self.missing.retain(|id, _| !moved.contains(id));
         self.moved.extend(moved.iter().map(|id| (id.clone(), 0)));
@@ -63,8 +68,9 @@ impl LiveInstances {
         self.missing.extend(lost);
         self.missing.retain(|id, _| !self.listed.contains_key(id));
         if self.doubt == 0 {
-            // An old server that lists no instance at all may have lost its data. Then only the missing instances of
-            // services with moved instances count as ended.
+            // Missing instances now count as ended, with one exception. An old server that lists no
+            // instance at all may have lost its data. In that case, a missing instance is kept
+            // unless another instance of its service has moved to the new server.
             let lists_nothing = self.listed.is_empty();
             let moved: BTreeSet<&ServiceKey> = self
                 .moved
@@ -85,8 +91,8 @@ impl LiveInstances {
         self.doubt = DOUBT_ROUNDS;
     }
 
-    /// Adds a copy that an earlier run has left on the new server. The copy is treated like an instance that is missing
-    /// after a restart.
+    /// Adds a copy that an earlier run of this command has left on the new server. If the old
+    /// server does not list the instance, it is treated as missing after a suspected restart.
     pub(super) fn adopt(&mut self, service: ServiceKey, copy: Instance) {
         self.services.insert(service.clone());
         let id = (service, InstanceAddress::of(&copy));
@@ -216,7 +222,8 @@ mod tests {
         let both = || services(&[("a", &[1, 2])]);
         let mut live = started(&[("a", &[1, 2])]);
         live.record_moved(&BTreeSet::from([id("a", 1)]));
-        // The instance has ended on the new server. The old server does not answer, then lists it for a while.
+        // The instance has stopped on the new server. The old server first does not answer, and
+        // then keeps listing the instance.
         live.interrupt();
         for _ in 1..RETURN_ROUNDS {
             assert_eq!(ports(&live), [2]);

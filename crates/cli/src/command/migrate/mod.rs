@@ -23,7 +23,7 @@ use std::{
     sync::Arc,
 };
 
-/// A copy, or another command for a migration.
+/// Arguments of `trine migrate`: either a subcommand, or the options for copying.
 #[derive(clap::Args, Debug)]
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct Args {
@@ -39,7 +39,7 @@ enum Verb {
     Status(SourceArgs),
 }
 
-/// Source of the copy, and treatment of conflicts.
+/// Options for copying: the source, and how to treat conflicts.
 #[derive(clap::Args, Debug)]
 struct CopyArgs {
     #[command(flatten)]
@@ -47,7 +47,8 @@ struct CopyArgs {
     /// Overwrite items that differ in this cluster; default: keep and list them
     #[arg(long)]
     overwrite: bool,
-    /// Then keep copying configs and running instances, until the last application has moved
+    /// After the copy, keep copying changed configs and running instances until the last
+    /// application has moved
     #[arg(long, conflicts_with = "dry_run")]
     follow: bool,
     /// Do not ask for confirmation
@@ -95,12 +96,13 @@ async fn copy(global: &GlobalOptions, args: &CopyArgs) -> Result<(), Failure> {
     if !args.follow {
         return result;
     }
-    // Differences fail the command only after `follow` has ended, because they must not prevent applications from moving.
+    // Returns the result of the copy only after `follow` has ended, because remaining differences
+    // must not prevent applications from moving.
     follow::follow(global, &source).await?;
     result
 }
 
-/// Whether this difference is copied.
+/// Whether the command copies the item of this difference.
 fn copies(difference: &Difference, overwrite: bool) -> bool {
     match difference.state {
         State::Missing => true,

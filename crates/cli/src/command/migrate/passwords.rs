@@ -1,5 +1,5 @@
-//! Explains which password is valid after the migration for the user who runs this command, because this user exists on
-//! both servers.
+//! Tells the user who runs the migration which password is valid afterwards. This user can exist on
+//! both servers, with different passwords.
 
 use super::note;
 use crate::{
@@ -9,8 +9,9 @@ use crate::{
 use console::api::Me;
 use migrate::{Difference, Item, State};
 
-/// Prints a note if the user's password on the old server differs. `planned` are the copied items, and `left` are the
-/// differences after the copy. A new password does not end the login, so the migration continues.
+/// Prints a note if the logged-in user has a different password on the old server. `planned` are
+/// the items that were to be copied, and `left` are the differences that remain after the copy.
+/// Overwriting the password does not invalidate the login token, so the migration can continue.
 pub(super) async fn explain(
     client: &Client,
     planned: &[Difference],

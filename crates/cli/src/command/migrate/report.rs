@@ -168,7 +168,8 @@ impl Report {
             self.print_problems();
         }
         let refused = self.refused.iter().map(|one| format!("{}: {}", one.item, one.reason));
-        // A refused item is a difference, too.
+        // A refused item also appears in `differences`. It is listed only once, with the reason for
+        // the refusal.
         let names: BTreeSet<&str> = self.refused.iter().map(|one| &*one.item).collect();
         let others = self.differences.iter().map(|one| (one.item.to_string(), &one.state));
         let others = others.filter(|(item, _)| !names.contains(&**item));

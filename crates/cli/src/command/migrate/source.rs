@@ -30,10 +30,10 @@ pub(super) struct SourceArgs {
     /// File with the password for the source; default: prompt, or standard input
     #[arg(long, value_name = "FILE")]
     source_password_file: Option<PathBuf>,
-    /// Time zone of the database in a dump, for the times in the history
+    /// Time zone of the dumped database; applies to the times in the config history
     #[arg(long, value_name = "+HH:MM", default_value = "+00:00", value_parser = utc_offset, allow_hyphen_values = true)]
     utc_offset: i64,
-    /// Database of Nacos in a dump, if several have its tables
+    /// Name of the Nacos database in the dump; needed if several databases have Nacos tables
     #[arg(long, value_name = "NAME")]
     database: Option<String>,
 }
@@ -67,7 +67,7 @@ fn utc_offset(text: &str) -> Result<i64, String> {
     parse().ok_or_else(|| "it must be an offset from UTC, e.g. +08:00".to_owned())
 }
 
-/// Source that was read.
+/// The source, with the data that was read from it.
 pub(super) struct ReadSource {
     /// Address of the server, or name of the file.
     pub(super) name: String,

@@ -22,7 +22,7 @@ use std::{
     sync::Arc,
 };
 
-/// Applications that move together.
+/// Applications that must move to the new server in the same step.
 #[derive(Serialize)]
 struct Group {
     /// Number of the step, starting at 1. Applications of step 1 can move now.
@@ -74,7 +74,8 @@ fn live(service: &Service) -> impl Iterator<Item = &naming::Instance> {
     service.instances.values().filter(|instance| instance.ephemeral)
 }
 
-/// Name of a service's application. Leaves out the default namespace and group.
+/// Name under which the application that provides a service is shown: the service name, with
+/// namespace and group unless they are the defaults.
 fn name(key: &ServiceKey) -> String {
     match (&*key.namespace, &*key.group) {
         ("public", "DEFAULT_GROUP") => key.name.to_string(),
@@ -83,8 +84,9 @@ fn name(key: &ServiceKey) -> String {
     }
 }
 
-/// Calls between the applications on the old server. A client is identified by the address of its instances, or by the
-/// application name that it sends, or by its own address.
+/// Finds out which applications on the old server call which, from the subscribers of each service.
+/// A subscriber is named after the services that have an instance at its IP address. If there are
+/// none, it is named by the application name that it sends, or else by its IP address.
 async fn calls(
     source: &Arc<Source>,
     services: &BTreeMap<ServiceKey, Service>,

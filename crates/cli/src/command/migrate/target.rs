@@ -47,7 +47,8 @@ pub(super) async fn read(
     let services =
         in_parallel(keys, read, |done| progress.show("compare", "services", done, total));
     inventory.services = services.await?.into_iter().flatten().collect();
-    // Only administrators can read accounts, so skip them if the source has none.
+    // Reads this cluster's accounts only if the source has any, because reading them needs
+    // administrator rights.
     if !(source.users.is_empty() && source.grants.is_empty() && source.permissions.is_empty()) {
         accounts(client, &mut inventory).await?;
     }
@@ -130,7 +131,8 @@ pub(super) fn config_call(method: http::Method, key: &ConfigKey, subpath: &[&str
         .query(vec![("namespace", key.namespace.to_string()), ("group", key.group.to_string())])
 }
 
-/// Converts a version for addresses or for a tag. A migration does not compare versions for labels.
+/// Converts a gray version that selects its clients by address (beta) or by tag. A migration does
+/// not compare gray versions that select by labels.
 fn gray(version: GrayVersion) -> (GrayName, migrate::GrayVersion) {
     let rule = match version.name.strip_prefix("tag_") {
         Some(tag) => GrayRule::Tag(tag.into()),
@@ -178,7 +180,8 @@ pub(super) async fn service(
     Ok(Some((key, service)))
 }
 
-/// Reads the health checks of a service. Only the Nacos API of this cluster shows and sets them.
+/// Reads the health checks of a service. Uses this cluster's Nacos-compatible API, because Trine's
+/// own API does not expose them.
 async fn health_checks(
     client: &Client,
     key: &ServiceKey,

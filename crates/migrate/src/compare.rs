@@ -10,7 +10,7 @@ use std::{collections::BTreeSet, fmt, sync::Arc};
 pub struct Difference {
     /// Item of the source that differs.
     pub item: Item,
-    /// How the target differs.
+    /// State of the item in the target.
     pub state: State,
 }
 
@@ -117,7 +117,8 @@ fn compare_service(
     });
     push(found, || Item::Service(key.clone()), state_of_service);
     for (cluster, check) in &source.health_checks {
-        // Health checks that the target does not list are the default ones.
+        // Neither inventory contains default health checks. So a check that is missing in the
+        // target means that the target uses the default.
         let own = target.and_then(|service| service.health_checks.get(cluster));
         let state = state(own, |own| fields([("settings", own != check)]));
         push(found, || Item::HealthCheck(key.clone(), Arc::clone(cluster)), state);
@@ -130,7 +131,8 @@ fn compare_service(
     }
 }
 
-/// Fields in which two instances differ. The health is not compared, because each server checks it by itself.
+/// Names of the fields in which two instances differ. Health is not compared, because each server
+/// runs its own health checks.
 fn changed_fields(source: &Instance, target: &Instance) -> Vec<&'static str> {
     fields([
         ("kind", source.ephemeral != target.ephemeral),

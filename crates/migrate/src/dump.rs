@@ -1,7 +1,8 @@
 //! Reads a dump of Nacos's MySQL database, as `mysqldump` writes it.
 //!
-//! `sql` reads the rows of any table, and `tables` turns those of Nacos into an inventory. Everything else in the
-//! dump is skipped, also other databases. A dump contains no services, because Nacos does not store them in the database.
+//! The module `sql` reads the rows of any table, and `tables` turns the rows of Nacos's tables into
+//! an inventory. Everything else in the dump is skipped, including other databases. A dump contains
+//! no services, because Nacos does not store them in the database.
 
 mod sql;
 mod tables;
@@ -10,7 +11,8 @@ use crate::{Gap, Inventory};
 use std::collections::BTreeMap;
 use tables::Tables;
 
-/// Possible first words of a dump; `END` begins its last line. `mysqldump --skip-comments` writes neither.
+/// A dump starts with one of `BEGINNINGS`, and its last line starts with `END`.
+/// `mysqldump --skip-comments` writes neither line.
 const BEGINNINGS: [&str; 2] = ["-- MySQL dump ", "-- MariaDB dump "];
 const END: &str = "-- Dump completed";
 
@@ -42,8 +44,8 @@ pub struct DumpError {
     pub why: String,
 }
 
-/// Reads a dump. `utc_offset_minutes` is the time zone of the database, in which it stores the times of changes.
-/// `database` chooses one if several have Nacos's tables.
+/// Reads a dump. `utc_offset_minutes` is the time zone of the database, which stores the times of
+/// changes as local times. `database` selects the database to read if several have Nacos's tables.
 ///
 /// # Errors
 /// A statement for one of Nacos's tables has an unknown format, the end is missing, or it is not clear which database
@@ -64,7 +66,9 @@ pub fn read(
     sql::read_rows(text, &mut |row| {
         let new = || (Tables::new(utc_offset_minutes), Ok(()));
         let (tables, result) = databases.entry(row.database.to_owned()).or_insert_with(new);
-        // Other programs have tables of the same names, for example `users`. Only errors of the chosen database count.
+        // Keeps the first error of each database, and reports only that of the chosen database.
+        // Other programs' databases can have tables with the same names, such as `users`, but other
+        // columns.
         *result = std::mem::replace(result, Ok(())).and(tables.add(&row));
     })?;
     databases.retain(|_, (tables, _)| tables.has_configs());
@@ -140,7 +144,8 @@ mod tests {
         );
         let rows_end = whole.find("-- Dump").expect("it has an end");
         assert_eq!(content(&whole[..rows_end], None), Err(Error::CutOff));
-        // Without comments, only an unfinished statement shows that the end is missing.
+        // A dump without comments has no `END` line. Truncation is then detected only if it cuts a
+        // statement.
         let compact = database("a");
         let gaps = read(&compact, 0, None).expect("perhaps whole").gaps;
         assert!(gaps.iter().any(|gap| gap.data == "the end of the dump"), "{gaps:?}");

@@ -3,8 +3,8 @@
 use config::{Author, ConfigKey, Details, Operation, PastVersion};
 use std::sync::Arc;
 
-/// Row of Nacos's table `his_config_info`. The content is the one *before* an update or a removal. Only the row of an
-/// insert has the new content.
+/// Row of Nacos's table `his_config_info`. For an update or a removal, `content` is the content
+/// *before* the change. For an insert, it is the new content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct HistoryRow {
     pub(crate) operation: Operation,
@@ -26,7 +26,8 @@ pub(crate) fn past_versions(
     let versions = rows.iter().enumerate().map(|(at, row)| {
         let next = rows.get(at + 1).map_or(current, |next| &next.content);
         let content = if row.operation == Operation::Update { next } else { &row.content };
-        // Databases that store times in seconds can contain equal times.
+        // Makes the times strictly increasing. A database that stores whole seconds can give two
+        // changes the same time.
         newest_ms = row.at_ms.max(newest_ms + 1);
         PastVersion {
             key: key.clone(),

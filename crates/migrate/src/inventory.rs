@@ -33,8 +33,8 @@ pub struct Inventory {
 /// Config with its gray versions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Config {
-    /// Content of the formal version. Empty if there are only gray versions, and in the inventory of a target, which is
-    /// compared by md5.
+    /// Content of the formal version. Empty if the config has only gray versions. Also empty in the
+    /// target's inventory, because contents are compared by md5.
     pub content: Arc<str>,
     /// md5 of the content. Empty if there are only gray versions.
     pub md5: Arc<str>,
@@ -53,10 +53,11 @@ pub struct GrayVersion {
     pub content: Arc<str>,
 }
 
-/// Service with its instances of both kinds.
+/// Service with its ephemeral and persistent instances.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Service {
-    /// Share of healthy instances up to which all are shown as healthy.
+    /// Protect threshold of Nacos: if the share of healthy instances is at most this value, all
+    /// instances are shown as healthy.
     pub protect_threshold: f64,
     /// Metadata of the service itself.
     pub metadata: BTreeMap<Arc<str>, Arc<str>>,
@@ -80,8 +81,8 @@ pub struct HealthCheck {
 /// User account.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct User {
-    /// bcrypt hash of the password. `None` if the source does not give it, and in the inventory of a target, which is
-    /// compared by fingerprint.
+    /// bcrypt hash of the password. `None` if the source does not reveal it. Also `None` in the
+    /// target's inventory, because passwords are compared by fingerprint.
     pub password_hash: Option<Arc<str>>,
     /// Fingerprint of the hash: `access::password_fingerprint`.
     pub password_fingerprint: Option<Arc<str>>,
@@ -112,13 +113,13 @@ pub struct Gap {
     pub data: String,
     /// Reason why the data is not copied.
     pub reason: String,
-    /// Whether the gap is expected, so that it does not fail the migration. If false, another run or another user may
-    /// be able to read the data.
+    /// Whether the gap is expected; an expected gap does not fail the migration. If false, a second
+    /// run, or a user with more rights, may be able to read the data.
     pub is_normal: bool,
 }
 
 impl Gap {
-    /// Records an item that cannot be copied: the source has listed it, but then reported it as missing.
+    /// Creates the gap for an item that the source has listed, but then reported as missing.
     pub(crate) fn of_removed(data: String) -> Self {
         let reason = "the source lists it, but answers that it does not exist".to_owned();
         Self { data, reason, is_normal: false }
@@ -132,7 +133,8 @@ impl std::fmt::Display for Gap {
 }
 
 impl User {
-    /// User of a source.
+    /// Creates a user from the password hash that the source has provided, and computes its
+    /// fingerprint.
     pub(crate) fn with_hash(password_hash: Option<Arc<str>>) -> Self {
         let password_fingerprint = password_hash.as_deref().map(access::password_fingerprint);
         Self { password_hash, password_fingerprint }

@@ -1,8 +1,9 @@
 //! Reads the data of a Nacos server, and compares it with the data of a Trine cluster.
 //!
-//! Every source becomes an [`Inventory`], and so does the target. [`compare`] lists what the target lacks or has
-//! differently. The command line shows this list as the plan, carries it out through the API of the target, and
-//! compares again. A second run therefore changes nothing, and the last comparison proves the copy.
+//! The source and the target are each read into an [`Inventory`]. [`compare`] lists the items that
+//! are missing or different in the target. The command line shows this list as the plan, copies the
+//! items through the target's API, and compares again. The last comparison verifies the copy, and a
+//! second run changes nothing.
 //!
 //! ```text
 //!  nacos::Source (a running server) ─┐

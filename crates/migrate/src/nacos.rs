@@ -1,8 +1,9 @@
 //! Reads a running Nacos server of version 1.4, 2.x or 3.x, or a compatible one, through its HTTP API.
 //!
-//! The API has two generations with different paths, but almost the same answers (`api`). The first answer of the
-//! server shows which generation it has. Contents and details need one request for each config, so up to eight requests
-//! run at the same time.
+//! The API has two generations: one in versions 1 and 2, and one in version 3. They have different
+//! paths (see the module `api`), but almost the same answers. `Source::connect` detects the
+//! server's generation. Each config needs its own requests for content and details, so up to eight
+//! requests run in parallel.
 
 mod accounts;
 mod address;
@@ -135,7 +136,7 @@ impl Source {
         Ok(answers)
     }
 
-    /// Description of a namespace. The list of version 1 does not contain it.
+    /// Reads the description of a namespace. Nacos 1.x omits it from the list of namespaces.
     async fn namespace_description(&self, id: &str) -> Result<Arc<str>, Error> {
         let query = [("namespaceId", id)];
         let answer = self.get_optional::<NamespaceAnswer>(&NAMESPACE, &query).await?;
@@ -168,7 +169,7 @@ impl Source {
         let query: Vec<_> = call.query.iter().chain(query).copied().collect();
         let reply = self.connections.get(call.path, &query).await?;
         match &self.credentials {
-            // The token may have expired.
+            // The token may have expired, so logs in again and repeats the request.
             Some(credentials) if matches!(reply.status, 401 | 403) => {
                 log_in(&self.connections, self.api, credentials).await?;
                 self.connections.get(call.path, &query).await
@@ -221,8 +222,9 @@ async fn log_in(
     Ok(())
 }
 
-/// Turns a refusal of the source into a gap. Some servers do not have these calls, others have them for administrators
-/// only.
+/// Converts the error into a gap if the source denies the call or does not offer it. Some servers
+/// lack certain calls, and others allow them only to administrators. Returns any other error
+/// unchanged.
 fn gap_or_error(data: String, error: Error) -> Result<Gap, Error> {
     match error {
         Error::Denied { why, .. } => Ok(Gap { data, reason: why, is_normal: false }),

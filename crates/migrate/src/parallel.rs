@@ -2,7 +2,8 @@
 
 use std::{future::poll_fn, pin::Pin, task::Poll};
 
-/// Maximum number of requests at the same time. More would slow down the applications that use the source.
+/// Maximum number of concurrent requests. More would slow down the applications that use the
+/// source.
 const REQUESTS_MAX: usize = 8;
 
 /// Runs `work` for all items, at most eight at the same time, and returns the results in any order. Calls `progress`

@@ -8,7 +8,8 @@ use std::{collections::BTreeSet, sync::Arc};
 const DEFAULT_PASSWORD: &str = "nacos";
 
 impl Inventory {
-    /// Removes the passwords of administrators that anybody can guess: `nacos`, and the name of the user.
+    /// Removes an administrator's password from the inventory if anybody can guess it: if it is
+    /// `nacos` or the user name. Adds a gap for each removed password.
     pub(crate) fn remove_default_passwords(&mut self) {
         let administrators = self.grants.iter().filter(|grant| *grant.role == *ADMINISTRATOR_ROLE);
         let mut names: BTreeSet<Arc<str>> =
@@ -53,7 +54,7 @@ impl Inventory {
     }
 }
 
-/// Whether the resource includes `public` by its name, and not by `*` alone.
+/// Whether the namespace part of the resource matches `public`, and consists of more than `*`.
 fn names_public(resource: &str) -> bool {
     let namespace = resource.split(':').next().unwrap_or_default();
     namespace.chars().any(|c| c != '*') && access::matches_pattern(namespace, PUBLIC_NAMESPACE)

@@ -4,10 +4,11 @@
 use super::DumpError;
 use std::{borrow::Cow, collections::BTreeMap};
 
-/// Row of a table. A value is `None` for `NULL`. Numbers are texts.
+/// Row of a table. All values are text, including numbers; `None` stands for `NULL`.
 #[derive(Debug)]
 pub(super) struct Row<'a> {
-    /// Empty in the dump of a single database.
+    /// Name of the table's database. Empty if the dump names none, as in the dump of a single
+    /// database.
     pub(super) database: &'a str,
     pub(super) table: &'a str,
     columns: &'a [Cow<'a, str>],
@@ -43,7 +44,7 @@ struct Lexer<'a> {
     /// Database of the last `USE`.
     database: String,
     at: usize,
-    /// Position up to which `line` was counted.
+    /// Position in `text` up to which line breaks have been counted in `line`.
     counted: usize,
     line: usize,
 }
@@ -140,8 +141,8 @@ impl<'a> Lexer<'a> {
         Ok(Some(Token::Word(&rest[..end])))
     }
 
-    /// Reads a quoted text. A backslash escapes the next character, except in names, and a doubled quote stands for
-    /// one.
+    /// Reads a quoted text or name. A doubled quote stands for one quote character. A backslash
+    /// escapes the next character, except in names.
     fn quoted(&mut self, quote: char) -> Result<Cow<'a, str>, DumpError> {
         let rest = &self.rest()[1..];
         let (mut text, mut copied) = (String::new(), 0);
@@ -292,7 +293,8 @@ impl<'a> Lexer<'a> {
         loop {
             values.push(match self.next()? {
                 Some(Token::Word(word)) if word.eq_ignore_ascii_case("NULL") => None,
-                // Character set of the text that follows: `_binary 'a'`.
+                // Skips a character set introducer, as in `_binary 'a'`, and takes the text after
+                // it.
                 Some(Token::Word(word)) if word.starts_with('_') => match self.next()? {
                     Some(Token::Text(text)) => Some(text),
                     _ => return Err(self.error(format!("a text is missing after {word}"))),

@@ -16,10 +16,11 @@ pub(super) struct Tables {
     inventory: Inventory,
     /// Whether the dump has a row of the table `config_info`.
     has_configs: bool,
-    /// Rows of the history by their number.
+    /// History rows of each config, ordered by their column `nid`.
     history: BTreeMap<ConfigKey, BTreeMap<u64, HistoryRow>>,
     tags: BTreeMap<ConfigKey, Vec<String>>,
-    /// Number of gray versions with rules that Trine does not have.
+    /// Number of gray versions whose rule is neither a list of addresses nor a tag. They are not
+    /// copied.
     unknown_grays: usize,
 }
 
@@ -58,7 +59,7 @@ impl Tables {
         }
     }
 
-    /// Adds a row. Ignores those of other tables.
+    /// Adds a row. Ignores rows of tables that a migration does not use.
     pub(super) fn add(&mut self, row: &Row<'_>) -> Result<(), DumpError> {
         match row.table {
             "tenant_info" => self.add_namespace(row)?,

@@ -36,7 +36,8 @@ impl Source {
     }
 }
 
-/// Returns what the source has listed. If it refuses the list, adds a gap to the inventory.
+/// Returns the listed items. If the source has refused the list, adds a gap to the inventory and
+/// returns no items.
 fn or_gap<T>(
     inventory: &mut Inventory,
     data: &'static str,
@@ -49,7 +50,7 @@ fn or_gap<T>(
 }
 
 fn user(answer: UserAnswer) -> (Arc<str>, User) {
-    // Some servers show a mask instead of the hash.
+    // Accepts only a bcrypt hash, because some servers return a placeholder instead of the hash.
     let password_hash = answer.password.filter(|hash| hash.starts_with("$2"));
     (answer.username, User::with_hash(password_hash))
 }

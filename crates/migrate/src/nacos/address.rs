@@ -14,7 +14,8 @@ pub struct Address {
     /// Host name, IPv4 address, or IPv6 address without brackets.
     pub(super) host: String,
     pub(super) port: u16,
-    /// Path before each call, `/nacos` by default. Empty if the server has none.
+    /// Context path, the prefix of every request path; `/nacos` by default. Empty if the server has
+    /// none.
     pub(super) context: String,
 }
 

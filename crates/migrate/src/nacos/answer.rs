@@ -1,5 +1,5 @@
-//! JSON answers of Nacos. One type fits all generations: fields that one of them lacks are optional, and aliases cover
-//! other names.
+//! JSON answers of Nacos. Each type covers both generations of the API: a field that one generation
+//! lacks is optional, and a field with different names has aliases.
 
 use super::connection::{Error, Reply};
 use serde::{
@@ -10,8 +10,8 @@ use serde_json::{Map, Value};
 use std::{collections::BTreeMap, sync::Arc};
 
 impl Reply {
-    /// Parses the body. Some calls wrap their data in `{"code": …, "message": …, "data": …}`. Then the code can be an
-    /// error although the status is 200.
+    /// Parses the body. Some calls wrap their data in `{"code": …, "message": …, "data": …}`. That
+    /// `code` can report an error even if the HTTP status is 200.
     pub(super) fn data<T: DeserializeOwned>(&self) -> Result<T, Error> {
         let value = serde_json::from_slice(&self.body).map_err(|error| self.unknown_format(&error));
         let value = match value? {
@@ -75,7 +75,7 @@ pub(super) struct ConfigAnswer {
     #[serde(alias = "groupName")]
     pub(super) group: Arc<str>,
     pub(super) content: Option<Arc<str>>,
-    /// Missing in the lists of version 1 and 2, which have the content instead.
+    /// Missing in the config lists of Nacos 1.x and 2.x, which contain the content instead.
     pub(super) md5: Option<Arc<str>>,
     #[serde(rename = "type")]
     pub(super) content_type: Option<Arc<str>>,
@@ -155,7 +155,7 @@ fn unix_ms(text: &str) -> Option<u64> {
     u64::try_from(i64::try_from(local_ms).ok()? - offset_ms).ok()
 }
 
-/// Gray version for certain addresses.
+/// Beta version: a gray version for clients with certain IP addresses.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct BetaAnswer {
@@ -189,14 +189,14 @@ pub(super) struct ServiceAnswer {
     pub(super) cluster_map: Option<BTreeMap<Arc<str>, ClusterAnswer>>,
 }
 
-/// Cluster name of a service, with its instances in version 3.
+/// One cluster of a service, in the Nacos sense. In version 3, it includes its instances.
 #[derive(Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ClusterAnswer {
-    /// Missing in version 3, where the name is the key.
+    /// Missing in version 3, where the name is the key in `cluster_map`.
     pub(super) name: Option<Arc<str>>,
     pub(super) hosts: Option<Vec<InstanceAnswer>>,
-    /// Missing in lists.
+    /// Missing in service lists; only the details of a single service contain it.
     pub(super) health_checker: Option<Value>,
     #[serde(rename = "healthyCheckPort", alias = "defaultCheckPort")]
     pub(super) check_port: Option<u16>,

@@ -13,7 +13,7 @@ pub(super) struct Api {
     pub(super) search: Call,
     /// Config with its details.
     pub(super) config: Call,
-    /// Gray version for certain addresses.
+    /// Beta version of a config: the gray version for clients with certain IP addresses.
     pub(super) beta: Call,
     /// Page of the past versions of a config, newest first, without their contents.
     pub(super) history: Call,
@@ -30,13 +30,14 @@ pub(super) struct Api {
     pub(super) users: Call,
     pub(super) roles: Call,
     pub(super) permissions: Call,
-    /// Parameter for the group of a config.
+    /// Name of the query parameter for the group of a config.
     pub(super) group: &'static str,
-    /// Parameter for the namespace of a config.
+    /// Name of the query parameter for the namespace of a config.
     pub(super) namespace: &'static str,
     /// Id of the default namespace in config calls.
     pub(super) public: &'static str,
-    /// Whether the name of a service never contains its group.
+    /// Whether the group of a service is always a separate parameter, and never part of the service
+    /// name (`GROUP@@NAME`).
     pub(super) has_separate_groups: bool,
 }
 

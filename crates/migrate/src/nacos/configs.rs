@@ -10,7 +10,8 @@ use config::{CONTENT_TYPES, ConfigKey, Details, GrayName, GrayRule, md5_hex};
 use std::{collections::BTreeMap, sync::Arc};
 
 impl Source {
-    /// Reads the configs of all namespaces. Adds a gap for each one that is listed, but cannot be found.
+    /// Reads the configs of all namespaces. Adds a gap for each config that is listed, but then
+    /// cannot be found.
     pub(super) async fn configs(
         self: &Arc<Self>,
         created: &[Arc<str>],
@@ -70,7 +71,8 @@ impl Source {
             (self.api.namespace, self.config_namespace(&key.namespace)),
         ];
         let reply = self.reply(&self.api.config, &query).await?;
-        // Some compatible servers answer with the bare content. Then the listed config has all details that they store.
+        // Some Nacos-compatible servers answer with the plain content instead of JSON. For them,
+        // the entry in the config list already has all the details that they store.
         let is_bare =
             listed.content.as_ref().is_some_and(|content| content.as_bytes() == reply.body);
         if reply.status == 404 || (reply.body.is_empty() && !is_bare) {
@@ -90,7 +92,8 @@ impl Source {
         Ok(Some(Config { content, md5, details, grays }))
     }
 
-    /// Reads the gray version for certain addresses, if there is one. `formal` is the content for all others.
+    /// Reads the beta version of a config, if there is one. `formal` is the content of the formal
+    /// version.
     async fn beta(
         &self,
         query: &[(&str, &str)],
@@ -120,7 +123,8 @@ pub(super) fn key(namespace: &Arc<str>, listed: &ConfigAnswer) -> ConfigKey {
     ConfigKey { namespace: Arc::clone(namespace), group, data_id }
 }
 
-/// Returns the content type in Trine. If Nacos has none, the ending of the data id decides.
+/// Converts the content type of a Nacos config to Trine's. If Nacos has no type, the file extension
+/// of the data id decides.
 pub(crate) fn content_type(data_id: &str, given: Option<&str>) -> &'static str {
     match given.map(str::to_ascii_lowercase) {
         Some(given) => CONTENT_TYPES.into_iter().find(|name| given == *name),
@@ -129,7 +133,8 @@ pub(crate) fn content_type(data_id: &str, given: Option<&str>) -> &'static str {
     .unwrap_or("text")
 }
 
-/// Rule of a gray version from its name and Nacos's JSON. `None` if Trine has no such rule.
+/// Parses the rule of a gray version from the version's name and the rule's JSON. `None` unless it
+/// is a beta or tag rule.
 pub(crate) fn gray_rule(name: &str, rule: &str) -> Option<GrayRule> {
     let GrayRuleAnswer { expr } = serde_json::from_str(rule).ok()?;
     match name.strip_prefix("tag_") {

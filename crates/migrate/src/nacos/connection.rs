@@ -12,7 +12,8 @@ use std::{
 };
 use tokio::{net::TcpStream, time::timeout};
 
-/// Maximum size of a reply (256 MiB). A page of version 2 contains the contents of 100 configs.
+/// Maximum size of a reply (256 MiB). It is large because in Nacos 2.x one page of the config list
+/// includes the contents of 100 configs.
 const REPLY_BYTES_MAX: usize = 256 << 20;
 /// Header in which Trine names the node that has answered.
 const TRINE_NODE: &str = "x-trine-served-by";
@@ -106,7 +107,8 @@ impl Connections {
     ) -> Result<Reply, Error> {
         let location = format!("{method} {}{path} at {}", self.address.context, self.address);
         let exchange = async {
-            // The server may have closed an idle connection.
+            // Tries an idle connection first. If that fails, uses a new connection, because the
+            // server may have closed the idle one.
             let idle = self.idle().pop();
             if let Some(connection) = idle
                 && let Ok(reply) = self.send(connection, &method, target, form.clone()).await

@@ -38,7 +38,8 @@ impl Source {
         for HistoryAnswer { id: number, operation: text, time, old_time, user, ip, .. } in formal {
             let query = [id[0], id[1], id[2], ("nid", &*number)];
             let reply = self.reply(&self.api.past_version, &query).await?;
-            // The server drops old versions at any time.
+            // Skips a version that no longer exists, because the server can delete old versions at
+            // any time.
             if reply.status == 404 || reply.body.is_empty() {
                 continue;
             }

@@ -37,7 +37,8 @@ impl Source {
         self.all_services(&namespaces, gaps, &mut |_, _, _| {}).await
     }
 
-    /// Reads the addresses of the clients that listen to an existing config. Adds a gap if the server does not show them.
+    /// Reads the addresses of all clients that listen to any existing config. Adds a gap if the
+    /// server does not show them.
     ///
     /// # Errors
     /// Fails if a request fails.
@@ -122,7 +123,7 @@ impl Source {
         Ok(found.into_iter().filter_map(caller).collect())
     }
 
-    /// Ids of all created namespaces, with `public`.
+    /// Ids of `public` and of all namespaces that were explicitly created.
     async fn namespace_ids(&self) -> Result<Vec<Arc<str>>, Error> {
         let created = self.created_namespaces().await?.into_iter().map(|answer| answer.namespace);
         Ok(std::iter::once(PUBLIC_NAMESPACE.into()).chain(created).collect())

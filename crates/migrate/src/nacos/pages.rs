@@ -5,8 +5,9 @@ use serde::de::DeserializeOwned;
 
 /// Requested number of items in a page. Servers may return fewer.
 const PAGE_ITEMS: usize = 100;
-/// Normally, a list is read until a page is empty. With fewer items than this, reading stops as soon as the reported
-/// total is reached, because every known server returns so short a list in one page.
+/// Normally, reading a list ends at the first empty page. A list with fewer items than this ends as
+/// soon as its reported total is reached, because every known server returns such a short list in
+/// one page.
 const SHORT_LIST_ITEMS: usize = 10;
 /// Maximum number of items in a list; `LIST_BYTES_MAX` limits its size. They stop a source that returns pages forever,
 /// or more data than this machine should hold in memory.
@@ -16,11 +17,12 @@ const LIST_BYTES_MAX: usize = 1 << 30;
 /// Pages that were read so far.
 struct List<T> {
     items: Vec<T>,
-    /// Position of the newest page in `items`.
+    /// Index in `items` at which the most recent page begins.
     newest_at: usize,
     pages: usize,
     bytes: usize,
-    /// Total that all pages agree on.
+    /// Total number of items that the server reports. `None` if the pages have reported different
+    /// totals.
     total: Option<usize>,
 }
 
@@ -51,8 +53,9 @@ impl<T: DeserializeOwned + PartialEq> List<T> {
         Self { items: Vec::new(), newest_at: 0, pages: 0, bytes: 0, total: None }
     }
 
-    /// Adds the next page. Returns whether the list is complete, which usually takes an empty page to confirm. A page
-    /// with fewer items than requested proves nothing, because servers limit the size of pages.
+    /// Adds the next page, and returns whether the list is complete. Usually, only an empty page
+    /// shows that. A page with fewer items than requested need not be the last one, because servers
+    /// limit the page size.
     fn add(&mut self, reply: &Reply) -> Result<bool, Error> {
         let is_confirmed = self.total == Some(self.items.len());
         // Some versions answer a request for the page after the last one with an error or an empty body.
@@ -72,7 +75,8 @@ impl<T: DeserializeOwned + PartialEq> List<T> {
             return if is_strange { Err(reply.unexpected(&why)) } else { Ok(true) };
         }
         if page == self.items[self.newest_at..] {
-            // Version 1 ignores the page number for short lists, and returns the whole list each time.
+            // The page repeats the previous one. For short lists, Nacos 1.x ignores the page number
+            // and returns the whole list each time.
             let why = "the server returns the same page again, so the list is incomplete";
             return if is_confirmed { Ok(true) } else { Err(reply.unexpected(why)) };
         }

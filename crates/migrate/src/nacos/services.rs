@@ -13,8 +13,8 @@ use std::{collections::BTreeMap, sync::Arc};
 type HealthChecks = BTreeMap<Arc<str>, HealthCheck>;
 
 impl Source {
-    /// Reads the services of these namespaces, with all their instances. Adds a gap for each one that is listed, but
-    /// cannot be found.
+    /// Reads the services of these namespaces, with all their instances. Adds a gap for each
+    /// service that is listed, but then cannot be found.
     pub(super) async fn services(
         self: &Arc<Self>,
         namespaces: &[Arc<str>],
@@ -60,7 +60,8 @@ impl Source {
             Some(clusters) => {
                 let hosts = clusters.into_values().filter_map(|cluster| cluster.hosts);
                 service.instances = instances(hosts.flatten());
-                // The list has no health checks.
+                // The service list omits health checks, so they need another request. Only
+                // persistent instances use them.
                 if service.instances.values().any(|instance| !instance.ephemeral) {
                     service.health_checks = self.health_checks(&key).await?;
                 }
@@ -75,7 +76,7 @@ impl Source {
         Ok((key, Some(service)))
     }
 
-    /// Reads the health checks of a service from version 3.
+    /// Reads the health checks of a service from a Nacos 3.x server.
     async fn health_checks(&self, key: &ServiceKey) -> Result<HealthChecks, Error> {
         let query = [
             ("namespaceId", &*key.namespace),
@@ -87,8 +88,9 @@ impl Source {
         Ok(clusters.into_iter().filter_map(|(name, cluster)| health_check(name, cluster)).collect())
     }
 
-    /// Reads the settings and the instances of a service from version 1 or 2. Returns whether the service exists.
-    /// `has_settings` tells whether the list already contained the settings.
+    /// Reads the settings and the instances of a service from a Nacos 1.x or 2.x server. Returns
+    /// whether the service exists. `has_settings` is true if the service list already contained the
+    /// settings.
     async fn read_details(
         &self,
         key: &ServiceKey,
@@ -107,7 +109,8 @@ impl Source {
             service.health_checks = named_health_checks(detail.clusters);
             names
         } else if has_settings {
-            // Some compatible servers lack this call. An empty `clusterName` selects the instances of all cluster names.
+            // Some Nacos-compatible servers lack the call for service details, so the cluster names
+            // are unknown. An empty `clusterName` selects the instances of all clusters.
             vec!["".into()]
         } else {
             return Ok(false);
@@ -122,8 +125,8 @@ impl Source {
     }
 }
 
-/// Health checks in the answer to `GET /nacos/v1/ns/catalog/service`, which Trine serves, too. `None` if it is another
-/// answer.
+/// Parses the health checks from an answer to `GET /nacos/v1/ns/catalog/service`. Trine serves this
+/// call, too. `None` if the answer has another format.
 #[must_use]
 pub fn health_checks(answer: &[u8]) -> Option<HealthChecks> {
     let detail: ServiceDetailAnswer = serde_json::from_slice(answer).ok()?;

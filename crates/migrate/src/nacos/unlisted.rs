@@ -15,7 +15,7 @@ use std::{
     sync::Arc,
 };
 
-/// Start of the keys in [`DATUMS`]. The namespace and `##` follow.
+/// Prefix of the keys in the answer to [`DATUMS`]. It is followed by the namespace and `##`.
 const DATUM_PREFIX: &str = "com.alibaba.nacos.naming.iplist.ephemeral.";
 
 impl Source {

@@ -62,7 +62,7 @@ impl Access {
         self.outputs.pop_front()
     }
 
-    /// This plane has no timers.
+    /// Always `None`, because this plane has no timers.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
         None

@@ -12,7 +12,8 @@ const ALL_LOCKS: &str = "grpc/lock";
 /// A user's permissions for the cache, collected from all of the user's roles.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct CachePermissions<'a> {
-    /// Permissions for `cache/PATTERN`: each pattern, whether it allows reads, and whether it allows writes.
+    /// One item per `cache/PATTERN` permission: the pattern, whether it allows reads, and whether
+    /// it allows writes.
     pub patterns: Vec<(&'a str, bool, bool)>,
     /// The `RULES` part of each `cache-acl/RULES` permission: Redis ACL rules such as `~app:* +@read`.
     pub rules: Vec<&'a str>,
@@ -31,7 +32,7 @@ impl View {
     /// Checks whether a principal may perform an action on a resource.
     ///
     /// # Errors
-    /// The reason to deny it.
+    /// The reason why the action is denied.
     pub fn allows(
         &self,
         principal: &Principal,

@@ -9,8 +9,8 @@ use std::{collections::BTreeSet, sync::Arc};
 
 pub const USERS_MAX: usize = 10_000;
 pub const ROLES_MAX: usize = 100;
-/// Maximum number of permissions of all roles together. Limits the cost of an authorization check, which compares all
-/// permissions of the user.
+/// Maximum number of permissions of all roles together. Limits the cost of an authorization check,
+/// which compares the resource with every permission of the user.
 pub const PERMISSIONS_MAX: usize = 10_000;
 /// Maximum number of namespaces besides `public`.
 pub const NAMESPACES_MAX: usize = 10_000;

@@ -14,7 +14,8 @@ use std::{collections::BTreeSet, fmt, sync::Arc};
 /// Marks a permission that stores ACL rules: its `resource` is this prefix, followed by the rules.
 pub(crate) const RULES_PREFIX: &str = "cache-acl/";
 
-/// Hash of a user who has no password and cannot log in. Salt and digest are all zeros, and no known password has this digest.
+/// Placeholder bcrypt hash for a user who has no password and cannot log in. Its salt and digest
+/// are all zeros, and no known password produces this digest.
 pub const NO_PASSWORD: &str = "$2b$10$.....................................................";
 
 /// Password and ACL rules of a user. `Debug` does not print the hash.
@@ -49,7 +50,8 @@ impl View {
     /// # Errors
     /// If `ACL` commands must not change this user. The error is the name of the role that prevents it:
     ///
-    /// * A role of the user other than `cache:NAME`. The ACL rules would not describe all rights of the user.
+    /// * Any role of the user other than `cache:NAME`, because the ACL rules would then describe
+    ///   only part of the user's permissions.
     /// * `cache:NAME` itself, if it has a permission that is not ACL rules, or if only other users have this role.
     pub fn cache_user(&self, name: &str) -> Result<Option<CacheUser>, Arc<str>> {
         let own = role_of(name);
@@ -99,7 +101,8 @@ pub(crate) fn replace(
     let former = view.permissions.get(&role).into_iter().flatten();
     let mut edits: Vec<Edit> = former.map(|it| Edit::Forbid(role.clone(), it.clone())).collect();
     let Some(after) = after else {
-        // Other users may have the role, too. If they kept it, they would get the rights of the next user with this name.
+        // Revokes the role from all its holders. Another user who kept the role would gain the
+        // permissions of any future user with this name.
         edits.extend(
             view.holders(&role).map(|user| Edit::Revoke { user: user.clone(), role: role.clone() }),
         );

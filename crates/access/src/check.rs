@@ -18,7 +18,7 @@ const PATTERN_CHARS_MAX: usize = 1024;
 /// Checks a change, independent of the state.
 ///
 /// # Errors
-/// A description of the problem, with a solution.
+/// A message that describes the problem and how to fix it.
 pub fn change(change: &Change) -> Result<(), String> {
     match change {
         Change::Initialize { token_key, password_hash } => {

@@ -53,7 +53,7 @@ impl Denial {
     }
 }
 
-/// A denied request. User name and request are untrusted and therefore clipped.
+/// A denied request. `user` and `request` are untrusted input, so they are truncated.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct DeniedRequest {
     pub why: Denial,

@@ -20,7 +20,8 @@ pub const SOURCES_MAX: usize = 100_000;
 /// A source that has reached the failure limit is forgotten this long after its last failure. The time exceeds `DELAY_MAX`,
 /// so waiting for the end of a delay does not reset the count.
 const EXPIRY: Duration = Duration::from_secs(2 * 3600);
-/// Maximum number of wrong passwords stored per source. A dropped one counts again when it is repeated.
+/// Maximum number of wrong passwords remembered per source. A forgotten password counts as a new
+/// failure if it is sent again.
 const PASSWORDS_MAX: usize = 16;
 /// Maximum length of user name and address in a source, in characters.
 const TEXT_CHARS_MAX: usize = 64;
@@ -35,7 +36,7 @@ struct Record {
     count: u32,
     first: Instant,
     last: Instant,
-    /// The latest wrong passwords. Each counts only once.
+    /// Digests of the most recent wrong passwords. Repeating one of them is not a new failure.
     passwords: Vec<PasswordDigest>,
 }
 
@@ -58,7 +59,8 @@ impl Failures {
         }
     }
 
-    /// Whether this wrong password was already counted. It is then refused without checking or counting it again.
+    /// Whether this password has already failed for this user and address. Such an attempt is
+    /// refused without verifying the password or counting another failure.
     pub fn knows(&self, attempt: &LoginAttempt) -> bool {
         let record = self.records.get(&source(attempt));
         record.is_some_and(|record| record.passwords.contains(&attempt.password))

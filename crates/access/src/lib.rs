@@ -9,10 +9,11 @@
 //!
 //! # Data flow
 //!
-//! `step` validates a change, adds the time and proposes it. `apply` checks that names are unique, that limits are kept and
-//! that an administrator remains. Its result depends only on the state and the command. Every change produces a new immutable
-//! `View`, which is published before the outcome is reported. Sessions authenticate and authorize with this view, without a
-//! request to this plane:
+//! `step` validates a change, stamps it with the wall clock time and proposes it. `apply` checks
+//! that names are unique, that no limit is exceeded and that an administrator remains. Its result
+//! depends only on the state and the command. Every change produces a new immutable `View`, which
+//! is published before the outcome is reported. Sessions authenticate and authorize with this view,
+//! without a request to this plane:
 //!
 //! ```text
 //!   session ── view.authenticate(token) ── Principal ── view.allows(principal, action, resource)
@@ -21,9 +22,11 @@
 //! ```
 //!
 //! Failed logins are counted per node and never enter the log, because an attacker must not cause writes on every node.
-//! They are counted per user and address. The same wrong password counts only once, so a program that repeats an outdated
-//! password delays nobody. An attempt is counted only after it has failed, so concurrent attempts can exceed the limit.
-//! The excess is at most the number of passwords that the node hashes concurrently. Each extra failure lengthens the delay.
+//! Failures are counted per pair of user and client address. The same wrong password counts only
+//! once, so a program that retries an outdated password does not trigger the login delay. An
+//! attempt is counted only after it has failed, so concurrent attempts can exceed the failure
+//! limit. The excess is at most the number of passwords that the node hashes concurrently. Each
+//! failure beyond the limit lengthens the login delay.
 //!
 //! # State
 //!

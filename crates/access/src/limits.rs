@@ -2,5 +2,5 @@
 
 use base::Limit;
 
-/// Failed logins of a user from one address.
+/// Limit on failed logins of one user from one address.
 pub const LOGIN_FAILURES: Limit = Limit::new("login_failures");

@@ -75,20 +75,22 @@ pub enum Action {
     Write,
 }
 
-/// Object of an authorization check. Created by the code that handles the request, and never derived from its path.
+/// Resource that an authorization check is about. The request handler creates it explicitly; it is
+/// never derived from the URL path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Resource {
     /// A service and its instances.
     Service {
         namespace: Arc<str>,
         group: Arc<str>,
-        /// Name without the group. `*` to list the names of the group.
+        /// Service name without the group. `*` stands for a request that lists the services of the
+        /// group.
         name: Arc<str>,
     },
     Config {
         namespace: Arc<str>,
         group: Arc<str>,
-        /// `*` to list the data ids of the group.
+        /// `*` stands for a request that lists the configs of the group.
         data_id: Arc<str>,
     },
     /// The lock with this key, or `*` to list all locks. Locks have no namespace. The permission `lock/<key>` covers this lock.

@@ -16,7 +16,7 @@ pub const PASSWORD_BYTES_MAX: usize = 1_024;
 /// Checks a new password. Existing passwords are not checked again.
 ///
 /// # Errors
-/// The problem and its solution, without the password.
+/// A message that describes the problem and how to fix it. It does not contain the password.
 pub fn check_new_password(password: &str, chars_min: usize) -> Result<(), String> {
     let (chars, bytes) = (password.chars().count(), password.len());
     if chars < chars_min {
@@ -32,8 +32,9 @@ pub fn check_new_password(password: &str, chars_min: usize) -> Result<(), String
     Ok(())
 }
 
-/// Fingerprint of a bcrypt hash, used to compare hashes without revealing them. Testing a guessed password against the
-/// fingerprint requires the random salt, which is stored only in the hash.
+/// Fingerprint of a bcrypt hash, used to compare hashes without revealing them. The fingerprint is
+/// useless for guessing passwords: testing a guess requires the random salt, which only the hash
+/// contains.
 #[must_use]
 pub fn password_fingerprint(hash: &str) -> Arc<str> {
     URL_SAFE_NO_PAD.encode(Sha256::digest(hash.as_bytes())).into()

@@ -10,7 +10,8 @@ pub fn matches(pattern: &str, text: &str) -> bool {
     walk(pattern.as_bytes(), text.as_bytes()).0
 }
 
-/// Returns the result and the number of steps.
+/// Returns whether the pattern matches, and the number of loop iterations, which a test uses to
+/// check the cost.
 fn walk(pattern: &[u8], text: &[u8]) -> (bool, usize) {
     let (mut at, mut done, mut steps) = (0, 0, 0);
     // For the most recent `*`: the position after it in `pattern`, and the end of its match in `text`.

@@ -12,7 +12,8 @@ pub enum Request {
     Change(Change),
     /// Asks whether a password may be checked now, or whether too many attempts have failed.
     Attempt(LoginAttempt),
-    /// Reports the result of an allowed attempt. Only failures count against the limit.
+    /// Reports the result of a password check that `Attempt` allowed. Only failures count against
+    /// the limit.
     Attempted {
         attempt: LoginAttempt,
         /// Whether the password was correct.
@@ -29,8 +30,9 @@ pub struct LoginAttempt {
     pub password: PasswordDigest,
 }
 
-/// Keyed digest of the user name, the password of a login, and the user's stored hash. A password change replaces the stored
-/// hash, so results remembered under old digests no longer match. The digest key is random and never leaves memory.
+/// Keyed digest over three values: the user name, the password sent with a login, and the user's
+/// stored hash. A password change replaces the stored hash, so login results that were cached
+/// before the change no longer match. The digest key is random and never leaves memory.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PasswordDigest(pub [u8; 16]);
 
@@ -120,7 +122,7 @@ pub enum Outcome {
     Unknown(&'static str),
     /// Nothing changed, because there must always be an administrator.
     LastAdministrator,
-    /// Nothing changed, because the user is not in the state that `ReplaceCacheUser` expects.
+    /// Nothing changed, because the stored user differs from `before` in `ReplaceCacheUser`.
     Conflict,
     /// Nothing changed, because there are already as many items of this kind as allowed.
     Full {
@@ -143,7 +145,7 @@ pub enum Reply {
     },
     /// Answer to `Attempted`.
     Recorded,
-    /// The change is malformed, with an explanation.
+    /// The change is malformed. The text explains why.
     Refused(String),
 }
 

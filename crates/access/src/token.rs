@@ -9,8 +9,8 @@ use sha2::Sha256;
 
 /// Lifetime of a token, as SDKs expect it (5 hours).
 pub const TOKEN_TTL: Duration = Duration::from_secs(18_000);
-/// Maximum difference between the clocks of the issuing node and this one. A token is refused if its remaining lifetime
-/// exceeds `TOKEN_TTL + TOKEN_CLOCK_SKEW_MAX`.
+/// Maximum tolerated clock skew between the node that issued a token and this node. A token is
+/// refused if its remaining lifetime exceeds `TOKEN_TTL + TOKEN_CLOCK_SKEW_MAX`.
 pub const TOKEN_CLOCK_SKEW_MAX: Duration = Duration::from_secs(300);
 pub const TOKEN_BYTES_MAX: usize = 4096;
 
@@ -34,7 +34,7 @@ pub enum TokenError {
     Claims,
     #[error("token expired: log in again")]
     Expired,
-    /// The token expires later than any issued token can.
+    /// The token's remaining lifetime is longer than that of any token this cluster issues.
     #[error("token lives longer than allowed: log in again")]
     LivesTooLong,
     #[error("token of an unknown user: log in again")]

@@ -13,7 +13,8 @@ use crate::{
 use base::{ConnectionId, HybridTime, LogIndex, NodeId, Now, RequestId};
 use std::sync::Arc;
 
-/// Not a real hash. The validation checks only the format.
+/// Returns a string in bcrypt format that is not a real hash. This suffices, because validation
+/// checks only the format.
 fn hash(seed: &str) -> Arc<str> {
     format!("$2a$10$HASHED{:.<47}", seed).into()
 }

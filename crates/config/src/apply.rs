@@ -19,8 +19,8 @@ pub(crate) struct Publication {
 }
 
 impl Publication {
-    /// Creates the entry for `content`. If the config already exists (`replaced`), it keeps its id (`created`) and its
-    /// creation time.
+    /// Creates the entry for `content`. If the config already exists, `replaced` is its current
+    /// entry, and the new entry keeps that entry's id (`created`) and creation time.
     pub(crate) fn entry(
         &self,
         replaced: Option<&Entry>,

@@ -51,7 +51,8 @@ pub struct Config {
     /// Size of all entries and gray versions.
     pub(crate) contents_bytes: u64,
     pub(crate) history: History,
-    /// Entries from before the last `Reset` that are not restored yet.
+    /// Entries from before the last `Reset` whose keys the restore has not delivered yet. Readers
+    /// still see them until the restore ends.
     pub(crate) before_reset: BTreeMap<ConfigKey, Arc<Entry>>,
     /// Gray versions as readers currently see them. During a restore, this map keeps the old versions while `grays` is
     /// rebuilt, so that no client briefly falls back to the formal version. At all other times, it equals `grays`.
@@ -111,7 +112,7 @@ impl Config {
         }
     }
 
-    /// Number of pairs of a listener and a key that it listens to.
+    /// Number of (listener, config key) pairs.
     #[must_use]
     pub fn listeners_len(&self) -> usize {
         self.listeners.len()
@@ -488,7 +489,7 @@ pub(crate) fn weight_of(entry: &Entry) -> u64 {
     weight(&entry.content, &entry.details)
 }
 
-/// Number of bytes that an entry with this content and these details counts against the quota. This is the length of the
+/// Quota usage of an entry with this content and these details, in bytes: the lengths of the
 /// content, schema, encrypted data key and tags, plus a fixed 512 bytes for all other fields.
 pub(crate) fn weight(content: &Arc<str>, details: &crate::Details) -> u64 {
     const ENTRY_BYTES: usize = 512;

@@ -1,4 +1,4 @@
-//! Texts of configs in requests.
+//! Config content as carried in a request, with its precomputed md5.
 
 use crate::config::md5_hex;
 use std::{fmt, ops::Deref, sync::Arc};

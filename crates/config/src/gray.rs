@@ -1,8 +1,9 @@
 //! Gray versions: contents that only some clients see, until they are published to all or withdrawn.
 //!
-//! Gray versions are stored separately from the formal version, which need not exist. `Grays::of` decides which version a
-//! client sees. Both the listeners in this crate and the reads in the edges use that function, so no client is notified of
-//! a change that it cannot read.
+//! Gray versions are stored separately from the formal version, which need not exist. `Grays::of`
+//! decides which version a client sees. This crate uses that function for notifications, and the
+//! edges use it for reads. So a client is never notified of a version that a read would not return
+//! to it.
 
 use crate::{
     Applied, Audience, Author, Command, Config, ConfigKey, Content, Details, Entry, Gray, GrayName,

@@ -104,9 +104,9 @@ impl History {
         Some(self.by_key.get(key)?.last_key_value()?.1.at_ms)
     }
 
-    /// Revisions of `key` that are older than `before`, newest first, without the first `offset` of them. Returns at most
-    /// `limit` revisions, whose rows together have at most `bytes_max` bytes. The first revision is returned even if its
-    /// row is larger.
+    /// Returns one page of the revisions of `key` that are older than `before`, newest first. Skips
+    /// `offset` revisions, then takes at most `limit`. Stops early when the rows would exceed
+    /// `bytes_max` in total, but always includes the page's first row.
     pub fn newest(
         &self,
         key: &ConfigKey,

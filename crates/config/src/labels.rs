@@ -13,7 +13,7 @@ const NAME_CHARS_MAX: usize = 128;
 /// changes.
 const EXPRESSION_BYTES_MAX: usize = 4_096;
 
-/// Keys and values of the labels of a client.
+/// Labels of a client, as key-value pairs.
 pub type Labels = Arc<[(Arc<str>, Arc<str>)]>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

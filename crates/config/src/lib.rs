@@ -38,16 +38,17 @@
 //!
 //! # Gray versions
 //!
-//! A gray version is a content that only some clients see. All other clients see the formal version, which need not exist.
-//! A config can have one gray version for a list of addresses (beta), one per tag, and named gray versions for clients with
-//! certain labels, up to `GRAY_VERSIONS_MAX` in total. If several gray versions match a client, the client sees the version
-//! with the highest priority. Listeners and readers use the same rule, so a client is notified exactly when the content
-//! that *it* sees has changed.
+//! A gray version is an alternative content of a config that only some clients see. All other
+//! clients see the formal (regular) version, which need not exist. A config can have one gray
+//! version for a list of addresses (beta), one per tag, and named gray versions for clients with
+//! certain labels, up to `GRAY_VERSIONS_MAX` in total. If several gray versions match a client, the
+//! client sees the version with the highest priority. Reads and notifications select the version by
+//! the same rule, so a client is notified exactly when the content that *it* sees has changed.
 //!
 //! # Rollouts
 //!
-//! A rollout gives a content to a growing share of the clients, as a gray version with the lowest priority.
-//! `rollout.rs` describes it.
+//! A rollout serves new content to a growing share of the clients, as a gray version with the
+//! lowest priority. `rollout.rs` describes the details.
 //!
 //! # Atomic changes of several configs
 //!
@@ -66,7 +67,8 @@
 //!
 //! # Invariants
 //!
-//! * `contents_bytes = Σ weight(entry) + Σ weight(gray)`, and it never grows above `CONTENTS_BYTES_MAX`.
+//! * `contents_bytes` is the total size of all entries and gray versions, as `weight` computes it.
+//!   It never grows above `CONTENTS_BYTES_MAX`.
 //! * `entry.revision ≤` the last applied index, and the revisions of a key increase.
 //! * Per key, `history rows ≤ HISTORY_ROWS_MAX`. Rows are also dropped, oldest first, if they are older than
 //!   `HISTORY_AGE_MAX` or if all rows together exceed `HISTORY_BYTES_MAX`. The age is measured against the time in the

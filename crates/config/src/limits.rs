@@ -2,11 +2,13 @@
 
 use base::Limit;
 
-/// Bytes of one config, or number and size of configs that are published together.
+/// Limit on the size of one config, and on the number and total size of configs that are published
+/// together.
 pub const CONFIG_CONTENT: Limit = Limit::new("config_content");
-/// Total bytes of all configs, number of gray versions of one config, or number of running rollouts.
+/// Limit on the total size of all configs, on the gray versions of one config, and on running
+/// rollouts.
 pub const CONFIG_QUOTA: Limit = Limit::new("config_quota");
-/// Characters of a config's description or other attribute.
+/// Limit on the length of a config's description or another attribute.
 pub const CONFIG_DETAILS: Limit = Limit::new("config_details");
-/// Config keys that one connection or long poll listens to.
+/// Limit on the number of configs that one connection or long poll listens to.
 pub const LISTENERS: Limit = Limit::new("listeners");

@@ -38,8 +38,8 @@ pub(crate) struct Listeners {
 
 impl Listeners {
     /// Adds all of `keys` to a listener. If the connection would then have more than `limit` keys, adds nothing and fails.
-    /// Each key has two md5s: first that of the content that the client holds, then that of the version that the client
-    /// should have.
+    /// `keys` maps each key to two md5s: the md5 that the client holds, and the md5 that it should
+    /// have.
     pub fn listen(
         &mut self,
         listener: Listener,
@@ -96,8 +96,8 @@ impl Listeners {
         }
     }
 
-    /// Number of pairs of a listener and a key that it listens to. Use it only for metrics, because it iterates over all
-    /// listeners.
+    /// Number of (listener, config key) pairs. Use it only for metrics, because it iterates over
+    /// all listeners.
     pub fn len(&self) -> usize {
         self.by_listener.values().map(BTreeMap::len).sum()
     }

@@ -21,9 +21,9 @@ pub const CHANGES_MAX: usize = 256;
 /// limit: their total size must not exceed the limit for a single content.
 pub const CHANGES_DETAILS_BYTES_MAX: usize = 1 << 20;
 
-/// Layout of `Entry::created` for configs that are created together. The bits below `PLACE_SHIFT` hold the log index, and
-/// the bits from `PLACE_SHIFT` on hold the position of the change in its request. The value stays below 2^53, so that
-/// JavaScript represents it exactly.
+/// Bit position that splits `Entry::created` for configs that one request creates together. The
+/// lower bits hold the log index, and the upper bits hold the position of the change in the
+/// request. The value stays below 2^53, so that JavaScript represents it exactly.
 const PLACE_SHIFT: u32 = 44;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,8 +53,9 @@ pub struct StampedContent {
     pub details: Box<Details>,
 }
 
-/// Decides whether the CAS check passes if the config does not exist although `cas_md5` is non-empty. `Holds` lets the
-/// check pass; this matters only for log entries of older builds.
+/// Result of the CAS check for a change that expects a non-empty md5 of a config that does not
+/// exist. `Holds` means that the check passes. Only log entries written by older builds rely on
+/// `Holds`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MissingConfig {
     Holds,
@@ -70,7 +71,7 @@ pub struct Conflict {
     pub current_md5: Arc<str>,
 }
 
-/// Validates the changes.
+/// Validates the changes, and converts them to the form that the Raft log stores.
 pub(crate) fn stamp(
     changes: Vec<Change>,
     content_bytes_max: usize,

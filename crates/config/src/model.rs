@@ -9,9 +9,9 @@ use std::{borrow::Cow, cmp::Reverse, collections::BTreeMap, fmt, sync::Arc};
 /// the edges use the spelling that the client sent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ConfigKey {
-    /// Does not have to exist in the list of namespaces.
+    /// Namespace id. The namespace need not have been created.
     pub namespace: Arc<str>,
-    /// By convention `DEFAULT_GROUP`.
+    /// Group name, usually `DEFAULT_GROUP`.
     pub group: Arc<str>,
     pub data_id: Arc<str>,
 }
@@ -40,7 +40,7 @@ impl Pattern {
     }
 }
 
-/// Attributes of a config besides its content. Missing texts are empty.
+/// Attributes of a config besides its content. An attribute that is not set is an empty string.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Details {
     /// One of [`crate::CONTENT_TYPES`]. `text` if missing or unknown.
@@ -53,9 +53,9 @@ pub struct Details {
     pub description: Arc<str>,
     /// Comma-separated list of at most 5 tags with 64 characters each.
     pub tags: Arc<str>,
-    /// At most 32 characters.
+    /// The `use` attribute of Nacos. At most 32 characters.
     pub usage: Arc<str>,
-    /// At most 32 characters.
+    /// The `effect` attribute of Nacos. At most 32 characters.
     pub effect: Arc<str>,
     /// At most 32 768 characters.
     pub schema: Arc<str>,
@@ -85,9 +85,9 @@ pub struct Entry {
     /// config exists. If one request created several configs, bits 44 and above hold the position of this config in the
     /// request.
     pub created: Revision,
-    /// Wall clock of the first publish, in milliseconds since 1970.
+    /// Time of the first publish, in milliseconds since 1970.
     pub created_ms: u64,
-    /// Wall clock of the last publish, in milliseconds since 1970.
+    /// Time of the last publish, in milliseconds since 1970.
     pub modified_ms: u64,
     pub author: Author,
 }
@@ -102,8 +102,8 @@ pub struct HistoryRow {
     pub entry: Entry,
     /// Rule of the changed gray version. `None` for the formal version.
     pub gray: Option<GrayRule>,
-    /// Reason that the author gave for the change; can be empty. Serde skips this field, and the module `rows` appends it
-    /// after the other fields.
+    /// Reason that the author gave for the change; can be empty. Serde skips this field, because
+    /// the module `rows` encodes it separately, after the other fields.
     #[serde(skip)]
     pub message: Arc<str>,
 }
@@ -224,9 +224,10 @@ impl GrayRule {
 }
 
 impl Audience {
-    /// Number that decides in which step of a rollout the client gets the content. For a given config, it depends only
-    /// on the client's address, so a client that a rollout has reached keeps the content in later steps, also on other
-    /// nodes. `None` without an address.
+    /// Pseudo-random number that decides in which step of a rollout the client gets the new
+    /// content. For a given config, the bucket depends only on the client's address. So a client
+    /// that has the new content keeps it in later steps, even if it reconnects to another node.
+    /// `None` if the client has no address.
     ///
     /// An address that the client itself reports takes precedence over the remote address, because all clients behind a
     /// gateway have the same remote address.

@@ -15,8 +15,8 @@ use serde::{Deserialize, Serialize};
 /// Past change of a config on another server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PastVersion {
-    /// A request may contain only one version per config, because the log index of the command identifies the version in
-    /// the history.
+    /// A request may contain only one version per config, because a history row is identified by
+    /// the config's key and the command's log index.
     pub key: ConfigKey,
     /// `Insert`, `Update` or `Delete`.
     pub operation: Operation,
@@ -40,7 +40,7 @@ pub struct StampedPastVersion {
 }
 
 impl Config {
-    /// Validates the versions.
+    /// Validates the versions, and builds the command that records them.
     pub(crate) fn record_past(
         &self,
         now: Now,

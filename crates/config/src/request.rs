@@ -81,8 +81,8 @@ pub enum Request {
         /// Properties of the client. They select the gray or formal version whose md5 is compared with the md5 in `items`.
         audience: Audience,
     },
-    /// Record that a listener has received the content of a key. This is needed because some SDKs report their new md5
-    /// only minutes later.
+    /// Record that a listener has received the content of a key. Without this request, listener
+    /// lists would show an outdated md5, because some SDKs report their new md5 only minutes later.
     Received {
         listener: u64,
         key: ConfigKey,
@@ -175,8 +175,9 @@ pub enum Command {
         /// Wall clock, as in `Publish`.
         at_ms: u64,
     },
-    /// Replicated form of `Request::PublishMany` if every `cas_md5` is absent or empty. Log entries of older builds may still
-    /// contain a non-empty `cas_md5`. In this variant, the CAS check always passes for a config that does not exist.
+    /// Replicated form of `Request::PublishMany` if every `cas_md5` is absent or empty. In this
+    /// variant, the CAS check always passes for a config that does not exist. That also holds for a
+    /// non-empty `cas_md5`, which log entries of older builds may contain.
     PublishMany {
         changes: Vec<StampedChange>,
         author: Author,

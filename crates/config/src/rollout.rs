@@ -2,11 +2,13 @@
 //!
 //! # Choice of the clients
 //!
-//! The address of a client determines its bucket, a pseudo-random number. Each step has a limit, and all clients whose
-//! bucket is below the limit get the new content. The limit only grows, so no client returns to the old content in a later
-//! step. The leader collects the buckets of the listeners from all nodes, and chooses the limit so that the requested share
-//! of them is below it. A precomputed limit would be too inexact: with five listeners, a step of 10 % would often reach
-//! none. A client that connects later gets the new content if its bucket is below the current limit.
+//! The address of a client determines its bucket, a pseudo-random number. Each step has a limit,
+//! and all clients whose bucket is below the limit get the new content. The limit only grows, so no
+//! client returns to the old content in a later step. The leader collects the buckets of the
+//! current listeners from all nodes, and chooses the limit so that the requested share of these
+//! buckets is below it. A limit computed from the percentage alone would be too inexact: with five
+//! listeners, a step of 10 % would often reach none. A client that connects later gets the new
+//! content if its bucket is below the current limit.
 //!
 //! # Messages, and what happens if one is lost
 //!
@@ -18,17 +20,19 @@
 //!
 //! * All state is in the Raft log. A new leader restarts the timer of the current step, so a step may last longer than
 //!   requested, but never shorter.
-//! * A repeated command of the leader changes nothing, because it names its target: `Continue` names a step, and
-//!   `Unhealthy` names instances.
+//! * The leader's commands are idempotent: `Continue` contains the number of the step to begin, and
+//!   `Unhealthy` contains the addresses of the instances.
 //! * If a command is lost, the leader proposes it again after the next `Observed`.
-//! * A rollout with a guard waits while the leader's registry may lack changes from its peers.
+//! * A rollout with a guard pauses while the leader's service registry may be out of date, for
+//!   example after a start or a partition.
 //!
 //! # Guard
 //!
 //! A guard rolls back the rollout if too many instances of a chosen service become unhealthy. Before the first step, the
-//! leader writes the instances of this service to the log, as the baseline. After that, the guard counts each instance that
-//! was healthy and has become unhealthy, and each new instance that is unhealthy. It also counts healthy instances that
-//! have disappeared, because the instances of a gRPC client disappear at once when the application crashes.
+//! leader writes the instances of this service to the log, as the baseline. After that, the guard
+//! counts each instance that was healthy and has become unhealthy, and each new instance that is
+//! unhealthy. It also counts healthy instances that have disappeared: when a gRPC client crashes,
+//! its instances are removed at once instead of turning unhealthy.
 //!
 //! # Other changes of the config
 //!
@@ -56,7 +60,8 @@ pub const ROLLOUTS_MAX: usize = 100;
 const ROLLOUTS_PER_NAMESPACE_MAX: usize = 20;
 /// Maximum number of ended rollouts whose result is kept.
 const ENDED_MAX: usize = 100;
-/// Maximum number of instances in the baseline of a guard, which is the list with which later instance lists are compared.
+/// Maximum number of instances in a guard's baseline: the instance list from before the first step,
+/// with which the guard compares later lists.
 pub const GUARDED_INSTANCES_MAX: usize = 10_000;
 pub(crate) const STEPS_MAX: usize = 20;
 pub(crate) const INTERVAL_MIN: Duration = Duration::from_secs(1);
@@ -91,7 +96,8 @@ pub struct GuardedService {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RolloutRequest {
-    /// Start a rollout, which gives a content to a growing share of the clients, and finally to all.
+    /// Start a rollout, which serves new content to a growing share of the clients, and finally to
+    /// all.
     Start {
         key: ConfigKey,
         /// As in `Request::Publish`.
@@ -116,13 +122,13 @@ pub struct Rollout {
     pub md5: Arc<str>,
     /// Log index of the `Start` command. Distinguishes this rollout from other rollouts of the same config.
     pub started: Revision,
-    /// Wall clock of the start, in milliseconds since 1970.
+    /// Time of the start, in milliseconds since 1970.
     pub started_ms: u64,
     pub started_by: Author,
     pub state: RolloutState,
     /// Log index of the last change of `state`.
     pub changed: Revision,
-    /// Wall clock of the last change of `state`, in milliseconds since 1970.
+    /// Time of the last change of `state`, in milliseconds since 1970.
     pub changed_ms: u64,
     /// Author of the last change of `state`. If the leader made the change automatically, this is `started_by`.
     pub changed_by: Author,
@@ -144,13 +150,14 @@ pub enum RolloutState {
     Published,
     /// The guard has rolled back the rollout.
     GuardFailed,
-    /// A client request has rolled back the rollout.
+    /// A `Stop` request has rolled back the rollout.
     Stopped,
     /// Another change of the config has ended the rollout.
     Replaced,
 }
 
-/// Replicated change of a rollout. All times are wall clocks of the proposing node, in milliseconds since 1970.
+/// Replicated change of a rollout. Each `at_ms` is the wall clock time of the proposing node, in
+/// milliseconds since 1970.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RolloutCommand {
     /// Replicated form of `RolloutRequest::Start`.
@@ -301,8 +308,8 @@ pub(crate) fn bucket_of(key: &ConfigKey, address: &str) -> u64 {
     u64::from_be_bytes(*first) >> 1
 }
 
-/// Returns the bucket limit below which `percent` of the `listeners` lie; their number is rounded up. If there are no
-/// listeners, returns the limit below which `percent` of all possible buckets lie.
+/// Returns a bucket limit such that `percent` of the buckets in `listeners` are below it, rounded
+/// up to a whole listener. Without listeners, the limit covers `percent` of the whole bucket range.
 pub(crate) fn limit_of(percent: u8, mut listeners: Vec<u64>) -> u64 {
     listeners.sort_unstable();
     let count = (listeners.len() * usize::from(percent)).div_ceil(100);

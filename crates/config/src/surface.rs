@@ -96,8 +96,9 @@ pub enum Effect {
         until: Vec<u8>,
         limit: usize,
     },
-    /// Read the state on which the next step of a rollout depends. Answer with `Input::Observed`. The plane repeats
-    /// this request if there is no answer.
+    /// Collect the data that the leader needs to drive a rollout: the guarded instances and the
+    /// listeners' buckets. Answer with `Input::Observed`. The plane repeats this request if there
+    /// is no answer.
     Observe {
         /// Config that is rolled out.
         rollout: ConfigKey,

@@ -177,9 +177,9 @@ impl Config {
         applied
     }
 
-    /// Called after a publish of the formal version. Ends the running rollout: as `Published` if the published content is
-    /// that of the rollout, and as `Replaced` if it is a new content. If the publish only repeats the previous formal
-    /// content, the rollout continues.
+    /// Ends the running rollout after a publish of the formal version. The rollout ends as
+    /// `Published` if its own content was published, and as `Replaced` if other new content was. If
+    /// the publish only repeats the previous formal content, the rollout continues.
     pub(crate) fn formal_version_changed(
         &mut self,
         former: Option<&Entry>,

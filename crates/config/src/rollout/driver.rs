@@ -13,7 +13,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// second to report their listeners.
 const STEP_RETRY: Duration = Duration::from_secs(2);
 
-/// Timers of the running rollouts. On all nodes but the leader, there are no timers.
+/// Timers of the running rollouts. Only the leader has timers.
 #[derive(Debug, Default)]
 pub(crate) struct Driver {
     is_leader: bool,
@@ -98,7 +98,8 @@ impl Config {
         }
     }
 
-    /// Proposes the change that follows from the observed state, if any.
+    /// Handles `Input::Observed`. Proposes `Unhealthy` if the guard finds newly unhealthy
+    /// instances, or else `Continue` if the next step is due.
     pub(crate) fn continue_rollout(
         &mut self,
         now: Now,

@@ -4,7 +4,7 @@ use crate::{Entry, Gray, HistoryRow, Rollout, rows};
 use base::Row;
 use testkit::{Format, decode_row, encode_row, samples};
 
-/// Decodes a row by its key and value.
+/// Splits an encoded row into key and value, and decodes them with `read`.
 fn read<T>(
     bytes: &[u8],
     read: fn(key: &[u8], value: &[u8]) -> Result<T, String>,

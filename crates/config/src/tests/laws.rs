@@ -231,7 +231,8 @@ impl Model {
                     let created = Revision(index + ((place as u64) << 44));
                     if is_new && let Some(entry) = self.entries.last_mut() {
                         entry.created = created;
-                        // The row may have been dropped already, if another node's clock was ahead.
+                        // The history row may have been pruned already, because proposing nodes
+                        // have different clocks.
                         let key = entry.key.clone();
                         let own = |row: &&mut HistoryRow| {
                             row.entry.key == key && row.revision == revision

@@ -136,7 +136,8 @@ fn quota_applies_to_sum_of_batch() {
     let mut config = Config::new(Settings::default());
     config.contents_bytes_max = 2 * 512 + 20;
     config.apply(LogIndex(1), single(&change("a", Some("0123456789"), None)));
-    // Each new config would fit alone, but not both. The removal makes enough room.
+    // Either new config would fit the quota alone, but both together do not. They fit if the same
+    // batch removes `a`.
     let two = vec![change("b", Some("x"), None), change("c", Some("x"), None)];
     let outcome = config.apply(LogIndex(2), proposed(two.clone())).outcome;
     assert_eq!(outcome, Outcome::QuotaExceeded { bytes_max: 2 * 512 + 20 });

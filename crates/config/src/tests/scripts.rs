@@ -104,7 +104,7 @@ fn gray_name(text: &str) -> GrayName {
     GrayName::of(&text.replacen("tag:", "tag_", 1))
 }
 
-/// Id, table, from, until, limit of an `Effect::Load`.
+/// Fields of an `Effect::Load`: id, table, from, until and limit.
 type Load = (u64, u8, Vec<u8>, Vec<u8>, usize);
 
 struct Conversation {

@@ -23,7 +23,8 @@ pub const APPENDS_IN_FLIGHT_MAX: usize = 256;
 pub const APPEND_BYTES_MAX: u64 = 1 << 20;
 /// Maximum size of the committed entries applied in one batch, in bytes.
 pub const APPLY_BYTES_MAX: u64 = 4 << 20;
-/// Maximum number of missed ticks to catch up at once. A pause of this node must not count as silence of the leader.
+/// Maximum number of missed ticks to catch up at once. Without a limit, a pause of this process
+/// would look like a silent leader and trigger an election.
 const TICKS_AT_ONCE_MAX: u32 = 2;
 
 /// One voter or learner of the Raft group.
@@ -37,9 +38,10 @@ pub struct Consensus {
     pub(crate) snapshots: Snapshots,
     reads: Reads,
     next_tick: Instant,
-    /// Time of the last change of term or role, with the new term and role. The election timeout is derived from it.
+    /// Time of the last change of term or role, with the new term and role. Seeds the randomized
+    /// election timeout, see `pin_election_timeout`.
     timeout_drawn: (Instant, u64, StateRole),
-    /// Members by the index of their change, back to the last compaction.
+    /// Membership by the log index at which it took effect, back to the last compaction.
     pub(crate) members: BTreeMap<u64, Members>,
     /// Index of the last committed entry that was processed. At start, the applied index of the tables.
     pub(crate) applied: u64,
@@ -145,7 +147,8 @@ impl Consensus {
         }
     }
 
-    /// Time at which `Wake` is due. `None` if this node is the only member and leads.
+    /// Time at which `Wake` is due. `None` after a halt, and on a leader that is the only member
+    /// and has no pending reads.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
         if self.halted {
@@ -230,8 +233,8 @@ impl Consensus {
         }
     }
 
-    /// Whether this node is the only voter. Such a node becomes leader after its next disk write, so reads can wait
-    /// until then.
+    /// Whether this node is the only voter. Such a node becomes leader after its next disk write,
+    /// so reads wait for that instead of failing.
     fn is_sole_voter(&self) -> bool {
         self.members().is_sole_voter(self.settings.id)
     }
@@ -253,8 +256,8 @@ impl Consensus {
         let refuse = |why| Output::MessageRefused { from, why };
         let decision = gate.decide(from, &message);
         if message.kind.is_of_vote() && gate.differs_at_commit(&message) {
-            // Removes the commit index of the sender. The engine would commit the local entry at this index, which
-            // differs from the sender's entry.
+            // Clears the sender's commit index. Otherwise the engine would commit the local entry
+            // at that index, although it differs from the sender's entry.
             (message.commit, message.commit_term) = (0, 0);
         }
         match decision {
@@ -349,7 +352,7 @@ impl Consensus {
             && !self.writes.has_unpersisted_log()
             && self.all_committed_applied()
         {
-            // Fails only on a node without a vote.
+            // Fails only if this node is not a voter.
             let _ = self.raw.campaign();
         }
     }
@@ -403,8 +406,9 @@ impl Consensus {
             self.send(message, !term_is_durable);
         }
         for message in ready.take_persisted_messages() {
-            // Heartbeat replies and requests for a read index acknowledge no entries. Sending them at once keeps reads
-            // independent of slow disks.
+            // Heartbeat replies and ReadIndex requests acknowledge no entries, so they need not
+            // wait for the pending write once the term is durable. This keeps reads fast on a slow
+            // disk.
             let is_of_read = [MessageType::MsgReadIndex, MessageType::MsgHeartbeatResponse]
                 .contains(&message.msg_type);
             self.send(message, !(is_of_read && term_is_durable));
@@ -448,7 +452,8 @@ impl Consensus {
     fn persisted(&mut self, id: WriteId) {
         let (done, free) = self.writes.persisted(id);
         for (to, message) in free {
-            // Replies of an earlier term may refer to entries that a later leader has replaced.
+            // Drops held replies of an earlier term, because they may refer to entries that a later
+            // leader has replaced.
             if message.term == 0 || message.term >= self.raw.raft.term {
                 self.send_now(to, message);
             }
@@ -504,7 +509,7 @@ impl Consensus {
         let changes = crate::wire::changes_of(entry);
         let mut change = raft::eraftpb::ConfChangeV2::default();
         change.set_changes(changes.into_iter().map(conf_change).collect::<Vec<_>>().into());
-        // An invalid change fails on every node alike and changes nothing.
+        // An invalid change fails in the same way on every node, and changes nothing.
         if let Ok(state) = self.raw.apply_conf_change(&change) {
             self.members.insert(entry.index, Members::from_state(&state));
         }
@@ -549,8 +554,9 @@ impl Consensus {
         self.reported = index;
     }
 
-    /// Replaces the election timeout of the engine, which uses OS randomness, by a deterministic one. Must follow every
-    /// call that can reset the engine.
+    /// Overwrites the engine's election timeout with a deterministic value, because the engine
+    /// draws it from OS randomness. Call this after every engine call that can draw a new timeout,
+    /// such as a change of term or role.
     pub(crate) fn pin_election_timeout(&mut self) {
         let raft = &mut self.raw.raft;
         let (_, term, role) = self.timeout_drawn;

@@ -51,7 +51,8 @@ pub enum MessageFault {
     TwoLeaders(&'static str),
     /// A disk write must complete first. The peer repeats the message.
     Busy,
-    /// The log in memory has twice its allowed size. The peer repeats the message after the next compaction.
+    /// The log in memory has grown beyond twice `log_bytes_max`. The peer retransmits the message,
+    /// which is accepted after the next compaction.
     LogFull,
 }
 

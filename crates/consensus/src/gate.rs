@@ -10,14 +10,16 @@ use crate::{
 use base::{LogIndex, NodeId};
 use raft::{RawNode, StateRole};
 
-/// Maximum number of read rounds that a leader keeps open for followers.
+/// Maximum number of pending ReadIndex requests on a leader. Above it, requests from followers are
+/// dropped.
 const READ_ROUNDS_MAX: usize = 4096;
 
 /// Action to take on a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Decision {
     Take,
-    /// The logs differ at this index although Raft considers them equal, so request a snapshot.
+    /// The two logs differ at this index in a way that Raft cannot repair (see `differs_at`), so
+    /// request a snapshot.
     Differs(u64),
     /// This term had two leaders, so end it.
     EndTerm(&'static str),
@@ -56,7 +58,8 @@ impl Gate<'_> {
                     Decision::Refuse(MessageFault::LogFull)
                 }
             }
-            // The engine would accept an index beyond its own log and commit entries that do not exist.
+            // The follower acknowledges an index beyond this node's log. The engine would accept it
+            // and commit entries that do not exist.
             MessageKind::AppendReply if !message.reject && message.index > last => {
                 if message.term == raft.term && raft.state == StateRole::Leader {
                     Decision::EndTerm("it acknowledges entries that were never sent")
@@ -66,12 +69,14 @@ impl Gate<'_> {
             }
             MessageKind::AppendReply if self.is_late_rejection(from, message) => Decision::Ignore,
             MessageKind::AppendReply | MessageKind::HeartbeatReply => Decision::Take,
-            // The engine asserts that a candidate that wins has its log on disk.
+            // These messages can make this node leader, and the engine asserts that a new leader's
+            // log is on disk. So they are ignored until the log is durable.
             MessageKind::VoteReply | MessageKind::PreVoteReply | MessageKind::TimeoutNow => {
                 if self.has_unpersisted_log { Decision::Ignore } else { Decision::Take }
             }
-            // This node and the candidate have committed different entries, because a data directory was copied.
-            // Without this rule, one node could replace the log of a majority.
+            // This node and the candidate have committed different entries, because a data
+            // directory was copied. The request is ignored, so that the candidate cannot win and
+            // replace the log of a majority.
             MessageKind::Vote | MessageKind::PreVote
                 if self.differs_at_commit(message) && message.commit <= raft.raft_log.committed =>
             {
@@ -90,7 +95,8 @@ impl Gate<'_> {
             }
             MessageKind::Heartbeat => Decision::Take,
             MessageKind::ReadIndex => {
-                // Only the leader answers. The sender repeats the request.
+                // Only the leader answers. Dropping the request is safe, because the sender repeats
+                // it.
                 let leads = raft.state == StateRole::Leader;
                 if leads && raft.pending_read_count() < READ_ROUNDS_MAX {
                     Decision::Take
@@ -120,15 +126,16 @@ impl Gate<'_> {
         leads && message.term == raft.term && ![0, from.0].contains(&raft.leader_id)
     }
 
-    /// Whether a vote message refers to a committed entry that differs from the local one.
+    /// Whether the entry at the sender's commit index, as described in a vote message, differs from
+    /// the local entry at that index.
     pub(crate) fn differs_at_commit(&self, message: &Message) -> bool {
         let own = self.raw.store().mark_at(message.commit);
         let theirs = Mark { term: message.commit_term, checksum: message.checksum };
         message.checksum.is_some() && own.is_some_and(|own| !own.agrees(theirs))
     }
 
-    /// First index at which the logs differ although Raft considers them equal: both entries have the same term, or the
-    /// local one is committed.
+    /// First index at which an append message and the local log differ in a way that Raft cannot
+    /// repair: the two entries have the same term, or the local entry is already committed.
     fn differs_at(&self, message: &Message) -> Option<u64> {
         let (raft, log) = (&self.raw.raft, self.raw.store());
         if message.term < raft.term || message.checksum.is_none() {
@@ -165,7 +172,7 @@ impl Gate<'_> {
     }
 }
 
-/// Checks everything that does not depend on the state of the node.
+/// Validates the parts of a message that do not depend on the state of the node.
 fn check_form(message: &Message) -> Result<(), &'static str> {
     let numbers = [
         message.term,
@@ -189,8 +196,9 @@ fn check_form(message: &Message) -> Result<(), &'static str> {
     if message.kind == MessageKind::ReadIndex && message.context.0.is_empty() {
         return Err("it names no read round");
     }
-    // The engine assumes term 0 for an index that is not in its log. A term of 0 would therefore match and leave a gap.
-    // Valid appends always name a preceding entry, because every log starts with a snapshot.
+    // The engine reports term 0 for an index that is not in its log. An append with `log_term` 0
+    // would therefore match a missing entry and leave a gap. Valid appends always name a preceding
+    // entry, because every log starts with a snapshot.
     if message.kind == MessageKind::Append && (message.log_term == 0 || message.index == 0) {
         return Err("it names no preceding entry");
     }

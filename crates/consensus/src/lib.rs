@@ -15,14 +15,17 @@
 //!
 //! # Messages
 //!
-//! Messages may be lost, duplicated, delayed and reordered, because timers repeat everything; [`MessageKind`] has the
-//! details. Proposals are not forwarded: [`Refusal::NotLeader`] names the leader.
+//! Messages may be lost, duplicated, delayed and reordered. Timers retransmit whatever is lost;
+//! [`MessageKind`] has the details. Proposals are not forwarded: [`Refusal::NotLeader`] names the
+//! leader.
 //!
 //! # Duties of the driver (`node`)
 //!
-//! The driver starts outputs in order, without waiting for one to finish before it starts the next. All disk work of a
-//! node ([`Output::Persist`], applied rows, [`Output::Checkpoint`], [`Output::Restore`]) goes through *one* queue in
-//! this order. Only log writes may overtake applied rows.
+//! The *driver* is the code that calls `step` and carries out the outputs. It starts outputs in
+//! order, without waiting for one to finish before it starts the next. All disk work of a node
+//! ([`Output::Persist`], applied rows, [`Output::Checkpoint`], [`Output::Restore`]) goes through
+//! *one* queue, in the order of the outputs. The only allowed reordering is that log writes
+//! overtake applied rows.
 //!
 //! * [`Output::Persist`]: execute the whole write in one durable transaction, then step [`Input::Persisted`] with its
 //!   id. Only one write is in progress at a time, and later changes are merged into the next one (group commit). If
@@ -40,16 +43,19 @@
 //! * [`Output::SnapshotWanted`]: open a consistent read view of the tables and step [`Input::SnapshotReady`] with its
 //!   applied index. If that fails, or if no [`Output::SendSnapshot`] follows within a minute, drop the read view and
 //!   step [`Input::SnapshotSent`] with `ok: false`.
-//! * [`Output::SendSnapshot`]: send all pieces of that read view and then the message, in one stream, and step
-//!   `SnapshotSent`. The receiver stages the pieces and steps [`Input::Message`] after the last one. It discards them
-//!   unless an [`Output::Persist`] installs the same index, and accepts no second stream before that.
+//! * [`Output::SendSnapshot`]: send the rows of that read view in pieces and then the message, all
+//!   in one stream, and step `SnapshotSent`. The receiver stages the pieces, and steps
+//!   [`Input::Message`] after the last piece. It discards the staged pieces unless an
+//!   [`Output::Persist`] installs a snapshot with the same index. It accepts no second stream until
+//!   the pieces are installed or discarded.
 //! * [`Output::Restore`]: the tables were replaced. Reload the planes from them before any later `Apply`.
 //! * [`Output::Refused`], [`Output::Lost`], [`Output::Unknown`]: answer the client. Only `Unknown` leaves the outcome
 //!   open. An isolated node may never answer a proposal, so the driver needs a timeout.
 //! * [`Output::ReadReady`]: execute the read once the applied index has reached this index. [`Output::ReadFailed`]:
 //!   answer with stale data or an error.
-//! * [`Output::Leader`], [`Output::MembersChanged`]: publish them, and update the peer links. At start,
-//!   `MembersChanged` is repeated for the members in the log.
+//! * [`Output::Leader`], [`Output::MembersChanged`]: publish the new leader or members, and update
+//!   the peer links. At start, `MembersChanged` is emitted again for the membership stored in the
+//!   log.
 //! * [`Output::LogReplaced`]: warn the operators that acknowledged writes may be lost.
 //! * [`Output::MessageRefused`]: count it. [`Output::Halt`]: stop the node, because its disk has lost acknowledged
 //!   entries.
@@ -63,7 +69,8 @@
 //!
 //! # Invariants
 //!
-//! * applied ≤ min(commit, persisted) ≤ last. These indexes never decrease, except for an uncommitted `last`.
+//! * applied ≤ min(commit, persisted) ≤ last. These indexes never decrease, except that `last` does
+//!   when uncommitted entries are truncated.
 //! * A vote, acknowledgement or term is sent only after the hard state and the entries it refers to are durable. Two
 //!   exceptions: a leader sends entries before its own write completes, but only in a durable term; heartbeat replies
 //!   acknowledge no entries.
@@ -78,20 +85,24 @@
 //! considers equal. The cluster plane stops the copy after some seconds. Until then both sides may acknowledge writes,
 //! and some of these must be lost. These rules limit the damage:
 //!
-//! * **Logs are compared by content.** A running checksum covers each entry and all entries before it. Appends carry
-//!   the checksum of the preceding entry. A follower compares this checksum, and all entries that it already has. So it
-//!   never acknowledges entries that it does not have.
-//! * **A diverged follower takes a snapshot** if entries with the same index and term differ, or if its own, different
-//!   entry is already committed. [`Output::LogReplaced`] reports this, and whether the follower had applied the
+//! * **Logs are compared by content.** A running checksum covers each entry and all entries before
+//!   it. An append message carries the checksum of the entry that precedes its entries. The
+//!   follower compares this checksum with its own, and also compares each entry of the message that
+//!   it already has. So it never acknowledges an entry whose content differs from the leader's.
+//! * **A diverged follower requests a snapshot.** A follower has diverged if one of its entries
+//!   differs from the leader's, although the terms are equal or the follower has already committed
+//!   the entry. [`Output::LogReplaced`] reports this, and whether the follower had applied the
 //!   replaced entries. No write is lost silently.
-//! * **A node that detects two leaders ends the term.** It detects them by a message of the second leader, or by an
-//!   acknowledgement of an entry that was never sent. The next term has one leader.
-//! * **One node cannot replace the log of a majority.** A node refuses its vote to a candidate with different committed
-//!   entries, and a leader steps down if a majority has applied entries that differ from its own. After one copy has
-//!   stopped, the nodes that followed the other copy form a majority and agree.
+//! * **A node that detects two leaders ends the term.** The evidence is a message from the second
+//!   leader, or an acknowledgement of an entry that was never sent. The node then moves to the next
+//!   term, which forces a new election.
+//! * **One node cannot replace the log of a majority.** A node refuses its vote to a candidate with
+//!   different committed entries, and a leader steps down if a majority has applied entries that
+//!   differ from its own. After one of the two duplicate nodes has stopped, the nodes on the side
+//!   of the remaining duplicate form a majority and agree.
 //!
-//! If too few of the nodes in that majority run, there is no leader until one of them returns. `tests/copies.rs` tests
-//! random schedules.
+//! If some nodes of that majority are down, there may be no leader until they return.
+//! `tests/copies.rs` tests these rules with random schedules.
 //!
 //! # Limits
 //!
@@ -102,7 +113,8 @@
 //!
 //! # Left out
 //!
-//! Lease reads, because clocks drift; forwarding of proposals, which the node does with its own requests; witnesses.
+//! Lease reads, because clocks drift. Forwarding of proposals, because the `node` crate forwards
+//! requests itself. Witness members.
 #![forbid(unsafe_code)]
 
 mod engine;

@@ -33,9 +33,9 @@ pub(crate) fn conf_change(change: MemberChange) -> ConfChangeSingle {
     single
 }
 
-/// `ConfChangeV2` in protobuf, which the engine parses when a change is proposed. This function always encodes the
-/// bytes anew, so the protobuf parser never receives bytes from a peer or a disk. Format: `changes = 2 {
-/// change_type = 1, node_id = 2 }`.
+/// Encodes the changes as a protobuf `ConfChangeV2`, which the engine parses when a change is
+/// proposed. The bytes are always built here, so the protobuf parser never sees bytes from a peer
+/// or a disk. Format: `changes = 2 { change_type = 1, node_id = 2 }`.
 pub(crate) fn conf_change_bytes(changes: &[MemberChange]) -> Vec<u8> {
     let mut bytes = Vec::new();
     for change in changes {
@@ -79,7 +79,8 @@ impl Members {
         self.voters.contains(&id) || self.voters_outgoing.contains(&id)
     }
 
-    /// Whether the voters that satisfy `agrees` are a majority.
+    /// Whether the voters that satisfy `agrees` are a majority. During a joint change, they must be
+    /// a majority of both the old and the new voters.
     pub(crate) fn is_majority(&self, agrees: impl Fn(NodeId) -> bool) -> bool {
         let decides = |voters: &[NodeId]| {
             voters.is_empty() || voters.iter().filter(|id| agrees(**id)).count() * 2 > voters.len()
@@ -114,7 +115,7 @@ impl Members {
         }
     }
 
-    /// Checks for lists that would make the engine panic.
+    /// Rejects member lists that would make the engine panic.
     pub(crate) fn check(&self) -> Result<(), &'static str> {
         let lists = [&self.voters, &self.learners, &self.voters_outgoing, &self.learners_next];
         if lists.iter().any(|ids| ids.len() > MEMBERS_MAX) {

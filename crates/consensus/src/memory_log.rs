@@ -21,7 +21,8 @@ struct StoredEntry {
     checksum: Option<u32>,
 }
 
-/// Term and checksum at an index. They identify the log up to this index.
+/// Term and running checksum at a log index. Together they identify the log's content up to this
+/// index.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Mark {
     pub(crate) term: u64,
@@ -44,7 +45,7 @@ pub(crate) struct MemoryLog {
     start: SnapshotMeta,
     entries: VecDeque<StoredEntry>,
     bytes: usize,
-    /// Hard state for the start of the engine.
+    /// Hard state that the engine starts with.
     initial: HardState,
     /// Snapshots that are ready to be sent, by receiver.
     pub(crate) ready: BTreeMap<NodeId, SnapshotMeta>,
@@ -97,7 +98,7 @@ impl MemoryLog {
         std::mem::take(&mut self.wanted.borrow_mut())
     }
 
-    /// Appends entries. Returns the first index of older entries that they replace.
+    /// Appends entries. If they overwrite existing entries, returns the first overwritten index.
     pub(crate) fn append(&mut self, entries: &[Entry]) -> Option<u64> {
         let first = entries.first()?.index;
         assert!(first > self.start.index, "a compacted entry is committed and cannot change");
@@ -118,7 +119,8 @@ impl MemoryLog {
         self.bytes = 0;
     }
 
-    /// Last index to compact so that at most `bytes` remain, but no later than `limit`.
+    /// Index through which to compact so that at most `bytes` of entries remain. Compaction never
+    /// goes beyond `limit`.
     pub(crate) fn index_leaving(&self, bytes: usize, limit: u64) -> u64 {
         let mut through = self.start.index;
         let mut left = self.bytes;

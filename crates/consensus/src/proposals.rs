@@ -26,8 +26,9 @@ pub(crate) struct Proposals {
     /// Proposals since the last poll. The engine receives them as one append.
     queued: Vec<(ProposalId, eraftpb::Entry)>,
     queued_bytes: usize,
-    /// Proposals in the log, by index and term. Even after this node has overwritten an entry, another leader may still
-    /// commit it. So only a commit at the same index decides the outcome.
+    /// Proposals that are in the log but not decided yet, by index and term. Even after this node
+    /// has overwritten an entry, another leader may still commit it. So a proposal is decided only
+    /// when some entry is committed at its index.
     undecided: BTreeMap<(u64, u64), ProposalId>,
 }
 
@@ -52,7 +53,8 @@ impl Proposals {
         outcome
     }
 
-    /// Removes the proposals that a snapshot has skipped, whose outcome is unknown.
+    /// Removes and returns the proposals up to `index`. A snapshot has covered their indexes, so
+    /// their outcome is unknown.
     pub(crate) fn skip_through(&mut self, index: u64) -> Vec<ProposalId> {
         let later = self.undecided.split_off(&(index + 1, 0));
         std::mem::replace(&mut self.undecided, later).into_values().collect()
@@ -126,7 +128,8 @@ impl Consensus {
         message.set_msg_type(MessageType::MsgPropose);
         message.from = self.settings.id.0;
         message.set_entries(entries.into());
-        // The engine would forward proposals to the leader. Refusing them instead tells the client who leads.
+        // On a follower, the engine would forward the proposals to the leader. They are refused
+        // instead, so that the caller learns which node leads.
         let taken = leads && self.raw.step(message).is_ok();
         for (n, id) in ids.into_iter().enumerate() {
             if taken {

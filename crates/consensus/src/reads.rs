@@ -1,8 +1,8 @@
 //! Linearizable reads (ReadIndex). One round of heartbeats confirms all reads that waited when it started.
 //!
-//! A read that arrives during a round must wait for the next one, because entries may have been committed since the
-//! round took its index. The next round can start before a late one has ended, so that on a slow network a read takes
-//! one round trip, not two.
+//! A read that arrives during a round must wait for the next round, because entries may have been
+//! committed since the running round took its read index. If a round is overdue, the next round
+//! starts without waiting for it. So even on a slow network, a read takes one round trip, not two.
 
 use base::{Duration, Instant, NodeId, RequestId};
 use std::collections::VecDeque;
@@ -31,13 +31,14 @@ struct Round {
     name: Vec<u8>,
     reads: VecDeque<Read>,
     leadership: Leadership,
-    /// Time at which the round counts as late.
+    /// Time at which the round is overdue. Then it is repeated, or the next round starts.
     retry_at: Instant,
 }
 
 #[derive(Debug)]
 pub(crate) struct Reads {
-    /// Distinguishes rounds of this process from those before a restart, whose answers would be outdated.
+    /// Part of every round's name. It differs after each restart, so that a reply to a round of an
+    /// earlier process cannot confirm a new read.
     generation: u64,
     node: NodeId,
     counter: u64,
@@ -61,8 +62,8 @@ impl Reads {
         true
     }
 
-    /// Starts a new round, or repeats the newest one if it is late. Returns the name of the round, which its heartbeats
-    /// carry, or `None` if nothing is due.
+    /// Starts a new round, or repeats the newest round if it is overdue. Returns the round's name
+    /// (the ReadIndex context that its heartbeats carry), or `None` if nothing is due.
     ///
     /// A repeated round keeps its name, because a late answer to the first request is equally valid.
     pub(crate) fn start(
@@ -94,7 +95,8 @@ impl Reads {
         Some(name)
     }
 
-    /// Requeues the reads of void rounds, before all waiting reads.
+    /// Abandons all rounds after a change of leader or term. Their reads move to the front of the
+    /// waiting queue.
     fn give_up_rounds(&mut self) {
         while let Some(mut round) = self.rounds.pop_back() {
             round.reads.append(&mut self.waiting);

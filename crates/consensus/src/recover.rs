@@ -1,4 +1,5 @@
-//! Start from the data on disk. The data is untrusted, so everything is checked first.
+//! Recovery of the Raft state from disk at start. The data is untrusted, so everything is validated
+//! first.
 
 use crate::{
     Error, Members, Settings,
@@ -8,8 +9,9 @@ use crate::{
 use base::{LogIndex, RecoveredLog};
 use std::collections::VecDeque;
 
-/// Index at which a new log starts. With 0, a joining node could be sent all entries without the initial snapshot,
-/// which contains the initial voters.
+/// Index of the initial snapshot, after which a new log starts. It is not 0, so that a joining node
+/// must receive this snapshot, which contains the initial voters. With 0, the leader would send
+/// only the entries.
 pub(crate) const FIRST_SNAPSHOT_INDEX: u64 = 1;
 
 pub(crate) struct Start {
@@ -125,9 +127,10 @@ fn read_applied(start: &SnapshotMeta, applied: u64, last: u64) -> Result<u64, Er
     Ok(applied.max(start.index))
 }
 
-/// Raises the hard state to the snapshot and the tables, which may become durable before the hard state. This is safe,
-/// because both contain only committed entries. If the snapshot has a higher term than the hard state, this node has
-/// not voted in that term, because votes are sent only after the hard state is durable.
+/// Raises the commit index and term of the hard state to match the snapshot and the state tables,
+/// which may become durable before the hard state. This is safe, because both contain only
+/// committed entries. If the snapshot has a higher term than the hard state, this node has not
+/// voted in that term, because votes are sent only after the hard state is durable.
 fn raise(durable: HardState, start: &SnapshotMeta, applied: u64) -> HardState {
     let mut hard_state = durable;
     hard_state.commit = hard_state.commit.max(start.index).max(applied);

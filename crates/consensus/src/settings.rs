@@ -20,7 +20,7 @@ pub struct Settings {
     pub election_timeout: Duration,
     /// Interval between heartbeats of the leader.
     pub heartbeat_interval: Duration,
-    /// Maximum time for a leader to confirm a read.
+    /// Maximum time that a linearizable read waits for the leader's confirmation.
     pub read_timeout: Duration,
     /// Maximum size of the data of one proposal, in bytes.
     pub entry_bytes_max: usize,

@@ -52,8 +52,9 @@ impl Consensus {
         self.snapshots.checkpoint_requested = false;
         let limit = applied.0.min(self.raw.raft.raft_log.applied());
         let mut limit = limit;
-        // A snapshot in transfer is useless without the entries after it, so keep them. But close to the log limit,
-        // writes take precedence and the transfer starts over.
+        // Keeps the entries after any snapshot that is being sent, because its receiver needs them
+        // next. But if the log is close to its size limit, compaction takes precedence so that
+        // writes can continue, and the transfer starts over.
         if self.log_bytes() <= self.settings.log_bytes_max / 4 * 3 {
             let travelling = self.raw.store().ready.values().map(|meta| meta.index);
             limit = travelling.fold(limit, u64::min);
@@ -72,7 +73,8 @@ impl Consensus {
         self.snapshots.next_at = self.log_bytes() + self.settings.log_bytes_max / REPEAT_AFTER;
     }
 
-    /// `None` for an index that is compacted or beyond the end.
+    /// Snapshot metadata for `index`. `None` if the index is compacted or beyond the end of the
+    /// log.
     fn meta_at(&self, index: u64) -> Option<SnapshotMeta> {
         let Mark { term, checksum } = self.raw.store().mark_at(index)?;
         let members: &Members = self.members.range(..=index).next_back()?.1;
@@ -98,9 +100,9 @@ impl Consensus {
     /// Handles followers that request a snapshot beyond this leader's commit index, because they have applied different
     /// entries.
     ///
-    /// If the voters without such a request are no majority, this leader has diverged. It steps down, so that one of
-    /// the requesting followers can lead. Otherwise it appends empty entries until its snapshot reaches the requested
-    /// index.
+    /// If the other voters, which have no such request, are not a majority, then this leader is the
+    /// node that has diverged. It steps down, so that one of the requesting followers can lead.
+    /// Otherwise it appends empty entries until its snapshot reaches the requested index.
     pub(crate) fn help_diverged_followers(&mut self) {
         if !self.is_leader() {
             return;
@@ -121,7 +123,7 @@ impl Consensus {
         }
         if most.saturating_sub(last) <= FILL_ENTRIES_MAX {
             for _ in last..*most {
-                // Fails during a leadership transfer. The next leader repeats it.
+                // Fails during a leadership transfer. The next leader then appends the entries.
                 let _ = self.raw.propose(Vec::new(), Vec::new());
             }
         }
@@ -175,7 +177,7 @@ impl Consensus {
         self.writes.put_install(meta);
     }
 
-    /// Handles the completed installation of a received snapshot.
+    /// Finishes the installation of a received snapshot, once it is durable.
     pub(crate) fn installed(&mut self, meta: &SnapshotMeta) {
         self.raw.advance_apply_to(meta.index);
         for id in self.proposals.skip_through(meta.index) {

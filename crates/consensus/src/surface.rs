@@ -160,7 +160,8 @@ pub enum Output {
         /// Id of the proposal.
         id: ProposalId,
     },
-    /// A snapshot has skipped the index of the proposal, so it may have been applied or lost.
+    /// An installed snapshot covers the index of the proposal, so the proposal may have been
+    /// applied or lost.
     Unknown {
         /// Id of the proposal.
         id: ProposalId,

@@ -5,9 +5,9 @@
 //! committed. Dropping the tail could lose acknowledged writes, for example those of a leader that counted this node's
 //! copy and then died. Keeping the tail can at most apply writes whose outcome was reported as unknown.
 //!
-//! Membership changes in the log are replaced by empty entries, and the initial snapshot names this node as the only
-//! voter. No other node may continue this log afterwards, so the driver gives the cluster a new id in the same
-//! transaction.
+//! Membership changes in the log are replaced by empty entries, and the snapshot record at the
+//! start of the log is rewritten to name this node as the only voter. The former members must not
+//! replicate this log afterwards, so the driver gives the cluster a new id in the same transaction.
 
 use crate::{
     Error, Members,
@@ -34,7 +34,8 @@ pub struct LogSummary {
     pub voters: BTreeSet<NodeId>,
     /// All nodes that were ever members according to this log.
     pub named: BTreeSet<NodeId>,
-    /// The only voter, if there was one at the commit index and at all later entries.
+    /// The only voter, if the cluster had exactly one voter at the commit index and at every later
+    /// entry.
     pub sole_voter: Option<NodeId>,
 }
 
@@ -130,14 +131,15 @@ pub fn make_sole_voter(
     Ok(LogWrite {
         entries: written.iter().map(record).collect(),
         hard_state: Some(encode(&HardState { term, vote: me.0, commit: last })),
-        // This keeps all entries and changes only the members.
+        // Compacting at the current start of the log removes no entries. It only rewrites the
+        // members in the snapshot record.
         compact: Some((LogIndex(start.index), encode(&meta))),
         ..LogWrite::default()
     })
 }
 
-/// Creates the first write of a log that continues restored state. The log starts after `index`, with this node as the
-/// only voter.
+/// Creates the first log write of a node whose state was restored from a backup. The log starts
+/// after `index`, with this node as the only voter.
 #[must_use]
 pub fn start_after(index: LogIndex, me: NodeId) -> LogWrite {
     let members = Members { voters: vec![me], ..Members::default() };

@@ -16,15 +16,16 @@ const FIRST_RECORD_VERSION: u8 = 1;
 /// Maximum size of a readable message in bytes, well above the largest valid one.
 pub const MESSAGE_BYTES_MAX: usize = 72 << 20;
 
-/// Typical size of a message without entries, and of an entry without data. Only used to reserve memory.
+/// Typical size of a message without its entries. Like `ENTRY_BYTES` for an entry without its data,
+/// it is only used to reserve memory.
 const MESSAGE_BYTES: usize = 96;
 const ENTRY_BYTES: usize = 32;
 
 /// Limit for terms and indexes, so that incrementing them never overflows. Larger ones come from a faulty peer.
 pub(crate) const NUMBER_MAX: u64 = 1 << 62;
 
-/// Bytes that are serialized as one block. The data of an entry is shared by the engine's log, the pending write and
-/// the messages to all followers.
+/// Bytes that serde handles as one block instead of byte by byte. With `Bytes` inside, the engine's
+/// log, the pending write and the messages to all followers share one copy of an entry's data.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(crate) struct Blob<T = Bytes>(pub(crate) T);
 
@@ -59,7 +60,7 @@ impl<'de, T: From<Vec<u8>>> Deserialize<'de> for Blob<T> {
 /// Content of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Content {
-    /// Proposed data. Empty in the first entry of a leader.
+    /// Proposed data. Empty in the no-op entry that a new leader appends.
     Data(Blob),
     /// Membership change. Empty at the end of a joint change.
     Members(Vec<MemberChange>),
@@ -130,7 +131,7 @@ pub(crate) fn changes_of(entry: &eraftpb::Entry) -> Vec<MemberChange> {
     postcard::from_bytes(&entry.context).expect("only `members_entry` writes this context")
 }
 
-/// Description of the log up to a compaction or snapshot.
+/// Metadata of a snapshot or compaction point: it stands for the log up to and including `index`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SnapshotMeta {
     pub(crate) index: u64,
@@ -178,7 +179,8 @@ pub(crate) struct HardState {
 pub enum MessageKind {
     /// Entries from the leader to a follower. If lost, repeated after the next heartbeat.
     Append,
-    /// Reply to `Append` with the last index of the follower, or the index where its log differs.
+    /// Reply to `Append`: the last index that the follower has accepted, or a hint where its log
+    /// differs.
     AppendReply,
     /// Request for a vote. If lost, the candidate retries in a higher term.
     Vote,
@@ -195,7 +197,7 @@ pub enum MessageKind {
     Heartbeat,
     /// Answer to `Heartbeat`, with the same read round.
     HeartbeatReply,
-    /// Request to campaign at once, for a leadership transfer.
+    /// Tells the target of a leadership transfer to start an election at once.
     TimeoutNow,
     /// Request for a read index. If lost, the follower repeats it.
     ReadIndex,

@@ -17,10 +17,10 @@ struct PendingWrite {
     entries: BTreeMap<u64, LogEntry>,
     hard_state: Option<HardState>,
     compact: Option<SnapshotMeta>,
-    /// Number of the newest engine `Ready` in this write.
+    /// Sequence number of the newest engine `Ready` that this write covers.
     ready: u64,
-    /// Whether something waits for this write. A new commit index alone is not urgent and is written with the next
-    /// change.
+    /// Whether this write must start as soon as possible, because something waits for it. A new
+    /// commit index alone is not urgent, and is written with the next change.
     urgent: bool,
 }
 
@@ -99,8 +99,9 @@ impl Writes {
         self.next.urgent = !self.next.is_empty();
     }
 
-    /// Must be called after the changes of an engine `Ready` were added to the next write. Returns true if this `Ready`
-    /// need not wait for any write.
+    /// Records that the changes of the engine's `Ready` with this number are in the next write.
+    /// Returns true if this `Ready` need not wait for any write, so that it counts as persisted at
+    /// once.
     pub(crate) fn note_ready(&mut self, number: u64, urgent: bool) -> bool {
         self.next.urgent |= urgent;
         if self.next.urgent {
@@ -127,7 +128,7 @@ impl Writes {
         None
     }
 
-    /// Last write that a new checkpoint or message must wait for.
+    /// Newest urgent write that is not durable yet. A checkpoint or message must wait for it.
     pub(crate) fn newest_urgent(&self) -> Option<WriteId> {
         match (&self.in_flight, self.next.urgent) {
             (_, true) => Some(WriteId(self.last.0 + 1)),

@@ -22,7 +22,8 @@ fn kinds() -> impl Strategy<Value = MessageKind> {
     ])
 }
 
-/// Small numbers match the state of the node, large ones test its arithmetic.
+/// Mostly small numbers, which are likely to match the node's terms and indexes, and some huge ones
+/// to provoke overflows.
 fn number() -> impl Strategy<Value = u64> {
     prop_oneof![8 => 0_u64..8, 1 => Just(NUMBER_MAX), 1 => Just(u64::MAX), 1 => any::<u64>()]
 }
@@ -159,7 +160,8 @@ proptest! {
     }
 }
 
-/// The engine assumes term 0 for any index that is not in its log, so a term of 0 would match.
+/// The engine reports term 0 for any index that is not in its log, so an append with `log_term` 0
+/// would match a missing entry.
 #[test]
 fn append_without_preceding_entry_is_refused() {
     let mut world = World::new(1, &[1, 2, 3]);
@@ -243,9 +245,9 @@ fn inconsistent_log_error_names_index() {
     }
 }
 
-/// This order of writes has destroyed nodes of qdrant: the tables were durable with an applied index above the durable
-/// commit index. It is harmless here, because applied entries are committed and on disk, so the commit index can be
-/// raised.
+/// The state tables are durable with an applied index above the durable commit index. This
+/// situation has made Qdrant nodes unable to start. It is harmless here, because applied entries
+/// are committed and on disk, so the commit index can be raised.
 #[test]
 fn tables_ahead_of_durable_commit_are_accepted() {
     let mut recovered = whole();

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 
 const COPY: u64 = 13;
 
-/// Processes that keep running. With an even seed the copy stops, with an odd seed the original.
+/// The processes that run at the end of the test. With an even seed the copy is stopped, with an
+/// odd seed the original.
 fn remaining(seed: u8) -> [u64; 3] {
     [1, 2, if seed.is_multiple_of(2) { 3 } else { COPY }]
 }

@@ -329,7 +329,8 @@ fn node_with_lost_acknowledged_entries_halts() {
     assert!(matches!(halted, Some(HaltReason::LogLost { .. })), "{halted:?}");
 }
 
-/// The leader parses the hand-written protobuf form. A wrong byte would drop the proposal.
+/// The engine parses the protobuf that `conf_change_bytes` encodes by hand. The ids cover varints
+/// of many lengths; a wrong byte would drop the proposal.
 #[test]
 fn member_change_accepts_any_node_id() {
     let mut world = World::new(15, &[1]);

@@ -87,7 +87,7 @@ fn parse(words: &[&str]) -> (NodeId, Message) {
 impl Subject for Conversation {
     fn run_step(&mut self, words: &[&str]) -> String {
         match *words {
-            // The voters. The node under test is n1.
+            // `start` takes the ids of the voters. The node under test is n1.
             ["start", ref voters @ ..] => *self = Self::new(voters),
             ["propose", id, data] => {
                 let id = ProposalId(id.parse().unwrap());

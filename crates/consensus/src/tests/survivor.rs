@@ -55,7 +55,7 @@ fn surviving_follower_keeps_writes_of_lost_leader() {
         world.propose(follower, 3, "alone");
         world.run(500);
         assert_eq!(world.texts(follower), ["agreed", "told", "removed", "alone"]);
-        // A new node can join and receives the whole log.
+        // A new node can join and receives all data.
         world.add(9, &[]);
         let changes = vec![MemberChange::AddLearner(NodeId(9))];
         world.step(follower, Input::ChangeMembers { id: ProposalId(4), changes });

@@ -58,7 +58,8 @@ pub struct World {
     votes: BTreeMap<(u64, u64), u64>,
     /// Leader of each term.
     leaders: BTreeMap<u64, u64>,
-    /// Copied nodes: process number and claimed id. While there are any, votes and leaders are not checked.
+    /// Maps the process number of each copy to the node id that it uses. While there are copies,
+    /// the checks of votes and leaders are off.
     copies: BTreeMap<u64, u64>,
     /// Node to crash, and the id of the write during which it crashes.
     pub crash_at: Option<(u64, u64)>,
@@ -137,7 +138,8 @@ impl World {
         self.add_with(copy, settings, disk);
     }
 
-    /// Process that receives a message for this id. With copies, a random one among those connected to the sender.
+    /// Process that receives a message addressed to `id`. If the node has copies, picks at random
+    /// among the processes that the sender can reach.
     fn process(&mut self, from: u64, id: u64) -> u64 {
         let copies = self.copies.iter().filter(|(_, of)| **of == id).map(|(copy, _)| *copy);
         let running = |process: &u64| self.nodes.get(process).is_some_and(|n| n.running.is_some());

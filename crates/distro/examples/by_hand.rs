@@ -1,4 +1,4 @@
-//! Two nodes, driven by hand: both take a write during a partition and agree after it.
+//! Two nodes, driven by hand: both accept a write during a partition, and converge after it.
 //!
 //! A [`Distro`] has no socket, clock or thread: the caller passes the time and delivers the messages.
 //! Records arrive as `Orphaned` (listed for 15 s), because the example never reports the other node as alive.

@@ -4,10 +4,11 @@
 //! The node that receives a different digest starts the exchange and stores its progress. The other side is stateless,
 //! so a lost reply costs one repetition and leaves nothing behind.
 //!
-//! As long as the owner of some records is reachable, a node compares these records only with the owner. The owner's
-//! digest follows its deltas on the same link, so a difference means that a message was lost. A difference to a third
-//! node would usually only mean that a delta is in flight. An owner is unreachable if there is no link to it, or if it
-//! was silent for `PEER_SILENT_TIME`. Then the records are compared with all other nodes.
+//! As long as the owner of some records is reachable, a node compares these records only with the
+//! owner. The owner sends its digest after its deltas on the same link, so a mismatch means that a
+//! message was lost. A mismatch with a third node would usually only mean that a delta is in
+//! flight. An owner is unreachable if there is no link to it, or if it was silent for
+//! `PEER_SILENT_TIME`. Then the records are compared with all other nodes.
 
 use crate::{
     BucketSet, Distro, Key, Message, OWNERS_PER_DIGEST, RECORDS_PER_WAKE, Summary,
@@ -27,8 +28,8 @@ pub const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub(crate) struct Exchange<K> {
     progress_at: Instant,
-    /// Whether to compare all records, including those whose difference the peer would find itself. This is the case
-    /// after an operator's request, or if this node has no records of the owner.
+    /// Whether to compare all records, including those that are normally left to the peer (see
+    /// `is_left_to_peer`). Set after `Input::Repair`, or if this node has no records of the owner.
     repairs: bool,
     /// Whether this node requested records from the peer.
     pulls: bool,
@@ -38,15 +39,16 @@ pub(crate) struct Exchange<K> {
     piece: Option<Piece<K>>,
 }
 
-/// Progress of recovering the records of this node's earlier generations from a peer, on the
-/// current link.
+/// Progress, on the current link, of fetching from a peer the records that this node owned before
+/// its restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Recovery {
     /// Nothing compared yet.
     Pending,
-    /// Compared once. Differences were requested or sent, and may still be in flight.
+    /// The records were compared once. Differing records were requested or sent, and may still be
+    /// in flight.
     Compared,
-    /// The peer has nothing to add.
+    /// The peer has no such record that this node lacks.
     Complete,
 }
 
@@ -106,15 +108,16 @@ impl<K: Key, V: Clone> Distro<K, V> {
         }
     }
 
-    /// Compares the records of this node's earlier generations, unless this is complete on the
-    /// current link.
+    /// Compares with a peer the records that this node owned in earlier generations. Does nothing
+    /// once this recovery is complete on the current link.
     fn compare_prior_records(&mut self, now: Instant, from: NodeId, theirs: Option<Summary>) {
         let Some(peer) = self.peers.get_mut(&from) else { return };
         if peer.recovery == Recovery::Complete {
             return;
         }
         let ours = self.digests.summary(self.node);
-        // Records under this node's name that it does not own are from earlier generations.
+        // A record whose version names this node, but which this node does not own, is from an
+        // earlier generation.
         let lists_former = ours.is_some_and(|ours| ours.count > self.owned_count as u64);
         if theirs == ours || (theirs.is_none() && !lists_former) {
             peer.recovery = Recovery::Complete;
@@ -139,7 +142,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
         let Some(exchange) = peer.exchanges.remove(&owner) else { return };
         if owner == self.node {
             // If this node sent a record that the peer knows as deleted, the peer replies with the
-            // deletion. The second comparison confirms that it has arrived.
+            // deletion. So after sending records, recovery needs a second comparison, which
+            // confirms that any such deletion has arrived.
             let finished =
                 !exchange.pulls && (!exchange.pushes || peer.recovery == Recovery::Compared);
             peer.recovery = if finished { Recovery::Complete } else { Recovery::Compared };
@@ -147,7 +151,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
         }
     }
 
-    /// Whether the peer will find this difference itself, from this node's digest.
+    /// Whether this exchange can skip a differing record, because this node owns it in the current
+    /// generation. The peer finds such differences itself, from this node's digest.
     fn is_left_to_peer(&self, from: NodeId, owner: NodeId, version: Version) -> bool {
         let exchange = self.peers.get(&from).and_then(|peer| peer.exchanges.get(&owner));
         let repairs = exchange.is_some_and(|exchange| exchange.repairs);
@@ -177,7 +182,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
         self.list_versions(from, owner, buckets, None);
     }
 
-    /// Sends the versions after a key. One message covers at most `RECORDS_PER_WAKE` records.
+    /// Sends a `Versions` message for the next range of keys, which starts after the key `after`.
+    /// One range spans at most `RECORDS_PER_WAKE` records.
     pub(crate) fn list_versions(
         &mut self,
         to: NodeId,
@@ -229,7 +235,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
             .collect();
         let Some(peer) = self.peers.get_mut(&from) else { return };
         let Some(exchange) = peer.exchanges.get_mut(&owner) else { return };
-        // An unsolicited or repeated message: the running comparison continues.
+        // The previous range is still being compared, so this message is unsolicited or repeated.
+        // It is ignored.
         if exchange.is_comparing() {
             return;
         }
@@ -258,7 +265,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
         }
     }
 
-    /// Queues the local records of this range that are missing in the peer's list.
+    /// Scans the local records in the range of the peer's `Versions` message, and queues for
+    /// sending those that the message lacks.
     fn compare_local_range(&mut self, from: NodeId, owner: NodeId) {
         let Some(mut piece) =
             self.peers.get_mut(&from).and_then(|peer| peer.exchanges.get_mut(&owner)?.piece.take())

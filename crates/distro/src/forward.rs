@@ -1,9 +1,10 @@
 //! Writes that another node forwarded, because this node is responsible for the client.
 //!
-//! The forwarding node may time out and write the record itself, with an incarnation later than its
-//! request. So a forwarded write gets an incarnation with the time of the request: however late it
-//! arrives, it loses against later writes of the client. If that time is too far ahead for the
-//! hybrid clock, the request is refused, and the forwarding node writes the record itself.
+//! The forwarding node may time out and write the record itself, with an incarnation that is later
+//! than its request. So the incarnation of a forwarded write has the time of the request, not of
+//! its arrival. However late the write arrives, it loses against later writes of the client. If the
+//! time of the request is too far ahead for the hybrid clock, the request is refused, and the
+//! forwarding node writes the record itself.
 
 use crate::{Distro, Incarnation, Key, Version};
 use base::{HybridTime, Now};
@@ -26,8 +27,9 @@ impl<K: Key, V: Clone> Distro<K, V> {
         }
     }
 
-    /// Whether a request of time `at` would be ignored: a later state is known, this node started
-    /// after `at`, or `at` is too far ahead of the clock.
+    /// Whether a request that was forwarded at time `at` would be ignored. That is the case if a
+    /// later state is known, if this node started after `at`, or if `at` is too far ahead of the
+    /// clock.
     #[must_use]
     pub fn is_outdated(&self, now: Now, key: &K, at: HybridTime) -> bool {
         self.forwarded_version(now, key, at).is_none()

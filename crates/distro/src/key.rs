@@ -50,10 +50,11 @@ impl KeyHash {
         (self.hash >> 32) as usize % BUCKETS_COUNT
     }
 
-    /// Hash of one state of the key; one summand of the bucket's checksum.
+    /// Hash of this key together with a version. A bucket's checksum is the sum of these hashes.
     pub(crate) fn item(self, version: Version) -> u64 {
         let mut hasher = SipHasher13::new_with_keys(self.hash, version.incarnation.at.0);
-        // Hashes bytes, because the hash of an integer depends on the byte order of the machine.
+        // Uses little-endian bytes, because hashing an integer directly depends on the byte order
+        // of the machine.
         hasher.write(&version.incarnation.node.0.to_le_bytes());
         hasher.write(&version.seq.to_le_bytes());
         hasher.finish()

@@ -11,9 +11,10 @@
 //! # Roles
 //!
 //! A *record* belongs to a client: an SDK connection or an HTTP client outside the cluster. The
-//! *owner* of a record is the node that serves this client; only the owner creates new states of
-//! the record. All other nodes store copies. There is no leader, no election and no list of owners:
-//! the version of a record names its owner.
+//! *owner* of a record is the node that serves this client; only the owner creates new *states* of
+//! the record (a value or a deletion, with a version). All other nodes store copies. A node *lists*
+//! a record if its readers can see it. There is no leader, no election and no table of owners: the
+//! version of a record names its owner.
 //!
 //! # Versions
 //!
@@ -31,43 +32,46 @@
 //! with a wrong wall clock. Their records are stored all the same. To take over such a record, a
 //! node issues an incarnation one tick above it, for this record only.
 //!
-//! Before an owner stops, it hands each record to a new owner, which takes it over with `TakeOver`. Such a record is
-//! never an orphan.
+//! Before an owner stops, it hands each record to a new owner, which takes it over with `TakeOver`.
+//! A record that is handed off never becomes an orphan (see below).
 //!
 //! # Messages
 //!
 //! Nodes exchange messages over links. A link delivers in order, or breaks.
 //!
-//! * `Delta` (owner → all peers at once; also the reply to outdated or requested records): complete
-//!   states of records. A `value` of `None` is a deletion, which is a state like any other. If
-//!   lost, the next digest finds the difference. If repeated, late or out of order, the version
-//!   shows it and the state is ignored. A node that receives an outdated state replies with the
-//!   newer one.
+//! * `Delta`: complete states of records. The owner sends it to all peers at once, and any node
+//!   sends it in reply to `Fetch` or to an outdated state. A `value` of `None` is a deletion, which
+//!   is a state like any other. If a delta is lost, the next digest finds the difference. If it is
+//!   repeated, late or out of order, its versions are not newer and its states are ignored. A node
+//!   that receives an outdated state replies with the newer one.
 //! * `DeltaAck`: lets the sender send the next delta. If lost, the sender continues after
 //!   `DELTA_TIMEOUT`. The unsent changes of a peer are a set of keys, not a queue, so a slow peer
 //!   gets only the newest state of each record.
-//! * `Digest` (all → all peers, every `DIGEST_PERIOD`): one checksum per owner over the states of
-//!   all its records, 24 bytes each. If lost, the next digest replaces it.
+//! * `Digest` (every node → all peers, every `DIGEST_PERIOD`): for each owner, one summary of 24
+//!   bytes with a checksum over the states of all its records. If lost, the next digest replaces
+//!   it.
 //! * `Buckets`, `Versions`, `More`, `Fetch`: find the differences after two digests did not match.
 //!   The node that received the digest drives this exchange with the sender, which keeps no state.
 //!   If a message is lost, the exchange starts again after `EXCHANGE_TIMEOUT`.
 //!
-//! A node may also restore a *warm-start snapshot*: the records it listed before it stopped. Without a snapshot,
-//! services look smaller until their clients register again. The snapshot is a few seconds old and contains no
-//! deletions. So a record that was deleted after the snapshot comes back as an orphan. A peer with the tombstone
-//! corrects this within one digest round. If no node has the tombstone any more, because all have restarted, the orphan
-//! stays until it expires.
+//! A node may also restore a *warm-start snapshot*: the records it listed before it stopped.
+//! Without a snapshot, services would lack instances until their clients register again. The
+//! snapshot is a few seconds old and contains no deletions. So a record that was deleted after the
+//! snapshot comes back as an orphan. A peer with the tombstone corrects this within one digest
+//! round. If no node has the tombstone any more, because all have restarted, the orphan stays until
+//! it expires.
 //!
 //! A new node needs no special protocol: all digests differ, so it requests all records, in ranges,
 //! from all peers in parallel. It has caught up when the digests match. Two nodes without a link
 //! converge through a third one, because a digest covers all owners.
 //!
-//! A restarted node does not own the records of its earlier generations. Its snapshot may lack some
-//! of them, and its peers may still hold them. Therefore, on each new link, it also compares the
-//! records under its own name, until the peer has nothing to add; only then has it caught up with
-//! this peer. This comparison covers earlier generations only. Records of the current generation
-//! are always on their way to the peers, so they differ in every round; finding those differences
-//! is up to the peers.
+//! A restarted node does not own the records of its earlier *generations* (runs of its process).
+//! Its snapshot may lack some of these records, while its peers still hold them. Therefore, on each
+//! new link, the node also compares the records whose version names it as the owner. It has caught
+//! up with a peer only when that peer has no further such records. This comparison covers earlier
+//! generations only. On a busy node, some records of the current generation are always in flight,
+//! so including them would never let the comparison finish. The peers find those differences
+//! themselves.
 //!
 //! # Invariants
 //!
@@ -97,13 +101,13 @@
 //! record is kept for `ORPHAN_KEEP_TIME`, because its version still rejects outdated states.
 //!
 //! When the client contacts a node, this node writes the record and becomes its owner (*adoption*).
-//! A client that comes back under another name writes another record. The layer above knows that
-//! both records describe the same instance, and deletes the orphan. The deletion has a new incarnation,
-//! so it is final on all nodes.
+//! A client that returns with a different identity, such as a new connection, writes a record with
+//! a different key. The layer above knows that both records describe the same instance, and deletes
+//! the orphan. The deletion has a new incarnation, so it wins on all nodes.
 //!
-//! Such a deletion can be wrong: the other record may be outdated, and the owner of the deleted one may only be
-//! unreachable. So if a client is connected to its owner (`Key::connected_node`), the owner rejects deletions by other
-//! nodes.
+//! Such a deletion can be wrong: the seemingly new record may be outdated, and the owner of the
+//! deleted record may be alive but unreachable. So if a client is connected to its owner
+//! (`Key::connected_node`), the owner rejects deletions by other nodes.
 //!
 //! # What is left out
 //!
@@ -111,7 +115,7 @@
 //! forwarded to the `responsible` node by the layer above. A forwarded write carries the time of
 //! its request (`ForwardedWrite`), so a delayed one cannot undo what the client did later.
 //!
-//! Wall clocks only need to be roughly right. One that is ahead pulls the hybrid clocks of all
+//! Wall clocks only need to be roughly right. A clock that is ahead pulls the hybrid clocks of all
 //! nodes forward by up to a day, which is harmless.
 //!
 //! Compared with Nacos: its client revision is a hash, which shows "different" but not "newer". So
@@ -177,8 +181,8 @@ pub struct Distro<K, V> {
     generation: HybridTime,
     entries: BTreeMap<K, Entry<V>>,
     tombstones: Tombstones<K>,
-    /// Times at which to check an orphan again. A time may be outdated, so the check computes the real deadline from
-    /// `Entry::last_seen`.
+    /// Times at which to check each orphan again. Activity of the client can make a time obsolete,
+    /// so the check recomputes the deadline from `Entry::last_seen`.
     orphans: BTreeSet<(Instant, K)>,
     owners: BTreeMap<NodeId, Owner>,
     sweeps: VecDeque<Sweep<K>>,
@@ -322,7 +326,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
         self.tombstones.len()
     }
 
-    /// Whether this node has ever been notified about another node.
+    /// Whether this node has ever received `OwnerAlive` or `OwnerGone` for another node.
     #[must_use]
     pub fn knows_others(&self) -> bool {
         !self.owners.is_empty()
@@ -334,8 +338,9 @@ impl<K: Key, V: Clone> Distro<K, V> {
         &mut self.clock
     }
 
-    /// Issues a new incarnation above the known version. The known version is ahead of the clock only if the clock has
-    /// rejected its time.
+    /// Issues a new incarnation that is greater than the `known` version. Normally the hybrid clock
+    /// is ahead already. It is behind only if it has rejected the time of `known` as too far in the
+    /// future.
     fn issue(&mut self, now: Now, known: Option<Version>) -> Version {
         let above = known.map_or(0, |version| version.incarnation.at.0.saturating_add(1));
         let at = self.clock.tick(now).max(HybridTime(above));

@@ -63,11 +63,13 @@ impl<K: Key, V: Clone> Distro<K, V> {
 
     /// Rejects a remote state by writing the local one again with a greater version.
     ///
-    /// The owner knows every state it created. A newer or unknown one with its own incarnation is
-    /// corrupt, or has outlived its tombstone on another node. Accepting it would resurrect a
-    /// deleted record; ignoring it would leave it on the other node. For a client connected to this
-    /// node, a remote deletion is wrong as well: the other node took the record for an orphan
-    /// because this node was unreachable.
+    /// The owner knows every state that it has created. So a newer or unknown state with one of its
+    /// own incarnations is either corrupt, or a deleted record that another node kept after the
+    /// owner's tombstone had expired. Accepting the state would resurrect a deleted record, and
+    /// ignoring it would leave it on the other node.
+    ///
+    /// If the client is connected to this node, a remote deletion is wrong as well: the other node
+    /// mistook the record for an orphan, because this node was unreachable.
     fn reassert(&mut self, now: Now, key: K, received: Version) {
         let version = match self.entries.get(&key) {
             Some(entry) if !self.owns(entry) => return,

@@ -38,8 +38,8 @@ pub enum Message<K, V> {
         /// Sorted by owner; at most `OWNERS_PER_DIGEST`.
         summaries: Vec<Summary>,
     },
-    /// Reply to a digest that differs for one owner: the sender's bucket checksums. If lost, the exchange restarts
-    /// after `EXCHANGE_TIMEOUT`, as for the three messages below.
+    /// Reply to a digest that differs for one owner: the sender's bucket checksums. If this message
+    /// or a `Versions`, `More` or `Fetch` is lost, the exchange restarts after `EXCHANGE_TIMEOUT`.
     Buckets {
         /// Owner of the records.
         owner: NodeId,
@@ -70,7 +70,7 @@ pub enum Message<K, V> {
         /// End of the previous range.
         after: K,
     },
-    /// Requests records of which the receiver has a newer version.
+    /// Requests the records of which the receiver has a newer version than the sender.
     Fetch {
         /// At most `VERSIONS_PER_MESSAGE`.
         keys: Vec<K>,

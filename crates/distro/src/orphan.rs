@@ -14,8 +14,8 @@ pub const ORPHAN_LISTED_TIME: Duration = Duration::from_secs(15);
 /// Time after which a hidden orphan is dropped, also counted from the last sign of life.
 pub const ORPHAN_KEEP_TIME: Duration = Duration::from_secs(600);
 
-/// A scan over all records after an owner changed its state. It is rare, so there is no index by
-/// owner.
+/// A scan over all records that updates their `RecordState` after an owner went down, came back or
+/// restarted. Such events are rare, so there is no index by owner.
 #[derive(Debug)]
 pub(crate) struct Sweep<K> {
     owner: NodeId,
@@ -95,7 +95,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
     fn orphan(&mut self, key: K, last_seen: Instant) {
         let Some(entry) = self.entries.get_mut(&key) else { return };
         entry.state = RecordState::Orphan;
-        // Activity of the client on this node may be later than that of the owner.
+        // The client may have contacted this node after the owner's last sign of life.
         entry.last_seen = entry.last_seen.max(last_seen);
         let last_seen = entry.last_seen;
         self.watch_orphan(last_seen, key.clone());

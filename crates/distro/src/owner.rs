@@ -1,9 +1,9 @@
-//! State of the owners, and its effect on their records.
+//! Liveness of the owners, which decides whether their records are orphans.
 
 use crate::{Distro, Incarnation, Key, Version, orphan::Sweep};
 use base::{HybridTime, Instant, NodeId};
 
-/// State of one owner.
+/// Liveness of one owner, as known to this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Owner {
     /// The owner is alive. Its records with an incarnation up to `generation` are from earlier runs, so they are
@@ -39,11 +39,11 @@ impl<K: Key, V: Clone> Distro<K, V> {
         }
     }
 
-    /// Time since which records of this incarnation have no live owner; `None` if the owner is
-    /// alive.
+    /// Time since which the records of this incarnation have been orphans. `None` if the generation
+    /// that issued the incarnation is still running.
     ///
-    /// An unknown owner counts as down: the record came from a third node. If the owner is alive,
-    /// `OwnerAlive` follows soon.
+    /// An unknown owner counts as down. This happens when a third node has relayed the record. If
+    /// the owner is alive, `OwnerAlive` follows soon.
     pub(crate) fn orphaned_since(&self, now: Instant, incarnation: Incarnation) -> Option<Instant> {
         if incarnation.node == self.node {
             return (!self.issued(incarnation)).then_some(now);

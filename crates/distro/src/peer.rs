@@ -16,8 +16,9 @@ use base::{Duration, Instant, NodeId, Now};
 /// Interval between two digests to the same peer.
 pub const DIGEST_PERIOD: Duration = Duration::from_secs(2);
 
-/// Maximum number of unacknowledged deltas per peer. With more than one, a link with high latency
-/// is used better. A small number makes a slow peer skip intermediate states.
+/// Maximum number of unacknowledged deltas per peer. More than one improves the throughput on a
+/// link with high latency. The limit is small, so that changes for a slow peer wait in the unsent
+/// set, where only the newest state of each record is sent.
 pub const DELTAS_IN_FLIGHT_MAX: usize = 4;
 
 /// A delta without acknowledgement for this long counts as lost. Digests find the missing records.
@@ -28,14 +29,15 @@ pub const DELTA_TIMEOUT: Duration = Duration::from_secs(2);
 /// digests.
 pub const PEER_SILENT_TIME: Duration = Duration::from_millis(2_500);
 
-/// Maximum number of unsent keys per peer. Digests find the records beyond it.
+/// Maximum number of unsent keys per peer. Further changes are not queued; the next digest
+/// comparison finds them.
 pub const UNSENT_MAX: usize = 100_000;
 
 /// State of the link to one peer.
 #[derive(Debug)]
 pub(crate) struct Peer<K> {
     unsent: BTreeSet<K>,
-    /// Number and send time of each delta in flight, oldest first.
+    /// Sequence number and send time of each unacknowledged delta, oldest first.
     in_flight: VecDeque<(u64, Instant)>,
     last_number: u64,
     digest_at: Instant,
@@ -43,13 +45,14 @@ pub(crate) struct Peer<K> {
     last_seen: Instant,
     /// Running exchanges by owner.
     pub(crate) exchanges: BTreeMap<NodeId, Exchange<K>>,
-    /// Time at which the peer's digest last matched the local one, including records of this node's
-    /// earlier generations.
+    /// Time at which the peer's digest last matched the local one. Set only after `recovery` is
+    /// complete.
     pub(crate) agreed_at: Option<Instant>,
-    /// Time of the peer's latest digest, if it matched; else `None`. Only the records of the peer and of unreachable
-    /// owners are compared.
+    /// Arrival time of the peer's latest digest if it matched, otherwise `None`. Unlike
+    /// `agreed_at`, it does not wait for `recovery`. Only the records of the peer and of
+    /// unreachable owners are compared.
     pub(crate) others_agreed_at: Option<Instant>,
-    /// Recovery of this node's earlier generations from the peer.
+    /// Progress of fetching from this peer the records that this node owned before its restart.
     pub(crate) recovery: Recovery,
 }
 
@@ -86,8 +89,8 @@ impl<K: Key> Peer<K> {
 
     fn deadline(&self, stepped: Instant) -> Instant {
         let compare = self.exchanges.values().any(Exchange::is_comparing).then_some(stepped);
-        // The digest is sent after all unsent records, so that it only covers records the peer has
-        // received.
+        // The digest waits until all unsent records are sent, so that it covers only states that
+        // the peer has received.
         let send = match self.in_flight.front() {
             Some((_, sent)) if !self.unsent.is_empty() => sent.after(DELTA_TIMEOUT),
             Some(_) | None => self.digest_at,
@@ -97,8 +100,8 @@ impl<K: Key> Peer<K> {
 }
 
 impl<K: Key, V: Clone> Distro<K, V> {
-    /// Time at which the digests of this peer and this node last matched. `None` without a link, and until the first
-    /// match on the current link or after a `Repair`.
+    /// Time at which the digests of this peer and this node last matched. `None` without a link. A
+    /// new link or a `Repair` resets it to `None` until the next match.
     #[must_use]
     pub fn agreed_at(&self, peer: NodeId) -> Option<Instant> {
         self.peers.get(&peer)?.agreed_at

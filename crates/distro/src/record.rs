@@ -36,7 +36,7 @@ pub struct Entry<V> {
     pub value: V,
     /// Time at which this node last received a sign of life of the client or the owner.
     pub last_seen: Instant,
-    /// State that follows from the availability of the owner.
+    /// Whether the record is living, an orphan or hidden. Depends on whether its owner is alive.
     pub state: RecordState,
 }
 

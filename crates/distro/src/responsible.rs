@@ -1,4 +1,5 @@
-//! Assigns clients that may contact any node to a responsible node.
+//! Chooses the responsible node for a client that may send its requests to any node, such as an
+//! HTTP client.
 
 use base::NodeId;
 use core::hash::Hasher;

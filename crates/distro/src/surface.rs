@@ -13,16 +13,17 @@ pub enum Input<K, V> {
         /// The new value.
         value: V,
     },
-    /// Like `Write`, but always issues a new incarnation. If several clients register the same instance, readers see
-    /// the record with the greatest incarnation. After a claim, this is the claimed record.
+    /// Like `Write`, but always issues a new incarnation. If several clients register the same
+    /// instance, readers see the record with the greatest incarnation, so a claim makes this record
+    /// the visible one.
     Claim {
         /// Key of the record.
         key: K,
         /// The new value.
         value: V,
     },
-    /// Changes a record without activity of its client, for example to mark it unhealthy. Ignored
-    /// unless this node owns the record.
+    /// Changes a record without counting as activity of its client, for example to mark it
+    /// unhealthy. Ignored unless this node owns the record.
     Amend {
         /// Key of the record.
         key: K,
@@ -63,8 +64,9 @@ pub enum Input<K, V> {
         /// Last activity of the client, as reported by the former owner.
         last_seen: Instant,
     },
-    /// Sends a record to all peers, even if another node owns it. Peers receive it before the effects of later inputs,
-    /// unless `DELTAS_IN_FLIGHT_MAX` deltas are in flight: waiting records are sent in key order.
+    /// Sends a record to all peers, even if another node owns it. A peer normally receives it
+    /// before the changes of later inputs. The exception is a peer with `DELTAS_IN_FLIGHT_MAX`
+    /// deltas in flight, because records that have to wait are sent in key order.
     Broadcast {
         /// Key of the record.
         key: K,
@@ -81,8 +83,8 @@ pub enum Input<K, V> {
         /// The peer to compare with.
         peer: NodeId,
     },
-    /// This node received a request or a beat of the record's client. An orphan stays listed; a
-    /// hidden record is listed again.
+    /// This node received a request or a beat from the record's client. This postpones hiding an
+    /// orphan, and lists a hidden record again.
     Activity {
         /// Key of the record.
         key: K,

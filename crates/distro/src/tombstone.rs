@@ -5,8 +5,8 @@ use crate::Version;
 use alloc::collections::{BTreeMap, VecDeque};
 use base::{Duration, Instant};
 
-/// Lifetime of a tombstone. A node that was disconnected for longer may bring the record back. Its
-/// owner, if it is still running, then deletes it again.
+/// Lifetime of a tombstone. A node that was disconnected for longer may bring the deleted record
+/// back. If the record's owner is still running, the owner then deletes it again.
 pub const TOMBSTONE_KEEP_TIME: Duration = Duration::from_secs(600);
 
 /// Maximum number of tombstones. Above it, the oldest ones are dropped early.

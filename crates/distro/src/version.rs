@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct Incarnation {
-    /// Start of the period, by the hybrid clock of `node`. First field, so that later incarnations
-    /// are greater.
+    /// Start of the period, by the hybrid clock of `node`. This field comes first, so that the
+    /// derived ordering makes later incarnations greater.
     pub at: HybridTime,
     /// The owner. Breaks ties between nodes that issue an incarnation at the same time.
     pub node: NodeId,

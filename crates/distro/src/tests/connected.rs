@@ -4,7 +4,7 @@
 use crate::*;
 use base::Duration;
 
-/// A client, named by the node it is connected to.
+/// A client, identified by the id of the node that it is connected to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct ClientOf(u64);
 

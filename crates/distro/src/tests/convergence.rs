@@ -104,13 +104,13 @@ proptest! {
             }
         }
         for (a, b) in [(1, 2), (2, 3)] {
-            // A chain is sufficient; the link between its ends may be up or down.
+            // Links n1-n2 and n2-n3 suffice for convergence. The link n1-n3 may be up or down.
             if !network.links.is_linked(&NodeId(a), &NodeId(b)) {
                 network.link(NodeId(a), NodeId(b));
             }
         }
-        // A lost reply is requested again after `EXCHANGE_TIMEOUT`, and each end of the chain needs
-        // its own rounds.
+        // A lost reply is requested again after `EXCHANGE_TIMEOUT`. The wait is doubled, because a
+        // record may have to travel two hops.
         network.wait((EXCHANGE_TIMEOUT + DIGEST_PERIOD * 2) * 2);
         let states: Vec<_> = network.nodes.values().map(listed).collect();
         for state in &states {

@@ -1,4 +1,4 @@
-//! Forwarded writes, where the forwarding node may have timed out.
+//! Forwarded writes, including those that arrive after the forwarding node has timed out.
 
 use crate::*;
 use base::Duration;

@@ -27,7 +27,7 @@ fn merge(record: Record<u8, u64>) -> Input<u8, u64> {
     Input::Received { from: NodeId(9), message }
 }
 
-/// A node on which n2 is alive and n3 is down, after merging the records.
+/// Creates a node that considers n2 alive and n3 down, and merges the records into it.
 fn merged(records: &[Record<u8, u64>]) -> Distro<u8, u64> {
     let clock = HybridClock::above(HybridTime(1000));
     let mut core = Distro::new(NOW, NodeId(1), clock);

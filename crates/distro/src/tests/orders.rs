@@ -68,7 +68,7 @@ fn listed(core: &Core) -> BTreeMap<String, (Version, u32)> {
     entries.map(|(key, entry)| (key.clone(), (entry.version, entry.value))).collect()
 }
 
-/// Checks that in every order all nodes list `expected` after comparing digests.
+/// Checks that, for every delivery order, all nodes list `expected` after comparing digests.
 fn check(
     writes: &[(NodeId, Input<String, u32>)],
     envelopes_count: usize,

@@ -18,7 +18,7 @@ use measures::{
 };
 use network::{LAN, Slow, lossy};
 
-/// Cluster sizes, and the number of seeds to run for each.
+/// Cluster sizes, each with its number of runs (random seeds).
 const SIZES: [(usize, u64); 4] = [(3, 500), (10, 500), (100, 50), (1000, 5)];
 
 /// The sizes given as arguments, or all.

@@ -36,7 +36,8 @@ impl Gossip {
         self.start_exchange(Some(node), address);
     }
 
-    /// Schedules another exchange soon. This node missed an update, so it may have missed more.
+    /// Schedules another exchange soon, after one that found changes. This node missed an update,
+    /// so it may have missed more.
     fn schedule_follow_up(&mut self, now: Now) {
         let soon = now.instant.after(self.random_below(self.settings.exchange_again));
         self.timers.exchange = self.timers.exchange.map(|at| at.min(soon));
@@ -188,8 +189,8 @@ impl Gossip {
         self.cut(all)
     }
 
-    /// Limits the members to the maximum size of a message. Starts at a random member, so that each
-    /// one is eventually sent.
+    /// Truncates the list so that it fits into one message. A truncated list starts at a random
+    /// member, so that every member is eventually sent.
     fn cut(&mut self, mut members: Vec<Member>) -> Vec<Member> {
         let mut bytes = 0;
         let fits = |member: &&Member| {

@@ -1,4 +1,5 @@
-//! Lifeguard's local health: a node that receives too few replies first suspects itself.
+//! Lifeguard's local health: a node that receives too few replies assumes that the fault is its
+//! own, and probes more slowly.
 
 use base::Duration;
 
@@ -20,8 +21,9 @@ impl Health {
         self.score = self.score.saturating_sub(1);
     }
 
-    /// Records signs that this node is slow or disconnected: a failed probe without helpers, a
-    /// missing nack, a suspicion of this node, or a late wake.
+    /// Raises the score by the number of signs that this node is slow or disconnected. The signs
+    /// are: a failed probe without helpers, a missing nack, a suspicion against this node, and a
+    /// late `Wake`.
     pub(crate) fn worsen(&mut self, signs: usize) {
         let signs = u32::try_from(signs).unwrap_or(self.max);
         self.score = self.score.saturating_add(signs).min(self.max);

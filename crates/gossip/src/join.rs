@@ -14,7 +14,7 @@ const JOIN_FANOUT: usize = 3;
 #[derive(Debug)]
 pub(crate) struct Seeds {
     pub(crate) addresses: Vec<Address>,
-    /// Wait after the next attempt.
+    /// Backoff to apply after the next attempt.
     backoff: Duration,
 }
 
@@ -104,7 +104,8 @@ impl Gossip {
     /// Stops the periodic tasks after the last present member was lost.
     pub(crate) fn on_isolated(&mut self, now: Now) {
         self.timers = Timers::default();
-        // The target of the current probe is down. When the target returns, this old probe must not count against it.
+        // The target of the current probe is no longer present. If it returns, the missing ack of
+        // this old probe must not count against it.
         self.probes.abandon();
         self.event(Event::Isolated);
         let wait = self.random_below(self.settings.join_backoff_min);

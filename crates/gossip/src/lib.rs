@@ -12,9 +12,10 @@
 //!
 //! # Roles
 //!
-//! All nodes are equal. A *member* is a node as listed by another one. Once per interval a node
-//! *probes* one member. It cycles through all members in an order that is shuffled after each
-//! round. A *seed* is an address at which the first members may be found; it has no other meaning.
+//! All nodes are equal. A *member* is a node as it appears in another node's member list. It is
+//! *present* if it is alive or suspect. Once per interval a node *probes* one member. It cycles
+//! through all members in an order that is shuffled after each round. A *seed* is an address at
+//! which a node looks for its first members; it has no other role.
 //!
 //! ```text
 //! member = record, incarnation, state
@@ -24,8 +25,8 @@
 //!
 //! A node is identified by its id. Its *generation* changes at each start. Its *version* grows with
 //! each change of its description, for example a new address. Its *incarnation* grows when it
-//! refutes that it is suspect or down. Only the node itself raises these numbers. Other nodes may
-//! only report `Suspect` or `Down` for an incarnation they have received.
+//! refutes a report that it is suspect or down. Only the node itself raises these numbers. Other
+//! nodes may only report `Suspect` or `Down` for an incarnation they have received.
 //!
 //! # Messages
 //!
@@ -36,14 +37,16 @@
 //! | `Gossip` | any node → a few | every node that receives an update sends it several times |
 //! | `Digest`, `Summary`, `Delta` | two nodes, periodically | the next exchange finds the same difference |
 //!
-//! Updates (`Update`) travel on the messages of the first three rows: they fill the remaining bytes of a datagram,
-//! least sent first. Every message may be duplicated, delayed or reordered; `Member::merge` resolves this.
+//! Updates (`Update`) are piggybacked on the messages of the first three rows. They fill the
+//! remaining bytes of a datagram, starting with the updates that were sent least often. Every
+//! message may be duplicated, delayed or reordered; `Member::merge` tolerates this.
 //!
 //! # A death, step by step
 //!
-//! 1. The next prober of the dead node gets no ack and asks three other members to probe it. It
-//!    gets three nacks and no ack, and suspects the node at the end of its interval. The suspicion
-//!    spreads as an update. Probes of the suspect carry it as well (*buddy*).
+//! 1. The next node that probes the dead node gets no ack, and asks three other members (*helpers*)
+//!    to probe it. The prober gets three nacks and no ack, and suspects the dead node at the end of
+//!    the probe interval. The suspicion spreads as an update. Every probe of the suspect also
+//!    carries the suspicion (Lifeguard's *buddy system*).
 //! 2. If the suspect is alive, it raises its incarnation. This update ends the suspicion on every
 //!    node that receives it.
 //! 3. Every node that suspects it waits `max − (max − min) · log(c + 1) / log(K + 1)` for a
@@ -51,18 +54,21 @@
 //!    node down, which is another update. A member that is down stays listed for a while, and other
 //!    nodes occasionally try to reach it.
 //!
-//! A node that gets too few replies first suspects itself: each missing nack, each refutation and each late wake
-//! lengthens its own interval and timeout by one step (*local health*); each ack shortens them by one step. A node that
-//! was paused (its wake is late) extends all suspicions by the length of the pause, because it could not receive
-//! refutations in that time.
+//! A node that gets too few replies first assumes that the fault is its own (Lifeguard's *local
+//! health*). Each missing nack, each refutation that it has to make and each late `Wake` lengthens
+//! its probe interval and timeout by one step. Each ack shortens them by one step. A late `Wake`
+//! means that the process was paused. The node then extends all suspicions by the length of the
+//! pause, because it could not receive refutations in that time.
 //!
 //! # Exchange
 //!
-//! Updates reach all but a few nodes. The exchange repairs the rest, and nodes that were
-//! disconnected. It compares hashes of buckets, then versions in the buckets that differ, and then
-//! sends the differences. Two equal views cost one message. A node without members receives the
-//! full list at once. A member that an exchange lists as `Down` is only suspected, because the sender may have been
-//! partitioned. An exchange that found changes is soon followed by another one.
+//! Piggybacked updates can miss a few nodes. A periodic *exchange* (push-pull anti-entropy) brings
+//! these nodes up to date, and also nodes that were disconnected. Two nodes compare hashes of
+//! buckets, then versions in the buckets that differ, and then send the differences. If their views
+//! are equal, the exchange costs one message. A node without members receives the full list at
+//! once. If an exchange reports a present member as `Down`, the receiver only suspects it, because
+//! the sender may have been partitioned. An exchange that found changes is soon followed by another
+//! one.
 //!
 //! Messages of an exchange may be long. Compressing them is the job of the transport.
 //!
@@ -78,10 +84,12 @@
 //!
 //! # Two nodes with one id
 //!
-//! This happens if a data directory is copied. Other nodes list the later generation. They notify the node with the
-//! earlier generation when it sends from an unlisted address. At first the notified node cannot distinguish a duplicate
-//! from its own past, so it takes the next generation. The duplicate does the same. A generation exactly one above a
-//! node's own never comes from a clock, so both nodes then report [`Event::DuplicateId`] and stop answering each other.
+//! This happens if a data directory is copied. The other nodes list only the later generation. When
+//! the node with the earlier generation sends from an address that they do not list, they reply
+//! with the listed record. That node cannot tell a duplicate from one of its own earlier runs, so
+//! it takes the listed generation plus one. The duplicate then reacts in the same way. Generations
+//! normally come from a clock, so one that is exactly one above a node's own reveals a duplicate.
+//! Both nodes then report [`Event::DuplicateId`] and stop answering each other.
 //!
 //! # Invariants
 //!
@@ -97,8 +105,8 @@
 //! self:       a node does not list itself; Left ⇔ it no longer participates
 //! ```
 //!
-//! [`Gossip::check`] verifies the parts that a single state shows: suspicions, probe order, queued updates and `self`.
-//! Tests call it after every scenario and after every random message.
+//! [`Gossip::check`] verifies the invariants that need no history: `suspicion`, `self`, the probe
+//! order and the queued updates. Tests call it after every scenario and after every random message.
 //!
 //! # Limits
 //!
@@ -113,8 +121,8 @@
 //!
 //! # Theory and measurement
 //!
-//! In virtual time on a network of real cores (`cargo test -p gossip`, `cargo run -p gossip
-//! --example measure --release`):
+//! Measured with this crate's code on a simulated network in virtual time (`cargo test -p gossip`,
+//! `cargo run -p gossip --example measure --release`):
 //!
 //! ```text
 //!                                          3 nodes       10      100     1000
@@ -131,9 +139,9 @@
 //! two halves merged after a cut             4.6 s      1.4      2.8     10.8
 //! ```
 //!
-//! In ten minutes with 10 % loss, or with some nodes that repeatedly stop receiving or hang for 12
-//! s, no healthy node is declared down at 10, 30 and 100 nodes. Without local health and long
-//! suspicions, it happens hundreds of times.
+//! No healthy node is declared down in ten minutes with 10 % loss, or with some nodes that
+//! repeatedly stop receiving or hang for 12 s. This holds at 10, 30 and 100 nodes. Without local
+//! health and long suspicions, healthy nodes are declared down hundreds of times.
 //!
 //! Updates spread faster than in theory because they also travel on probes and acks, and nodes do
 //! not wait for a common round. With 30 % loss, a thousand nodes suspect each other so often that
@@ -143,14 +151,15 @@
 //!
 //! # Differences from the papers and from other implementations
 //!
-//! * No TCP probe besides the datagram (memberlist), because the transport may already be TCP.
+//! * No fallback probe over TCP (unlike memberlist), because the transport may already be TCP.
 //! * No second broadcast of a suspicion to all confirmers, and no author in "dead" messages. A
 //!   confirmation counts once per node.
-//! * The exchange interval does not grow with the cluster (memberlist), because equal views cost
-//!   almost nothing.
-//! * Generations. SWIM only has incarnations, so a restarted node must first receive its previous incarnation.
-//! * Digests before full state. memberlist and Serf always send the full state; chitchat sends the
-//!   versions of all nodes.
+//! * The exchange interval does not grow with the cluster (unlike in memberlist), because comparing
+//!   equal views costs almost nothing.
+//! * Generations are an addition. SWIM only has incarnations, so there a restarted node must first
+//!   learn its previous incarnation from its peers.
+//! * An exchange starts with a digest. memberlist and Serf always send the full state; chitchat
+//!   sends the versions of all nodes.
 //! * Nothing is stored; after a restart a node has only its seeds. Keys, encryption and admission
 //!   belong to the transport. The cluster number in each message only separates two clusters that
 //!   share addresses.
@@ -251,7 +260,8 @@ pub struct Gossip {
     /// Earliest time for the next exchange with an unknown node.
     greet_after: Instant,
     duplicate_quiet_until: DuplicateQuietUntil,
-    /// Whether the current message is the first contact with the cluster.
+    /// Whether the message being processed is this node's first contact with the cluster. The
+    /// members that it brings are then not gossiped on.
     joining: bool,
     /// Number of changes to the member list.
     changes_count: u64,
@@ -349,7 +359,7 @@ impl Gossip {
         }
     }
 
-    /// This node, as sent to others.
+    /// This node's own member entry, as it is sent to other nodes.
     #[must_use]
     pub fn own(&self) -> &Member {
         &self.own
@@ -378,13 +388,14 @@ impl Gossip {
         self.table.present_len() + 1
     }
 
-    /// Local health multiplier minus one: 0 is healthy, [`Settings::health_max`] the worst.
+    /// Local health score: 0 is healthy, [`Settings::health_max`] the worst. The probe interval and
+    /// timeout are multiplied by the score plus one.
     #[must_use]
     pub fn health(&self) -> u32 {
         self.health.score()
     }
 
-    /// Number of updates that are still being sent.
+    /// Number of updates in the gossip queue.
     #[must_use]
     pub fn news_len(&self) -> usize {
         self.spread.len()
@@ -444,8 +455,8 @@ impl Gossip {
         if due(self.timers.probe) {
             self.probe_tick(now);
         }
-        // Suspicions end after the probe, because a failed probe can confirm a suspicion and so
-        // shorten it.
+        // Expired suspicions are handled after the probe, because a failed probe can confirm a
+        // suspicion and so shorten it.
         self.end_suspicions(now);
         if due(self.timers.exchange) {
             self.exchange_tick(now);
@@ -461,8 +472,8 @@ impl Gossip {
         }
     }
 
-    /// Detects that this node was paused. It could not receive refutations in that time, so
-    /// suspicions are extended.
+    /// Detects that this process was paused, from an input that arrives long after the deadline.
+    /// The node could not receive refutations during the pause, so all suspicions are extended.
     fn detect_pause(&mut self, now: Instant) {
         let Some(due) = self.deadline() else { return };
         let lost = now.since(due);

@@ -12,8 +12,8 @@ const LOG2_OF_10: u64 = 217_706;
 pub(crate) fn log2(number: u64) -> u64 {
     let Some(whole) = number.checked_ilog2() else { return 0 };
     let mut result = u64::from(whole) * ONE;
-    // The remainder is between 1 and 2, with 31 binary places. Each squaring yields one binary
-    // place of its logarithm.
+    // `rest` is `number / 2^whole`, between 1 and 2, with 31 binary places. Each squaring yields
+    // one binary place of its logarithm.
     let mut rest = if whole <= 31 { number << (31 - whole) } else { number >> (whole - 31) };
     let mut place = ONE / 2;
     while place > 0 {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// is part of the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum State {
-    /// The member answers, or has refuted.
+    /// The member answers probes, or has refuted a suspicion.
     Alive,
     /// A node could not reach the member, directly or through helpers. The member may refute.
     Suspect,
@@ -59,8 +59,8 @@ impl Member {
     /// in one generation: record = max by (version, content), (incarnation, state) = max
     /// ```
     ///
-    /// The content is only compared so that two nodes with one id cannot cause permanent
-    /// differences between views.
+    /// Records with equal versions differ only if two nodes share an id. Comparing the content
+    /// breaks this tie, so that the views still converge.
     #[must_use]
     pub fn merge(&self, other: &Self) -> Self {
         if self.generation() != other.generation() {

@@ -10,14 +10,15 @@ use base::{Duration, Instant, NodeId, Now};
 /// Interval between two reports of the same duplicate id.
 pub const DUPLICATE_REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
-/// End of the pause after a report. Until then, the duplicate is neither reported nor answered.
-/// Otherwise two nodes that keep raising their generations would load the whole cluster.
+/// End of the quiet period after an `Event::DuplicateId`. Until then, the duplicate is neither
+/// reported nor answered. Otherwise the two nodes would keep raising their generations, and flood
+/// the cluster with updates.
 pub(crate) type DuplicateQuietUntil = Option<Instant>;
 
 /// Path by which an update arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Via {
-    /// Dissemination: the update is new in the cluster.
+    /// Piggybacked gossip (SWIM's infection-style dissemination): the update is recent.
     Infection,
     /// Exchange: the update may be old, because this node may have missed it earlier.
     Exchange,
@@ -64,7 +65,8 @@ impl Gossip {
         {
             received.state = State::Suspect;
         }
-        // Suspicions are merged separately, together with their accuser.
+        // A received `Suspect` state is split up: the member is merged as `Alive` first, and then
+        // the suspicion is merged with the sender as its accuser.
         let accused = received.state == State::Suspect;
         if accused {
             received.state = State::Alive;
@@ -103,8 +105,9 @@ impl Gossip {
                 }
             }
             State::Alive | State::Suspect => self.suspect(now, node, incarnation, by),
-            // If the suspicion is of a later incarnation, the member has refuted, and the
-            // refutation will arrive here too.
+            // A suspicion cannot revive a member that is down or has left. If it names a later
+            // incarnation, the member has refuted in the meantime, and that refutation will reach
+            // this node too.
             State::Down | State::Left => {}
         }
     }
@@ -188,7 +191,7 @@ impl Gossip {
         }
         let change = if known.state == member.state && known.record == member.record {
             // Only the incarnation is new: the member refuted a suspicion that this node never
-            // received. The update is sent on, but nothing changes for the host.
+            // received. The update is gossiped on, but no `Output::Changed` is emitted.
             None
         } else if known.state == member.state {
             Some(Change::Record)
@@ -209,7 +212,8 @@ impl Gossip {
     fn write(&mut self, now: Now, member: Member, change: Change, record: bool) {
         let node = member.node();
         self.store(now, member.clone());
-        // A joining node receives all members at once. They are not new to the cluster.
+        // A joining node receives all members at once. The cluster knows them already, so they are
+        // not gossiped on.
         if !self.joining {
             self.spread(now, node, record);
         }
@@ -253,8 +257,8 @@ impl Gossip {
         if generation < own {
             return true;
         }
-        // Other nodes can only repeat the records of this generation or accuse this node. Everything else was sent by a
-        // duplicate.
+        // Other nodes can only repeat what this node has sent in this generation, or mark it as
+        // suspect or down. Anything else comes from a duplicate: another node with the same id.
         let foreign = received.incarnation > self.own.incarnation
             || received.record.version > self.own.record.version
             || (received.record.version == self.own.record.version
@@ -322,15 +326,17 @@ impl Gossip {
     /// Handles a later generation of this node's id, or a record of the current generation that
     /// this node never sent. Returns `true` if the sender should receive the current state.
     ///
-    /// There are two possible causes. If the clock was set back, an earlier generation of this node
-    /// may have a greater number. Then this node must exceed it to be listed at all. Or a copy of
-    /// the data directory is running. It looks the same at first, but exceeds this node's
-    /// generation in turn.
+    /// There are two possible causes. If the clock was set back, an earlier run of this node may
+    /// have a greater generation, and this node must exceed it to be listed at all. Or a node with
+    /// a copy of the data directory is running. At first the two causes look the same, but a
+    /// running duplicate responds by raising its own generation.
     ///
-    /// So this node takes the next generation. A generation that directly follows the one of this node cannot come from
-    /// a clock; it is the reaction of a duplicate. The same holds for a record of this node's generation that this node
-    /// never sent. In both cases this node reports an event, answers the duplicate once more, and then ignores it. The
-    /// last node to answer stays listed by the others.
+    /// So this node always takes the received generation plus one. A received generation that is
+    /// exactly one above this node's own cannot come from a clock, so it must be the response of a
+    /// duplicate. A record of the current generation that this node never sent also proves a
+    /// duplicate. In both cases this node emits `Event::DuplicateId`, answers once more, and then
+    /// ignores the duplicate for `DUPLICATE_REPORT_INTERVAL`. The other nodes keep listing
+    /// whichever of the two answered last.
     fn handle_duplicate(
         &mut self,
         now: Now,

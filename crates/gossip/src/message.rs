@@ -17,7 +17,8 @@ pub const CONFIRMERS_LEN_MAX: usize = 8;
 /// Maximum number of buckets in a digest. The number is a power of two.
 pub const BUCKETS_LEN_MAX: usize = 256;
 
-/// Pairs an ack with its probe. Counts the probes of one node, and may wrap.
+/// Sequence number that pairs an ack with its probe. Each node counts its own probes; the number
+/// may wrap.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Seq(pub u32);
 
@@ -30,7 +31,8 @@ pub struct Message {
     pub from: NodeId,
     /// Purpose of the message.
     pub body: Body,
-    /// Piggybacked updates. If lost, other nodes send them too, and exchanges repair the rest.
+    /// Piggybacked updates. Losing them is harmless, because other nodes send them too, and
+    /// exchanges repair any remaining gap.
     #[serde(deserialize_with = "list::<_, _, UPDATES_LEN_MAX>")]
     pub updates: Vec<Update>,
 }
@@ -52,8 +54,8 @@ pub enum Body {
         /// Number of the probe.
         seq: Seq,
     },
-    /// Requests a probe from a helper. If lost, there are other helpers, and the missing nack
-    /// lowers the prober's own health.
+    /// Asks a helper to probe the target. If lost, the other helpers still probe it, and the
+    /// missing nack lowers the prober's own health.
     IndirectProbe {
         /// Number to repeat in the ack or nack.
         seq: Seq,
@@ -62,8 +64,8 @@ pub enum Body {
         /// Address of the target, because the helper may not list it.
         address: Address,
     },
-    /// Reply of a helper that got no ack from the target. It proves that the prober is reachable.
-    /// If lost, the prober considers itself less healthy than it is.
+    /// Reply of a helper that got no ack from the target. It shows the prober that its own network
+    /// works. If lost, the prober considers itself less healthy than it is.
     Nack {
         /// Number of the indirect probe.
         seq: Seq,
@@ -124,8 +126,8 @@ pub struct Entry {
     pub incarnation: Incarnation,
     /// Version of the member's record.
     pub version: RecordVersion,
-    /// State of the member. `Suspect` counts as `Alive` here, because suspicions spread on their
-    /// own.
+    /// State of the member. `Suspect` is reported as `Alive` here, because suspicions spread as
+    /// updates.
     pub state: State,
 }
 

@@ -19,7 +19,8 @@ pub(crate) struct Probe {
     target: NodeId,
     sent: Instant,
     acked: bool,
-    /// Time to request indirect probes; `None` once this is done.
+    /// Time at which to request indirect probes if no ack has arrived; `None` once they are
+    /// requested.
     indirect_at: Option<Instant>,
     helpers: Vec<NodeId>,
     nacks: Vec<NodeId>,
@@ -102,8 +103,9 @@ impl Gossip {
             return;
         }
         self.counters.probes_failed += 1;
-        // If no helper answered, this node itself is probably unreachable. Without helpers, a
-        // failed probe says as much about this node as about the target.
+        // Each missing nack suggests that this node itself is unreachable, and lowers its health.
+        // Without helpers, the fault may equally be on either side, so the failed probe counts as
+        // one such sign.
         let missing = probe.helpers.len() - probe.nacks.len();
         self.health.worsen(if probe.helpers.is_empty() { 1 } else { missing });
         let own = self.own.node();
@@ -192,7 +194,8 @@ impl Gossip {
         (target, target_address): (NodeId, Address),
     ) {
         if target == self.own.node() {
-            // The target is this node. Its answer may have been lost, or the prober uses a wrong address.
+            // The target is this node itself, so it acks at once. Its ack to the direct probe may
+            // have been lost, or the prober may use a wrong address.
             self.send(Some(from), address, Body::Ack { seq });
             return;
         }

@@ -27,7 +27,8 @@ impl Gossip {
         for update in updates {
             mistaken |= self.merge(now, sender, update, Via::Infection);
         }
-        // The ack to a probe already informs a sender that it is listed as down, so `greet` need not.
+        // If the sender is listed as down, the ack to its probe already carries that update, so
+        // `greet` need not send it.
         let has_ack = matches!(body, Body::Probe { .. });
         mistaken |= self.process(now, (sender, from.clone()), body);
         if mistaken {
@@ -63,8 +64,10 @@ impl Gossip {
         false
     }
 
-    /// Answers a sender that is not listed as present: informs it that it is down, or starts an
-    /// exchange. Exchanges are limited to one per gossip interval, because they are more expensive.
+    /// Answers a sender that is not listed as present. A sender that is listed as down is informed
+    /// of this, so that it can refute. With an unknown sender or one that has left, this node
+    /// starts an exchange. Such exchanges are limited to one per gossip interval, because they are
+    /// expensive.
     fn greet(&mut self, now: Now, sender: NodeId, address: Address, has_ack: bool) {
         let state = self.table.get(sender).map(|member| member.state);
         match state {
@@ -80,8 +83,8 @@ impl Gossip {
         }
     }
 
-    /// Handles a message with this node's own id: a seed is this node under another address, or the
-    /// id is used twice.
+    /// Handles a message whose sender has this node's own id. Either a seed is just another address
+    /// of this node, or a second node uses the same id.
     fn received_from_own_id(&mut self, now: Now, from: Address, message: Message) {
         let Message { from: sender, body, updates, cluster: _ } = message;
         self.counters.loopbacks += 1;

@@ -14,11 +14,11 @@ pub const ADDRESSES_LEN_MAX: usize = 4;
 pub const FACTS_LEN_MAX: usize = 8;
 /// Maximum length of a fact's value in bytes.
 pub const FACT_BYTES_MAX: usize = 64;
-/// Maximum length of a record in bytes. Such a record fits into a datagram together with the body of any urgent
-/// message.
+/// Maximum length of a record in bytes. A record of this length still fits into a datagram together
+/// with the body of any message of the urgent lane.
 pub const RECORD_BYTES_MAX: usize = 800;
-/// Maximum of generations, incarnations and versions. Higher ones come from a faulty peer. Adding
-/// one to a valid number never overflows.
+/// Upper limit for generations, incarnations and versions. Higher numbers come from a faulty peer.
+/// Adding one to a valid number never overflows.
 pub const NUMBER_MAX: u64 = 1 << 62;
 
 /// Maximum size of a record without its addresses and facts.
@@ -120,7 +120,8 @@ pub struct Protocols {
     pub max: u16,
 }
 
-/// A small opaque value about a node, such as its zone or build.
+/// A small key-value attribute of a node, such as its zone or build. This crate does not interpret
+/// it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Fact {
     /// Meaning of the value; unique within a record.
@@ -134,7 +135,7 @@ fn fact_value<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<[u8]>, D
     list::<D, u8, FACT_BYTES_MAX>(deserializer).map(Vec::into_boxed_slice)
 }
 
-/// The part of a record that the host can change at any time.
+/// The part of a record that can be changed at any time, with `Input::SetLocal`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Description {
     /// At least one address. Gossip uses the first one.

@@ -7,10 +7,11 @@ use crate::{
 use alloc::vec::Vec;
 use base::{Lane, NodeId, Now};
 
-/// Maximum number of updates that are skipped because they are too long for the remaining space. A
-/// shorter one may follow.
+/// Maximum number of updates to skip because they do not fit into the rest of a datagram. Skipping
+/// is useful, because a shorter update may follow in the queue.
 const TOO_LONG_MAX: usize = 4;
-/// A list of more than 127 updates needs this many additional bytes for its length.
+/// Bytes reserved for the length prefix of the update list, which grows by one byte above 127
+/// updates.
 const LIST_LEN_BYTES: usize = 1;
 
 impl Body {
@@ -40,8 +41,8 @@ impl Gossip {
     pub(crate) fn send(&mut self, to: Option<NodeId>, address: Address, body: Body) {
         let lane = body.lane();
         let mut message = self.message(body);
-        // Lifeguard's buddy system: a suspect is notified first, because only the suspect can
-        // refute.
+        // Lifeguard's buddy system: if the receiver is suspect, the suspicion is the first update
+        // in the message, because only the suspect can refute it.
         let correction = to.and_then(|to| self.correction_for(to, &address));
         message.updates.extend(correction);
         if lane == Lane::Urgent {
@@ -69,7 +70,8 @@ impl Gossip {
         self.timers.gossip = again.then(|| now.instant.after(self.settings.gossip_interval));
     }
 
-    /// Queues an update of a member, with its record or only with its state.
+    /// Queues an update about a member for gossip. `record` is whether the member's record has to
+    /// be sent too, rather than only its state.
     pub(crate) fn spread(&mut self, now: Now, node: NodeId, record: bool) {
         self.spread.add(node, record);
         self.plan_gossip(now);
@@ -88,8 +90,8 @@ impl Gossip {
         Message { cluster: self.settings.cluster, from: self.own.node(), body, updates: Vec::new() }
     }
 
-    /// Update for a receiver about itself: it is suspect or down, or it is listed at another
-    /// address. The latter reveals a duplicate id.
+    /// Update that tells a receiver how this node lists it, if it is listed as suspect or down, or
+    /// at another address. A different address lets the receiver detect a duplicate id.
     fn correction_for(&self, node: NodeId, address: &Address) -> Option<Update> {
         let member = self.table.get(node)?;
         match member.state {
@@ -100,8 +102,8 @@ impl Gossip {
         }
     }
 
-    /// Update that tells other nodes the current state of a member. Suspicions and failures are sent without the
-    /// record, because their receivers have it or do not need it.
+    /// Update that tells other nodes the current state of a member. `Suspect` and `Down` are sent
+    /// without the record, because their receivers either have the record or do not need it.
     fn update_of(&self, member: &Member) -> Update {
         let (node, generation, incarnation) =
             (member.node(), member.generation(), member.incarnation);
@@ -125,8 +127,8 @@ impl Gossip {
             if too_long == TOO_LONG_MAX || message.updates.len() + 2 > UPDATES_LEN_MAX {
                 break;
             }
-            // Skips updates about the receiver. If it is suspect or down, the first update already
-            // contains this.
+            // Skips updates about the receiver. If the receiver is suspect or down,
+            // `correction_for` has already added that update.
             if Some(node) == to {
                 continue;
             }

@@ -42,8 +42,8 @@ pub struct Settings {
     pub suspicion_max_factor: u32,
     /// Number of confirmations that reduce a suspicion to its minimum: Lifeguard's `K`.
     pub confirmations: usize,
-    /// Maximum local health score. A node that suspects itself slows down by a factor of up to
-    /// `health_max + 1`: Lifeguard's `S`.
+    /// Maximum local health score: Lifeguard's `S`. An unhealthy node multiplies its probe interval
+    /// and timeout by up to `health_max + 1`.
     pub health_max: u32,
     /// Interval at which queued updates are sent to random members.
     pub gossip_interval: Duration,
@@ -55,7 +55,7 @@ pub struct Settings {
     pub datagram_bytes_max: usize,
     /// Interval between two exchanges with a random member.
     pub exchange_interval: Duration,
-    /// Maximum delay of the next exchange after one that found changes.
+    /// Maximum delay before the follow-up to an exchange that found changes.
     pub exchange_again: Duration,
     /// Method of the exchange.
     pub exchange: Exchange,

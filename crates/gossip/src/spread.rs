@@ -23,7 +23,8 @@ pub(crate) struct Spread {
 }
 
 impl Spread {
-    /// Queues an update of a member, with its record or only with its state.
+    /// Queues an update about a member. `record` is whether the member's record has to be sent too,
+    /// rather than only its state.
     pub(crate) fn add(&mut self, node: NodeId, record: bool) {
         let former = self.remove(node);
         self.added += 1;

@@ -98,7 +98,7 @@ pub enum Event {
     },
     /// A message, a new description of this node or a list of seeds was rejected as a whole.
     Refused {
-        /// Address of the sender; `None` for the local host.
+        /// Address of the sender; `None` if the rejected input was local.
         from: Option<Address>,
         /// Reason for the rejection.
         error: Error,
@@ -118,7 +118,7 @@ pub struct Counters {
     pub probes_failed: u64,
     /// Indirect probes requested from helpers.
     pub indirect_probes: u64,
-    /// Probes received for another node at this address.
+    /// Received probes that were meant for another node, which had this address before.
     pub misdirected: u64,
     /// Suspicions started by this node.
     pub suspected: u64,
@@ -136,7 +136,7 @@ pub struct Counters {
     pub refused: u64,
     /// Received messages with this node's own id.
     pub loopbacks: u64,
-    /// Indirect probes rejected because of too many relays.
+    /// Requests for an indirect probe that were rejected because too many were already running.
     pub relays_refused: u64,
     /// Members rejected because the list is full.
     pub members_refused: u64,

@@ -110,8 +110,8 @@ impl Suspicions {
             suspicion.confirmations_max,
         );
         self.by_due.remove(&(suspicion.due, node));
-        // The deadline is never in the past, because a missed deadline looks like a pause of this
-        // node.
+        // The new deadline is not set in the past, because `detect_pause` would take an overdue
+        // deadline for a pause of this process.
         suspicion.due = suspicion.since.after(lasts).max(now);
         self.by_due.insert((suspicion.due, node));
         true

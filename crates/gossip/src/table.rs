@@ -14,9 +14,10 @@ pub(crate) struct Listed {
     pub(crate) round_trip: Option<Duration>,
 }
 
-/// All other members. Those that are present (alive or suspect) are also in `order`, which is
-/// shuffled after each round. Each member is probed once per round, so it waits at most `2n − 1`
-/// intervals; a random choice has no such bound.
+/// The list of all other members. The present ones (alive or suspect) are also in `order`, the
+/// probe order, which is shuffled after each round. Each member is probed once per round, so at
+/// most `2n − 1` intervals pass between two of its probes. Choosing targets at random would give no
+/// such bound.
 #[derive(Debug, Default)]
 pub(crate) struct MemberTable {
     listed: BTreeMap<NodeId, Listed>,
@@ -64,7 +65,8 @@ impl MemberTable {
         let round_trip = former.and_then(|former| former.round_trip);
         self.listed.insert(node, Listed { member, since, round_trip });
         if state.is_present() && !was_present {
-            // One step of an inside-out shuffle over the rest of the round.
+            // Inserts the member at a random position among those not yet probed in this round (one
+            // step of an inside-out Fisher-Yates shuffle).
             let left = (self.order.len() - self.next) as u64;
             let place = self.next + rng.below(left + 1) as usize;
             self.order.push(node);
@@ -93,7 +95,8 @@ impl MemberTable {
     fn take_from_order(&mut self, node: NodeId) {
         let at = self.order.iter().position(|other| *other == node);
         let at = at.expect("present members are in the order");
-        // Keeps the boundary between members that were probed in this round and the others.
+        // Removes the member so that `order[..next]` still holds exactly the members that were
+        // probed in this round.
         if at < self.next {
             self.next -= 1;
             self.order.swap(at, self.next);
@@ -123,7 +126,8 @@ impl MemberTable {
     ) -> Vec<NodeId> {
         let suits = |node: &NodeId| self.get(*node).is_some_and(&filter);
         let mut picked: Vec<NodeId> = Vec::new();
-        // In a large cluster a few random draws are enough. Otherwise all members are filtered.
+        // In a large cluster, a few random draws usually find enough members. If they do not, or
+        // the cluster is small, all members are filtered and shuffled.
         if self.order.len() > 8 * count {
             for _ in 0..4 * count {
                 let node = self.order[rng.below(self.order.len() as u64) as usize];
@@ -150,7 +154,7 @@ impl MemberTable {
     }
 }
 
-/// Shuffles by Fisher and Yates.
+/// Fisher-Yates shuffle of the nodes.
 pub(crate) fn shuffle(nodes: &mut [NodeId], rng: &mut Rng) {
     for last in (1..nodes.len()).rev() {
         nodes.swap(last, rng.below(last as u64 + 1) as usize);

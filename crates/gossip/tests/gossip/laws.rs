@@ -8,8 +8,8 @@ use gossip::*;
 use proptest::prelude::*;
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Small numbers, so that they collide. Includes different descriptions with one version, as after
-/// copying a data directory.
+/// Views of one member, with small numbers so that they often collide. Includes different
+/// descriptions with the same version, as after copying a data directory.
 fn views() -> impl Strategy<Value = Member> {
     let states = prop::sample::select(vec![State::Alive, State::Suspect, State::Down, State::Left]);
     (1..4u64, 1..4u64, 0..3u64, 0..2usize, states).prop_map(

@@ -1,5 +1,5 @@
-//! Measurements of detection, dissemination, false alarms and traffic, each from one seed in
-//! virtual time.
+//! Measurements of failure detection, dissemination, false alarms and traffic. Each is one run in
+//! virtual time, determined by a random seed.
 #![allow(dead_code, reason = "the tests and the measuring program share it, and each uses a part")]
 
 use crate::network::{LAN, Network, Recorded, Slow, address, description, scattered};
@@ -29,11 +29,11 @@ pub fn mean(values: &[f64]) -> f64 {
 /// Times from the death of a node to its detection.
 #[derive(Clone, Copy, Debug)]
 pub struct Detection {
-    /// First suspicion by any node.
+    /// Time until the first node suspects the dead node.
     pub suspected: Duration,
-    /// First node that declares the dead one down.
+    /// Time until the first node declares the dead node down.
     pub down_first: Duration,
-    /// All nodes list the dead one as down.
+    /// Time until all nodes list the dead node as down.
     pub down_all: Duration,
 }
 
@@ -49,7 +49,8 @@ pub fn detection(count: usize, seed: u64, faults: Faults) -> Detection {
     kill_one(&mut Network::formed(seed, faults, count, |_| {}))
 }
 
-/// Kills one node after a while.
+/// Lets the cluster settle, kills a random node, and measures how long the others take to detect
+/// it.
 pub fn kill_one(network: &mut Network) -> Detection {
     let count = network.nodes.len();
     let phase = Duration::from_millis(network.rng.below(1000));
@@ -91,7 +92,8 @@ pub fn spread(count: usize, seed: u64, faults: Faults) -> Duration {
     update_one(&mut Network::formed(seed, faults, count, |_| {}))
 }
 
-/// Changes the description of one node after a while.
+/// Lets the cluster settle, changes the description of a random node, and returns the time until
+/// all other nodes have the change.
 pub fn update_one(network: &mut Network) -> Duration {
     let count = network.nodes.len();
     let phase = Duration::from_millis(network.rng.below(1000));
@@ -124,11 +126,11 @@ pub fn update_one(network: &mut Network) -> Duration {
 pub struct Alarms {
     /// Suspicions started by failed probes.
     pub suspicions: u64,
-    /// Healthy nodes declared down by healthy nodes.
+    /// Number of times that a healthy node listed another healthy node as down.
     pub false_downs: u64,
-    /// Healthy nodes declared down by slow nodes.
+    /// Number of times that a slow node listed a healthy node as down.
     pub false_downs_by_slow: u64,
-    /// Slow nodes declared down.
+    /// Number of times that any node listed a slow node as down.
     pub slow_downs: u64,
 }
 
@@ -258,8 +260,8 @@ pub fn formation(count: usize, seed: u64) -> (Duration, u64) {
     (network.now.since(Instant::START), bytes)
 }
 
-/// Heals a cut after both halves declared each other down. Returns the time until all nodes are
-/// alive in all views.
+/// Splits the cluster into two halves for `cut_for`, so that they declare each other down, and then
+/// heals the partition. Returns the time until all nodes are alive in all views.
 pub fn healing(count: usize, seed: u64, cut_for: Duration) -> Duration {
     let mut network = Network::formed(seed, LAN, count, |_| {});
     network.records = false;

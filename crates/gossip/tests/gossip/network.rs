@@ -1,5 +1,5 @@
-//! A simulated network of real cores in virtual time: loss, delay, duplicates, cuts, slow and
-//! stopped nodes, all from one seed.
+//! A simulated network of `Gossip` state machines in virtual time. Loss, delay, duplicates, cut
+//! links, and slow and stopped nodes are all determined by one random seed.
 //!
 //! Unlike in `testkit::Network`, messages and timers share one queue, so a slow node delays both and keeps their order.
 //! Also, cutting a link does not drop the messages that are already in transit.

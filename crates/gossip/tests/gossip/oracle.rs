@@ -1,6 +1,6 @@
-//! Compares with `foca`, another implementation of SWIM, in the same scenario: both must detect a
-//! death equally fast. `foca` has no local health, and its suspicions always last as long as our
-//! shortest.
+//! Compares this crate with `foca`, another implementation of SWIM, in the same scenario: both must
+//! detect a dead node about equally fast. `foca` has no local health, and all its suspicions last
+//! as long as this crate's shortest suspicion.
 
 use crate::measures::{Detection, detection, mean, seconds};
 use crate::network::LAN;
@@ -40,7 +40,7 @@ enum Event {
     Timer(Timer<SocketAddrV4>),
 }
 
-/// Nodes of `foca` with our clock and delays.
+/// A cluster of `foca` nodes on a simulated network, with the same delays as `LAN`.
 struct Others {
     now: Instant,
     rng: Rng,

@@ -20,7 +20,7 @@ use testkit::{Subject, duration};
 
 struct Conversation {
     network: Network,
-    /// Index of each label.
+    /// Index in `network.nodes` for each node label of the script.
     nodes: BTreeMap<String, usize>,
 }
 

@@ -12,19 +12,21 @@ use gossip::{Exchange, Settings};
 const DEAF: Slow =
     Slow { works: Duration::from_millis(500), hangs: Duration::from_secs(12), deaf_only: true };
 
-/// Mean seconds from the death of a node until its first missing ack, by cluster size. All nodes probe round robin and
-/// wait for an ack until the end of the period of 1 s. (SWIM §3.3 has `1/(1 − e⁻¹)` = 1.58 for random choice and many
-/// nodes.)
+/// Theoretical mean time from the death of a node to the first suspicion, in seconds, by cluster
+/// size. All nodes probe round robin, and wait for an ack until the end of the period of 1 s. (SWIM
+/// §3.3 gives `1/(1 − e⁻¹)` = 1.58 for randomly chosen targets and many nodes.)
 const FIRST_SUSPICION: [(usize, f64); 2] = [(3, 1.66), (10, 1.87)];
 
-/// Simulates only the shuffled rounds, without messages. Returns sorted values.
+/// Times to the first suspicion in a simple model that has the shuffled probe rounds but no
+/// messages. Returns one value per run, sorted.
 fn model(count: usize, runs: u64) -> Vec<f64> {
     let mut rng = Rng::from_seed([3; 32]);
     let mut share = || rng.next_u64() as f64 / u64::MAX as f64;
     let mut first_of_all = || {
         let mut first = f64::INFINITY;
         for _observer in 1..count {
-            // Position of the dead node in each round. It dies at a random moment of the first one.
+            // The node dies at a random moment of the first round. `place` is its position in the
+            // observer's probe order for that round.
             let others = (count - 1) as f64;
             let died = share() * others;
             let place = (share() * others).floor();

@@ -14,14 +14,17 @@ use std::{
     },
 };
 
-/// Space reserved on a real disk. When the disk is full, the reserve is released before redb sees an error, because
-/// redb stops working after any failed write. The reserve is usually enough for one group commit and one checkpoint.
+/// Size of a ballast file that reserves space on a real disk. When the disk is full, the file is
+/// deleted before redb sees an error, because redb stops working after any failed write. The
+/// reserve is usually enough for one group commit and one checkpoint.
 pub const RESERVE_BYTES: u64 = 16 << 20;
 
-/// Modes of the data directory and its files, which contain password hashes and signing keys.
+/// Permissions of the data directory and its files. Only the owner has access, because the files
+/// contain password hashes and signing keys.
 const DIRECTORY_MODE: u32 = 0o700;
 const FILE_MODE: u32 = 0o600;
-/// Mode bit of directories that are shared on purpose, such as `/tmp`.
+/// The sticky bit. It marks directories that are shared on purpose, such as `/tmp`, whose
+/// permissions are left unchanged.
 const STICKY: u32 = 0o1000;
 
 pub(crate) const RESERVE_FILE: &str = "reserve";
@@ -49,7 +52,7 @@ impl Location {
         }
     }
 
-    /// Name of a file that is not one of `ignored`, if the location exists and has one.
+    /// Name of any file at this location that is not in `ignored`. `None` if there is no such file.
     pub(crate) fn other_file(&self, ignored: &[&str]) -> Result<Option<String>, Error> {
         let names = match self {
             Self::Directory(path) => names_in(path).map_err(|error| {
@@ -74,7 +77,8 @@ fn names_in(path: &Path) -> io::Result<Vec<String>> {
     }
 }
 
-/// Operations of all kinds of files. Offsets and lengths are in bytes.
+/// File operations, implemented for real, in-memory and simulated files. Offsets and lengths are in
+/// bytes.
 pub(crate) trait RawFile: fmt::Debug + Send + Sync {
     fn len(&self) -> io::Result<u64>;
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()>;
@@ -150,7 +154,9 @@ impl Area {
         }
     }
 
-    /// Whether the restore of a backup was interrupted here. A restore creates the log last, a node creates it first.
+    /// Whether the restore of a backup was interrupted here. A restore creates the log file last,
+    /// whereas a normal start creates it first. So state tables without a log mean an interrupted
+    /// restore.
     pub(crate) fn is_half_restored(&self) -> bool {
         self.exists(crate::tables::FILE) && !self.exists(crate::log::FILE)
     }
@@ -256,14 +262,18 @@ impl Directory {
     }
 }
 
-/// Opens or creates a file that only its owner can read. Root may run commands in the directory of another user, who
-/// must neither choose the files that root overwrites, nor lose access to new ones.
+/// Opens or creates a file that only its owner can read.
+///
+/// Root may run a command in a data directory that belongs to another user. Therefore links are not
+/// followed, so that this user cannot make root overwrite other files. A new file is given to the
+/// directory's owner, so that this user can still open it.
 fn open_private(path: &Path) -> io::Result<File> {
     let mut options = OpenOptions::new();
     options.read(true).write(true).mode(FILE_MODE);
     let file = match files::open_unlinked(path, options.clone().create_new(true)) {
         Ok(file) => {
-            // Fails if this process may not change the owner. Then the file keeps the one of the process.
+            // Fails if this process may not change a file's owner. The file then belongs to the
+            // user who runs the process.
             let _ = path.parent().map(|directory| files::give_to_owner_of(directory, &file));
             file
         }

@@ -23,17 +23,18 @@ const MAGIC: &[u8; 8] = b"TRINEBAK";
 const START_BYTES: usize = MAGIC.len() + 4 + LENGTH_BYTES;
 const LENGTH_BYTES: usize = 4;
 const HEADER_BYTES_MAX: usize = 4096;
-/// Stands in the place of a length, and marks the end of a backup that failed.
+/// Written instead of a piece's length if the backup failed. The reason follows it, and ends the
+/// file.
 const FAILED: u32 = u32::MAX;
 /// Maximum length of the reason for a failure.
 const REASON_BYTES_MAX: usize = 4096;
 
-/// Origin of a backup.
+/// Header of a backup: where and when it was created.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BackupHeader {
     /// Wall clock of the node, in Unix milliseconds.
     pub created_ms: u64,
-    /// Upper bound of the hybrid times that the node had issued.
+    /// Upper bound of all timestamps that the node's hybrid clock had issued.
     pub clock: u64,
     /// Id of the cluster.
     pub cluster: u64,
@@ -82,7 +83,8 @@ pub struct BackupWriter {
 }
 
 impl BackupWriter {
-    /// Creates a backup of these rows. Their log index replaces the one in the header.
+    /// Creates a backup of these rows. `header.index` is overwritten with the applied index of
+    /// `rows`.
     #[must_use]
     pub fn new(header: BackupHeader, rows: SnapshotReader) -> Self {
         let header = BackupHeader { index: rows.applied(), ..header };
@@ -177,10 +179,12 @@ impl BackupDecoder {
         Ok(Some(part))
     }
 
-    /// Checks that the file is complete. Call this method at its end.
+    /// Checks that the file is complete. Call this method after the last bytes were pushed and
+    /// decoded.
     ///
     /// # Errors
-    /// [`BackupError::Incomplete`], or [`BackupError::Failed`] with the reason of the node.
+    /// [`BackupError::Incomplete`], or [`BackupError::Failed`] with the reason that the node wrote
+    /// into the file.
     pub fn finish(&self) -> Result<(), BackupError> {
         if let Some(reason) = self.buffer.strip_prefix(&FAILED.to_le_bytes()) {
             return Err(BackupError::Failed(String::from_utf8_lossy(reason).into_owned()));

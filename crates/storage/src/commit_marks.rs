@@ -1,10 +1,11 @@
 //! Commit marks: reveal acknowledged commits that are missing after a restart.
 //!
-//! A single bit selects the newer of redb's two trees. If this bit flips, the file looks as if the last commit had been
-//! interrupted before it was acknowledged. Therefore the number of each acknowledged commit is also written to a
-//! separate file, in one sector and without an fsync. The mark survives a crash of the process, so a database that is
-//! older than its mark has lost data. After a power failure the mark may be outdated and prove nothing. The remaining
-//! gap is a flip of this one bit together with a power failure.
+//! redb keeps its last two commits, and a single bit in its header selects the current one. If this
+//! bit flips, redb silently returns to the previous commit, as if the last one had been
+//! interrupted. To detect this, the number of each acknowledged commit (its *mark*) is also written
+//! to a separate file, in one sector and without an fsync. The mark survives a crash of the
+//! process, so a database that is older than its mark has lost data. After a power failure, the
+//! mark may be outdated. So a flip of this one bit together with a power failure can go undetected.
 
 use crate::{
     Error,
@@ -34,7 +35,7 @@ impl CommitMarks {
         Ok(Self { file: area.file(FILE)? })
     }
 
-    /// Compares the recovered state with the last known marks.
+    /// Fails if the recovered databases are older than the stored marks.
     pub(crate) fn check(&self, recovered: Marks) -> Result<(), Error> {
         let seen = self.read().unwrap_or_default();
         let lost = |file| Err(Error::corrupt(file, "an acknowledged write is missing"));

@@ -50,8 +50,9 @@ impl File {
 
     /// Creates an empty file under its temporary name. The caller renames it when its content is complete.
     ///
-    /// redb cannot open a file whose creation was interrupted by a power failure. So a file that has its final name but
-    /// cannot be opened has lost data.
+    /// redb cannot open a file whose creation was interrupted by a power failure. The temporary
+    /// name keeps that case apart from real damage: if a file has its final name and cannot be
+    /// opened, it has lost data.
     pub(crate) fn create(area: &Area, spec: FileSpec) -> Result<Self, Error> {
         area.file(spec.fresh)?.set_len(0).map_err(|error| Fault::of(&error).error(spec.name))?;
         let file = Self::open_as(area, spec.fresh, spec)?;
@@ -170,7 +171,7 @@ fn convert_error(name: &'static str, faults: &FaultCell, error: redb::Error) -> 
         redb::Error::UpgradeRequired(found) => {
             Error::Version { file: name, found: u32::from(found), known: FORMAT_VERSION }
         }
-        // The file itself reported no error, so its content is damaged.
+        // The operating system reported no I/O error, so the content of the file must be damaged.
         error => Error::corrupt(name, error),
     }
 }

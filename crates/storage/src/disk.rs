@@ -196,7 +196,8 @@ impl Disk {
         self.warm_start.begin()
     }
 
-    /// Appends a piece to the snapshot started by [`Disk::begin_warm_start`].
+    /// Appends a piece to the snapshot started by [`Disk::begin_warm_start`], before or after it is
+    /// finished.
     ///
     /// # Errors
     /// As [`Disk::begin_warm_start`], and if the snapshot would exceed
@@ -219,8 +220,8 @@ impl Disk {
         self.warm_start.read().unwrap_or_default()
     }
 
-    /// Whether the disk is still full after the reserve was released. The node then rejects writes
-    /// and checks again later.
+    /// Whether the disk is too full to hold the reserve ([`crate::RESERVE_BYTES`]). The node then
+    /// rejects writes and checks again later.
     #[must_use]
     pub fn free_space_low(&self) -> bool {
         // Space may have been freed, so this tries to allocate the reserve again.
@@ -280,8 +281,8 @@ impl Disk {
                 }
                 open.tables.finish_install(index, snapshot)?;
             }
-            // If the node crashes between the two changes, opening the disk completes the second
-            // one.
+            // If the node crashes after replacing the tables but before replacing the log,
+            // `open_files` replaces the log at the next start.
             if open.log.compacted()? < index {
                 open.log.restart_after(index, snapshot)?;
             }
@@ -307,7 +308,7 @@ impl Disk {
     }
 
     fn opened(&self) -> Result<&Open, Error> {
-        // The files are only closed if the disk was full.
+        // `open` is `None` only after a failed `reopen`, which is called when the disk was full.
         self.open.as_ref().ok_or(Error::Full { file: "the data directory" })
     }
 

@@ -14,10 +14,12 @@
 //! * `tables.redb`: the state tables. They are durable at checkpoints only, because they can be
 //!   rebuilt from the log. After a crash the node restores the last checkpoint and applies the log
 //!   from there.
-//! * `hint`: the warm-start snapshot: a copy of the registry, with which a restarted node serves clients sooner. The
-//!   node also starts without it. It consists of pieces with a checksum each, written without fsync. A new snapshot is
-//!   written under another name and renamed when it is complete.
-//! * `witness`: the commit marks, which reveal lost commits.
+//! * `hint`: the warm-start snapshot, a copy of the service registry with which a restarted node
+//!   serves clients sooner. The node also starts without it. It consists of pieces with a checksum
+//!   each, written without fsync. A new snapshot is written under another name and renamed when it
+//!   is complete.
+//! * `witness`: the commit marks. They record the latest commit of each database, so that a lost
+//!   commit is detected at start.
 //!
 //! # Backups
 //!

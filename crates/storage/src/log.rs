@@ -14,8 +14,8 @@ pub(crate) const FILE: &str = "raft.redb";
 pub(crate) const FRESH_FILE: &str = "raft.redb.new";
 const SPEC: FileSpec = FileSpec { name: FILE, fresh: FRESH_FILE, cache_bytes: LOG_CACHE_BYTES };
 
-/// Page cache of the Raft log in bytes. It is small, because the node keeps the log in memory and
-/// only reuses the newest pages.
+/// Size of the page cache for the Raft log, in bytes. It is small, because the node keeps the log
+/// in memory and only reuses the newest pages.
 pub const LOG_CACHE_BYTES: usize = 16 << 20;
 
 const ENTRIES: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("entries");
@@ -23,7 +23,8 @@ const HARD_STATE: &str = "hard_state";
 const SNAPSHOT: &str = "snapshot";
 const COMPACTED: &str = "compacted";
 const SEQUENCE: &str = "sequence";
-/// Prefix of values named by the caller. It separates them from internal names.
+/// Prefix for the keys of named values (`Disk::set_value`), so that they cannot collide with
+/// internal keys.
 const NAMED: &str = "named/";
 
 #[derive(Debug)]
@@ -61,7 +62,7 @@ impl Log {
         self.append_with(writes, None)
     }
 
-    /// Applies all writes and a small named value in one transaction.
+    /// Applies all writes and stores a small named value, in one transaction.
     pub(crate) fn append_with(
         &mut self,
         writes: &[LogWrite],

@@ -1,7 +1,8 @@
 //! Creates the files of a node from a backup.
 //!
-//! A node creates its log first, a restore creates it last. So a directory with state tables but without a log is an
-//! interrupted restore: no node starts there, and the next restore replaces it.
+//! A normal start creates the log file first, whereas a restore creates it last. So a directory
+//! with state tables but without a log holds an interrupted restore. A node refuses to start there,
+//! and the next restore overwrites the files.
 
 use crate::{
     Error, Location,
@@ -12,11 +13,12 @@ use crate::{
 };
 use base::{LogWrite, Row};
 
-/// Files that an interrupted restore can leave, and the directory `lost+found` of a new file system.
+/// Files that do not prevent a restore: those that an interrupted restore can leave behind, and the
+/// directory `lost+found` of a new file system.
 const REPLACED: [&str; 6] =
     [LOCK_FILE, RESERVE_FILE, tables::FILE, tables::FRESH_FILE, log::FRESH_FILE, "lost+found"];
 
-/// The files of a new node, until they are complete.
+/// The files of a new node while a backup is being restored into them.
 #[derive(Debug)]
 pub struct NewDisk {
     area: Area,
@@ -38,7 +40,8 @@ impl NewDisk {
         if area.exists(log::FILE) {
             return Err(Error::NotEmpty { name: log::FILE.to_owned() });
         }
-        // From now on, no node starts here.
+        // Creating the tables file marks the directory as an unfinished restore, so that no node
+        // starts here.
         area.file(tables::FILE)?;
         let tables = Tables::create(&area)?;
         Ok(Self { area, tables })

@@ -18,7 +18,7 @@ pub const SECTOR_BYTES: usize = 512;
 #[derive(Clone, Debug)]
 pub struct SimDisk(Arc<Mutex<State>>);
 
-/// Writes since the last fsync that survive a crash.
+/// Selects which of the writes since the last fsync survive a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Survivors {
     /// No writes survive.
@@ -125,8 +125,8 @@ impl SimDisk {
         self.lock().operations
     }
 
-    /// Makes the next `count` fsyncs fail. Their writes are lost at the next crash, even if a later
-    /// fsync succeeds. Kernels behave this way.
+    /// Makes the next `count` fsyncs fail. The writes that they covered are lost at the next crash,
+    /// even if a later fsync succeeds. Real kernels behave this way.
     pub fn fail_syncs(&self, count: u32) {
         self.lock().sync_failures = count;
     }

@@ -1,8 +1,9 @@
 //! `tables.redb`: the state tables of the replicated planes. They are durable at checkpoints only,
 //! because the log can restore them.
 //!
-//! The file has two sets of rows, called generations. One is in use. A snapshot from the leader is received into the
-//! other one, which then replaces the first in a single transaction. So an incomplete snapshot is never visible.
+//! The file has two sets of rows, called generations. One generation is in use. A snapshot from the
+//! leader is written into the other generation, and a single transaction then switches to it. So an
+//! incomplete snapshot is never visible.
 
 use crate::{
     Error,
@@ -18,8 +19,8 @@ pub(crate) const FILE: &str = "tables.redb";
 pub(crate) const FRESH_FILE: &str = "tables.redb.new";
 const SPEC: FileSpec = FileSpec { name: FILE, fresh: FRESH_FILE, cache_bytes: TABLES_CACHE_BYTES };
 
-/// Page cache of the state tables in bytes. It serves history and searches; the planes keep current
-/// data in memory.
+/// Size of the page cache for the state tables, in bytes. It serves history reads and searches; the
+/// planes keep current data in memory.
 pub const TABLES_CACHE_BYTES: usize = 64 << 20;
 
 pub(crate) type Rows = TableDefinition<'static, &'static [u8], &'static [u8]>;

@@ -107,7 +107,7 @@ fn data_directory_permissions_are_restricted_to_owner() {
     let files: Vec<_> = fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()).collect();
     assert!(files.len() > 1 && files.iter().all(|file| mode(file) == 0o600), "{files:?}");
     assert_eq!(mode(&path), 0o700);
-    // An older version created the directory with these permissions.
+    // Simulates a directory that an older version created with wider permissions.
     fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
     for file in &files {
         fs::set_permissions(file, fs::Permissions::from_mode(0o644)).unwrap();

@@ -24,7 +24,8 @@ fn filled(closed: bool) -> (SimDisk, Recovered, Vec<KeyValue>) {
         disk.checkpoint().unwrap();
     }
     disk.set_identity(b"n1").unwrap();
-    // Like kill -9: nothing was closed properly, but all writes arrived.
+    // Copies the disk as after `kill -9`: the files were not closed properly, but all writes have
+    // reached the disk.
     let killed = sim.copy();
     drop(disk);
     let copy = if closed { sim.copy() } else { killed };
@@ -84,7 +85,7 @@ fn flipped_bit_in_file_header_never_restores_older_state() {
         for offset in 0..HEAD_BYTES {
             is_found(&sim, file, offset, (offset % 8) as u8, &right, &rows);
         }
-        // The byte that selects the newest of two trees.
+        // Byte 9 contains the bit that selects the current one of redb's last two commits.
         for bit in 0..8 {
             is_found(&sim, file, 9, bit, &right, &rows);
         }

@@ -48,7 +48,7 @@ pub(crate) enum Workload {
     ReadHttp,
     /// Config read over gRPC, 8 in flight
     ReadGrpc,
-    /// List, register, config read and publish over HTTP v3 and v1; fails if v3 costs clearly more
+    /// Nacos HTTP API v3 against v1, for instances and configs; fails if v3 needs clearly more CPU
     V3Twins,
     /// Time from a changed instance until all subscribers have received it
     Push,

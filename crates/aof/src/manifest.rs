@@ -76,7 +76,8 @@ impl Manifest {
                 continue;
             }
             let words: Vec<&str> = line.split(' ').collect();
-            // Redis 8 adds the replication offset.
+            // Further words are ignored, because Redis 8 appends the replication offset to the
+            // line.
             let ["file", name, "seq", number, "type", kind, ..] = words[..] else {
                 return Err(refuse("it does not have the form `file NAME seq NUMBER type TYPE`"));
             };

@@ -155,7 +155,9 @@ impl Recovery {
 /// out of a copy, and recovery would then delete these files as unlisted. The base file of an interrupted import is
 /// accepted.
 fn check_unlisted(directory: &dyn Directory, has_import: bool) -> Result<(), Error> {
-    // An interrupted first start leaves a log with at most its first line. A log of Redis with one key is longer.
+    // Files no longer than the header line of a log are accepted, because an interrupted first
+    // start can leave such a log. This overlooks no data: even a Redis log, which has no header
+    // line, is longer once it contains a key.
     let empty_bytes = crate::block::header(0).len() as u64;
     for name in directory.names("appendonlydir").map_err(Error::io("appendonlydir"))? {
         let is_copy = has_import && name == Entry::base(1).name;

@@ -18,12 +18,13 @@
 //!
 //! # Safety
 //!
-//! * This is what an operator would do with [`crate::Command::Remove`], under the same guard: a majority of the
-//!   remaining voters is alive. The joint change needs majorities of the old and the new voters, so it loses no
-//!   committed entry, and a minority cannot complete it.
-//! * The old id is banned before it loses its vote. If its disk reappears, the node is refused and never votes again.
-//!   Every committed entry that the old node acknowledged is also stored by the rest of the majority that committed the
-//!   entry.
+//! * This is what an operator would do with [`crate::Command::Remove`], under the same guard: a
+//!   majority of the remaining voters is alive. The joint change needs majorities of the old and
+//!   the new voters, so it loses no committed entry, and a minority cannot complete it.
+//! * The old id is banned before it loses its vote. If its disk reappears, the node is refused and
+//!   never votes again.
+//! * No committed entry is lost with the old disk: a majority stored each entry, and the other
+//!   nodes of that majority still have it.
 //! * The new node has caught up first, so the number of complete copies never falls.
 //!
 //! The last known address comes from gossip, or from the list of founders if gossip has no record of the node.

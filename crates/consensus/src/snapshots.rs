@@ -146,7 +146,9 @@ impl Consensus {
                     self.raw.raft.send_append(to.0);
                 }
             }
-            // The read view is too old, or this node no longer leads. The engine requests another snapshot if needed.
+            // The snapshot is unusable, for example because its index is below the one that the
+            // follower requested, or this node no longer leads. The engine requests another
+            // snapshot if needed.
             None => self.snapshot_sent(to, false),
         }
     }

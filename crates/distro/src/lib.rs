@@ -106,8 +106,8 @@
 //! the orphan. The deletion has a new incarnation, so it wins on all nodes.
 //!
 //! Such a deletion can be wrong: the seemingly new record may be outdated, and the owner of the
-//! deleted record may be alive but unreachable. So if a client is connected to its owner
-//! (`Key::connected_node`), the owner rejects deletions by other nodes.
+//! deleted record may be alive but unreachable. So the owner of a record rejects its deletion by
+//! another node if the record's client is connected to the owner (`Key::connected_node`).
 //!
 //! # What is left out
 //!

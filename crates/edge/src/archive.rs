@@ -251,7 +251,8 @@ fn contradiction(
         [record.crc32().into(), record.compressed_size_hint(), record.uncompressed_size_hint()];
     let stated =
         [local.crc32().into(), local.compressed_size_hint(), local.uncompressed_size_hint()];
-    // With a data descriptor, writers put zero into the fields that they do not know yet, or the marker of zip64.
+    // If a data descriptor follows, the writer may not know the sizes and the checksum yet. It then
+    // fills these fields with zero or with the zip64 marker `0xFFFFFFFF`.
     let has_descriptor = local.flags().has_data_descriptor();
     let is_unknown = |value| has_descriptor && [0, u64::from(u32::MAX)].contains(&value);
     if stated

@@ -27,8 +27,8 @@ impl Gossip {
         for update in updates {
             mistaken |= self.merge(now, sender, update, Via::Infection);
         }
-        // If the sender is listed as down, the ack to its probe already carries that update, so
-        // `greet` need not send it.
+        // A probe is answered with an ack. If this node lists the sender as down, the ack already
+        // carries that state, and `greet` need not send another message.
         let has_ack = matches!(body, Body::Probe { .. });
         mistaken |= self.process(now, (sender, from.clone()), body);
         if mistaken {

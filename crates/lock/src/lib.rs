@@ -39,10 +39,11 @@
 //!
 //! # Counted holds
 //!
-//! Clients of Nacos know no tokens. They name their owner in each request, and a reentrant owner can hold a lock
-//! several times. `Enter` adds a hold, `Leave` removes one, and the lease ends with the last one. These two requests
-//! are not idempotent. `Enter` never waits: a client queues with `Acquire`, whose grant has no hold until the client
-//! enters.
+//! Clients of Nacos know no tokens. They name their owner in each request, and a reentrant owner
+//! can hold a lock several times. `Enter` adds a hold, `Leave` removes one, and the lease ends with
+//! the last one. These two requests are not idempotent. `Enter` never waits. To wait for a lock, a
+//! client first sends `Acquire`. The lease that it gets has zero holds, and its next `Enter` adds
+//! the first one.
 //!
 //! After `EndWithConnection`, a connection's leases end when it closes. Only the node that serves the connection knows
 //! this setting. If that node fails, the leases expire, unless their owners renew them through another node.

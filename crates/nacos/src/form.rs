@@ -35,7 +35,7 @@ pub(crate) struct Form {
     pub(crate) api: Api,
     parameters: Vec<(String, String)>,
     pub(crate) headers: HeaderMap,
-    /// Raw body, for operations that read another format.
+    /// Raw body, for operations that parse it themselves, for example as JSON or as a file upload.
     pub(crate) body: Bytes,
 }
 

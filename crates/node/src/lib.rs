@@ -19,9 +19,9 @@
 //! Nodes exchange [`PeerMessage`]s over *links*, the connections between two nodes. The messages concern consensus,
 //! registry and cluster, forwarded writes, and queries to all nodes.
 //!
-//! A client can send a write to any node. This node forwards it to the leader, and replies when it has applied the
-//! entry itself, so the client reads its own write. Without a known leader, writes wait for about as long as an SDK
-//! does.
+//! A client can send a write to any node. This node forwards it to the leader, and replies when it
+//! has applied the entry itself, so the client reads its own write. If no leader is known, a write
+//! waits up to 2 s for one and then fails, before the SDK gives up after 3 s.
 //!
 //! After a snapshot was installed, the planes drop their state and read all rows again (`DiskJob::Restore`). Until
 //! then, outputs of consensus that concern the replicated state are delayed; messages and elections are not.

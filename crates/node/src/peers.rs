@@ -60,8 +60,10 @@ pub enum ProposalMessage {
     Propose {
         /// The sender's id for the proposal.
         proposal: ProposalId,
-        /// Term in which the sender knows the receiver as leader. In any other term the proposal is refused, because
-        /// its outcome could be confused with that of an earlier attempt.
+        /// Term in which the sender believes the receiver to be the leader. In any other term, the
+        /// receiver refuses the proposal. So once the sender applies an entry of a later term, it
+        /// knows that a pending proposal has failed, and can send it again without causing a
+        /// duplicate write.
         term: Term,
         /// Newest hybrid time that the sender has received from the leader. The leader knows when it sent this
         /// timestamp, and uses that to refuse writes that were delayed for too long.

@@ -7,7 +7,8 @@ use config::{ConfigKey, GuardedInstances, GuardedService, Input};
 use naming::{Instance, ServiceKey};
 use std::sync::Arc;
 
-/// Maximum age of the last match with the registry of a linked node. Nodes compare their registries every two seconds.
+/// If this node's registry has not matched that of a linked peer for this long, the instances of a
+/// guarded service count as unknown. Nodes compare their registries every two seconds.
 const REGISTRY_LAG_MAX: Duration = Duration::from_secs(5);
 
 /// Observation that the config plane has requested.

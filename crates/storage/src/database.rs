@@ -161,8 +161,8 @@ impl File {
     }
 }
 
-/// Converts an error. redb only reports "previous I/O error" after the first one, so the remembered
-/// first error takes precedence.
+/// Converts a redb error. After an I/O error, redb reports nothing but "previous I/O error". So if
+/// `faults` holds the original error, that one is returned.
 fn convert_error(name: &'static str, faults: &FaultCell, error: redb::Error) -> Error {
     if let Some(fault) = faults.get() {
         return fault.error(name);

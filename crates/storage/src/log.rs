@@ -14,8 +14,8 @@ pub(crate) const FILE: &str = "raft.redb";
 pub(crate) const FRESH_FILE: &str = "raft.redb.new";
 const SPEC: FileSpec = FileSpec { name: FILE, fresh: FRESH_FILE, cache_bytes: LOG_CACHE_BYTES };
 
-/// Size of the page cache for the Raft log, in bytes. It is small, because the node keeps the log
-/// in memory and only reuses the newest pages.
+/// Size of redb's page cache for the Raft log, in bytes. It is small, because the node reads
+/// entries from its own copy in memory. Only the newest pages of the file are accessed again.
 pub const LOG_CACHE_BYTES: usize = 16 << 20;
 
 const ENTRIES: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("entries");

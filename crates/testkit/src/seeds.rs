@@ -30,7 +30,8 @@ where
     Seeds { remaining: seeds.into_iter(), current: None, file: Location::caller().file() }
 }
 
-/// Whether `SEEDS` is set. A test then skips its checks of totals, because they hold only for its default seeds.
+/// Whether `SEEDS` is set. A test then skips assertions on counts over all seeds, such as "more
+/// than 60 locks were granted", because they hold only for its default seeds.
 #[must_use]
 pub fn seeds_are_overridden() -> bool {
     std::env::var_os(VARIABLE).is_some()

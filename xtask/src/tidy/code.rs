@@ -115,7 +115,8 @@ impl<'ast> Visit<'ast> for Tables {
     }
 }
 
-/// Whether an expression is at most one call: a call, a name, a literal or nothing.
+/// Whether an expression is simple enough for an arm of a dispatching `match`: a call without
+/// control flow, a name, a literal or an empty block.
 fn is_one_call(expr: &Expr) -> bool {
     match expr {
         Expr::Call(_) | Expr::MethodCall(_) | Expr::Macro(_) | Expr::Tuple(_) => !decides(expr),

@@ -46,8 +46,8 @@ fn name(token: &TokenTree) -> Sample {
     Sample { line: token.span().start().line, text: token.to_string() }
 }
 
-/// Number of tokens of the doc comment line with which `tokens` begin; `None` if they begin with something else. The
-/// parser turns such a line into `#[doc = "…"]`.
+/// The parser turns each doc comment line into `#[doc = "…"]`. If `tokens` start with such an
+/// attribute, returns its length in tokens.
 pub fn doc_attribute(tokens: &[TokenTree]) -> Option<usize> {
     let TokenTree::Punct(hash) = tokens.first()? else { return None };
     let inner = matches!(tokens.get(1)?, TokenTree::Punct(bang) if bang.as_char() == '!');

@@ -1,9 +1,10 @@
 //! Recently closed connections, whose clients usually reconnect soon.
 //!
-//! Instances end with their connections, except the last usable ones of a service or cluster name, which stay listed
-//! for `RECONNECT_TIME`. A common failure, such as a network outage, closes the connections one after the other. So
-//! when the last connection closes, the instances that ended shortly before are listed again. Otherwise subscribers
-//! would get a list of one instance that is as unreachable as the others.
+//! An instance is removed when its connection closes. The last usable instances of a service or
+//! cluster name are an exception: they stay listed for `RECONNECT_TIME`. A failure that hits all
+//! clients, such as a network outage, closes their connections one after the other. So when the
+//! last connection closes, the instances removed shortly before are listed again. Otherwise
+//! subscribers would get a list of one instance that is as unreachable as the others.
 //!
 //! Nodes notify each other of the closed connections whose instances stay listed. Otherwise each node would count these
 //! instances of other nodes as usable, and remove its own.

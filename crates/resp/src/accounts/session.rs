@@ -36,7 +36,7 @@ pub enum AccountOutput {
         /// The request.
         request: Box<Request>,
     },
-    /// Reply to the store's request, and the client that waits for it.
+    /// The waiting client, and the reply to its request.
     Reply(ClientId, AccountReply),
     /// Subscribes this session to `SessionEvent::AccessChanged`. The event is sent once immediately, and then after
     /// each change of users or permissions.

@@ -228,9 +228,9 @@ impl FaultPeriods {
             .any(|machine| self.remembers(*machine, change, until) && is_connected(*machine))
     }
 
-    /// Finds a machine that missed a change during a pause, and resumed when no other machine knew about the change.
-    /// Returns the end of the latest such pause. The resumed machine spreads its outdated records, and no machine can
-    /// correct them.
+    /// End of the latest pause in which a machine missed `change`, and at whose end no other
+    /// machine remembered the change (see [`Self::remembers`]). The resumed machine then spreads
+    /// its outdated records, and no machine can correct them.
     pub(crate) fn end_of_pause_that_outlived_all(
         &self,
         change: (Instant, Instant),

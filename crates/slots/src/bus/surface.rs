@@ -22,8 +22,8 @@ pub struct StoreReport {
     /// replica has all keys of the primary. While it is `None`, the replica does not start an
     /// automatic failover.
     pub primary_contact: Option<Instant>,
-    /// While the store pauses writes, the time that it received in `Output::PauseWrites`. `offset`
-    /// must not grow during the pause.
+    /// End of the current write pause, copied from `Output::PauseWrites`. `None` if writes are not
+    /// paused. `offset` must not grow during the pause.
     pub paused_until: Option<Instant>,
 }
 

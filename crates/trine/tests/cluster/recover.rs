@@ -10,7 +10,8 @@ use crate::{
 use sim::Outcome;
 use std::{net::SocketAddr, path::Path, time::Instant};
 
-/// Number of writes for a meaningful history.
+/// Number of acknowledged writes that a test waits for in each phase, so that the recorded history
+/// has enough to check.
 const WRITES: usize = 60;
 
 /// Cluster as reported by a node.

@@ -425,7 +425,7 @@ impl Data<'_> {
 
     fn history_row(&self, number: u64, content: Option<&str>) -> Value {
         let operation = if number == 1 { "I         " } else { "U         " };
-        // Trine keeps versions for 30 days.
+        // Dates the row one hour ago, because Trine drops history that is older than 30 days.
         let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970");
         let at_ms = now.as_millis() as u64 - 3_600_000 + number;
         let mut row = json!({"id": number.to_string(), "dataId": "app2.yaml", "appName": "", "md5": null,

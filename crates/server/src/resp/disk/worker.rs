@@ -183,8 +183,8 @@ impl Worker {
         end_task(&mut self.status.dump, now, self.dump_started, result.is_err());
     }
 
-    /// Handles the result of writing a base. After a disk error, a complete base for the new log lets the cache accept
-    /// changes again.
+    /// Handles the result of writing a base file. If the base belongs to a new log that replaces a
+    /// failed one, the cache accepts changes again once the base is complete.
     fn replace_base(&mut self, file: Result<BaseWriter, Error>) -> Result<(), Error> {
         let Some(writer) = &mut self.writer else { return Ok(()) };
         let is_replacement = !writer.is_listed();

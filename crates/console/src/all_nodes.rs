@@ -72,7 +72,7 @@ pub(crate) fn merge<T: Merge>(
 ) -> Result<T, NodeResponse> {
     let (mut parts, mut too_old) = (Vec::new(), None);
     for (node, response) in responses {
-        match serde_json::from_str(&response.body) {
+        match serde_json::from_slice(response.body.as_bytes()) {
             Ok(part) if response.status == 200 => parts.push(part),
             Ok(_) | Err(_) if node == own && response.status == 410 => {
                 silent.push(node);

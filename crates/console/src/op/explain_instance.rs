@@ -242,7 +242,7 @@ fn listed_by_others(
 ) -> BTreeMap<NodeId, Option<Instance>> {
     let others = responses.iter().filter(|(node, _)| *node != this);
     let listed = others.filter_map(|(node, response)| match response.status {
-        200 => Some((*node, Some(serde_json::from_str(&response.body).ok()?))),
+        200 => Some((*node, Some(serde_json::from_slice(response.body.as_bytes()).ok()?))),
         404 => Some((*node, None)),
         _ => None,
     });

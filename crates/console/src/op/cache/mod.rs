@@ -128,7 +128,7 @@ impl NodeResponses {
         let Self { mut responses, mut silent } = self;
         let mut parts = Vec::new();
         for (node, response) in &responses {
-            match serde_json::from_str(&response.body) {
+            match serde_json::from_slice(response.body.as_bytes()) {
                 Ok(part) if response.status == 200 => parts.push(part),
                 Ok(_) | Err(_) => silent.push(node.to_string()),
             }
@@ -138,7 +138,7 @@ impl NodeResponses {
 }
 
 fn problem_code(response: &NodeResponse) -> Option<String> {
-    serde_json::from_str(&response.body).ok().map(|problem: api::Problem| problem.code)
+    serde_json::from_slice(response.body.as_bytes()).ok().map(|problem: api::Problem| problem.code)
 }
 
 /// The node that runs the cache with `cluster = "single"`.

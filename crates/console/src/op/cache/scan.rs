@@ -62,7 +62,7 @@ impl Operation for Scan {
         if let Some(elsewhere) = &mut self.elsewhere {
             let next = elsewhere.resume(cx, reply)?;
             let Next::Relay(response) = &next else { return Ok(next) };
-            let Ok(part) = serde_json::from_str::<CacheKeys>(&response.body) else {
+            let Ok(part) = serde_json::from_slice::<CacheKeys>(response.body.as_bytes()) else {
                 return Ok(next);
             };
             // At the end of a store, the other node returns a cursor into its own next store. That cursor is ignored,

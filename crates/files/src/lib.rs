@@ -9,7 +9,6 @@ mod new_file;
 
 pub use new_file::NewFile;
 
-use rustix::fs::OFlags;
 use std::{
     fs::{self, File, FileType, OpenOptions},
     io::{self, ErrorKind, Read},
@@ -25,7 +24,7 @@ const READ_BYTES_MAX: u64 = 16 << 20;
 /// # Errors
 /// If it cannot be read, is not a regular file, or has more than 16 MiB.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
-    read_opened(open_with(path, OpenOptions::new().read(true), OFlags::empty())?)
+    read_opened(open_with(path, OpenOptions::new().read(true), 0)?)
 }
 
 /// Reads a file as UTF-8, like [`read`].
@@ -50,7 +49,7 @@ pub fn read_unlinked(path: &Path) -> io::Result<Vec<u8>> {
 /// # Errors
 /// If it cannot be opened, or is not a regular file.
 pub fn open_unlinked(path: &Path, options: &mut OpenOptions) -> io::Result<File> {
-    open_with(path, options, OFlags::NOFOLLOW).map_err(|error| {
+    open_with(path, options, libc::O_NOFOLLOW).map_err(|error| {
         let is_link = fs::symlink_metadata(path).is_ok_and(|found| found.is_symlink());
         if is_link && error.kind() != ErrorKind::AlreadyExists {
             not_regular("a symbolic link")
@@ -73,10 +72,9 @@ pub fn give_to_owner_of(directory: &Path, file: &File) -> io::Result<()> {
     fchown(file, Some(owner.uid()), Some(owner.gid()))
 }
 
-fn open_with(path: &Path, options: &mut OpenOptions, flags: OFlags) -> io::Result<File> {
-    // Without `NONBLOCK`, opening a FIFO waits for its writer.
-    let flags = (flags | OFlags::NONBLOCK).bits().cast_signed();
-    let file = options.custom_flags(flags).open(path).map_err(explain)?;
+fn open_with(path: &Path, options: &mut OpenOptions, flags: i32) -> io::Result<File> {
+    // Without `O_NONBLOCK`, opening a FIFO waits for its writer.
+    let file = options.custom_flags(flags | libc::O_NONBLOCK).open(path).map_err(explain)?;
     let found = file.metadata()?.file_type();
     if found.is_file() { Ok(file) } else { Err(not_regular(kind(found))) }
 }

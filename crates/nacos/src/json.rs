@@ -38,7 +38,7 @@ pub(crate) fn read_polymorphic<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, J
 /// deep, and their count is returned. For invalid JSON the result has no meaning, but the parser
 /// rejects such input anyway.
 fn depth(bytes: &[u8]) -> usize {
-    let opening = bytes.iter().filter(|byte| matches!(byte, b'{' | b'[')).count();
+    let opening = memchr::memchr2_iter(b'{', b'[', bytes).count();
     if opening <= JSON_DEPTH_MAX {
         return opening; // true for nearly every body, and much faster than the loop below
     }

@@ -7,7 +7,7 @@
 use access::{Principal, Secret, TOKEN_TTL, TokenError, User, View};
 use base::Revision;
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 
 const KEY: &[u8] = &[7; access::TOKEN_KEY_BYTES];

@@ -5,7 +5,7 @@
 //! digest also covers the user's stored bcrypt hash. So changing a password invalidates the entry of that user only.
 
 use access::PasswordDigest;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 use std::{
     collections::BTreeSet,

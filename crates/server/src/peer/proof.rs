@@ -5,7 +5,7 @@ use super::{
     hello::{HELLO_BYTES, Hello, NONCE_BYTES, Role},
 };
 use base::Lane;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use host::KeyName;
 use sha2::Sha256;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};

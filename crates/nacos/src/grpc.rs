@@ -5,21 +5,19 @@ use crate::{
     ai_ops::*,
     config_ops::*,
     error::{ApiError, ErrorFormat},
-    json::{self, JsonError},
-    limits,
     lock_ops::*,
     naming_ops::*,
     operation::Operation,
+    request_json::RequestJson,
     routes::reason,
     server_ops::*,
 };
 use http::StatusCode;
-use serde::Deserialize;
 
 #[derive(Clone, Copy)]
 enum Handler {
     /// Supported: the response type, and the function that parses the request.
-    Served(&'static str, fn(&[u8]) -> Result<Operation, ApiError>),
+    Served(&'static str, fn(&mut RequestJson<'_>) -> Result<Operation, ApiError>),
     /// Request for an AI resource type that Trine does not support. The refusal uses the given response type, because SDKs
     /// treat an `ErrorResponse` as a connection error.
     UnsupportedAi(&'static str),
@@ -74,14 +72,6 @@ pub fn grpc_api() -> impl Iterator<Item = &'static str> {
     served.map(|(name, _)| *name).chain(["ServerCheckRequest", "ConnectionSetupRequest"])
 }
 
-/// Fields that all requests have in common.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct RequestHead {
-    #[serde(default, deserialize_with = "json::text")]
-    request_id: Option<String>,
-}
-
 /// Message type of a payload; empty if it has none.
 pub(crate) fn kind(payload: &Payload) -> &str {
     payload.metadata.as_ref().map_or("", |metadata| &metadata.r#type)
@@ -98,30 +88,21 @@ pub(crate) fn header<'a>(payload: &'a Payload, name: &str) -> Option<&'a str> {
     (!value.is_empty()).then_some(value)
 }
 
-/// Request id of a payload, if it has one.
-///
-/// # Errors
-/// If the body is not valid JSON. Then no other field can be read either.
-pub(crate) fn request_id(payload: &Payload) -> Result<Option<String>, JsonError> {
-    Ok(json::read::<RequestHead>(body(payload))?.request_id)
-}
-
 pub(crate) struct Route {
     pub(crate) response: &'static str,
     pub(crate) operation: Result<Operation, ApiError>,
 }
 
-/// Finds the operation of a request. `readable` is an error if the body was not valid JSON.
+/// Finds the operation of a request.
 ///
 /// # Errors
 /// If the type is unknown, if only servers may send the type, or if the client has not completed its connection setup. These
 /// conditions are checked in this order, as in Nacos.
 pub(crate) fn route(
-    payload: &Payload,
-    readable: Result<(), JsonError>,
+    kind: &str,
+    json: &mut RequestJson<'_>,
     registered: bool,
 ) -> Result<Route, ApiError> {
-    let kind = kind(payload);
     let error = |status, code, text: String| {
         let format = ErrorFormat::ErrorResponse { result_code: 500 };
         ApiError::new(format, status, code, text)
@@ -143,23 +124,7 @@ pub(crate) fn route(
             let text = "Connection is unregistered.".to_owned();
             Err(error(StatusCode::FORBIDDEN, 301, text))
         }
-        Served(response, parse) => {
-            let operation =
-                readable.map_err(|e| parse_error(&e)).and_then(|()| parse(body(payload)));
-            Ok(Route { response, operation })
-        }
-    }
-}
-
-/// Parses the JSON of a request.
-pub(crate) fn read<T: serde::de::DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
-    json::read(body).map_err(|error| parse_error(&error))
-}
-
-pub(crate) fn parse_error(error: &JsonError) -> ApiError {
-    match error {
-        JsonError::TooDeep => ApiError::deserialize().at_limit(limits::JSON_DEPTH),
-        JsonError::Malformed(_) => ApiError::deserialize(),
+        Served(response, parse) => Ok(Route { response, operation: parse(json) }),
     }
 }
 

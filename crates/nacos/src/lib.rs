@@ -97,6 +97,7 @@ mod naming_ops;
 mod operation;
 mod paging;
 mod payload;
+mod request_json;
 mod response;
 mod restricted;
 mod routes;

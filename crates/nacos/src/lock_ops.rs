@@ -7,9 +7,10 @@
 
 use crate::{
     error::ApiError,
-    grpc, json,
+    json,
     lock_waits::{LOCK_WAITS_MAX, WaitKey},
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    request_json::RequestJson,
 };
 use access::{Action, Resource};
 use base::{Consistency, Duration};
@@ -111,8 +112,8 @@ struct LockResult<'a> {
 }
 
 impl LockOperation {
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
-        let Body { lock_instance, lock_operation_enum } = grpc::read(body)?;
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+        let Body { lock_instance, lock_operation_enum } = json.read()?;
         let instance = lock_instance.unwrap_or_default();
         let key = instance.key.as_deref().unwrap_or_default().into();
         Ok(Self { key, command: Command::parse(lock_operation_enum.as_deref(), instance) }.into())

@@ -10,6 +10,7 @@ use crate::{
     grpc,
     liveness::{Liveness, LivenessAction},
     operation::{Event, Operate, Step},
+    request_json::RequestJson,
     response::{self, Envelope, Response, Transport},
     routes,
     server_ops::members,
@@ -298,12 +299,9 @@ impl Session {
         forwarded: Option<IpAddr>,
         payload: &Payload,
     ) {
-        let read = grpc::request_id(payload);
-        let (request_id, readable) = match read {
-            Ok(request_id) => (request_id, Ok(())),
-            Err(error) => (None, Err(error)),
-        };
-        if grpc::kind(payload) == "ServerCheckRequest" {
+        let (kind, mut json) = (grpc::kind(payload), RequestJson::of(payload));
+        if kind == "ServerCheckRequest" {
+            let request_id = json.into_request_id().unwrap_or_default();
             let transport = Transport::Grpc { request_id, response: "ServerCheckResponse" };
             let rendered = match views.state() {
                 // A draining node also answers with the "starting" error (code 300), because this code makes the SDK try
@@ -315,7 +313,9 @@ impl Session {
             };
             return self.send(call, rendered);
         }
-        match grpc::route(payload, readable, self.client.registered) {
+        let route = grpc::route(kind, &mut json, self.client.registered);
+        let request_id = json.into_request_id().unwrap_or_default();
+        match route {
             Err(fault) => {
                 let transport = Transport::Grpc { request_id, response: "ErrorResponse" };
                 self.refuse(now, call, &transport, &fault);
@@ -343,7 +343,7 @@ impl Session {
                 Ok(setup) => self.set_up(now, setup),
                 Err(_) => return self.close("the connection setup cannot be read"),
             }
-        } else if let Ok(Some(id)) = grpc::request_id(payload)
+        } else if let Ok(Some(id)) = RequestJson::of(payload).into_request_id()
             && let Ok(request) = id.parse()
         {
             // Any payload that carries the id of a server request counts as its confirmation, because some SDKs answer with

@@ -4,7 +4,8 @@
 use crate::{
     Payload,
     error::ApiError,
-    grpc, json,
+    json,
+    request_json::RequestJson,
     response::{self, Empty, Response, Transport},
 };
 use edge::HostPort;
@@ -47,7 +48,7 @@ struct Body {
 
 impl Setup {
     pub(crate) fn read(payload: &Payload) -> Result<Self, ApiError> {
-        let body: Body = grpc::read(grpc::body(payload))?;
+        let body: Body = RequestJson::of(payload).read()?;
         let address = payload.metadata.as_ref().map_or("", |metadata| &metadata.client_ip);
         let agent: Arc<str> = body.client_version.unwrap_or_default().into();
         let labels = body.labels.iter().filter_map(|(key, value)| {

@@ -8,8 +8,9 @@ use crate::{
     error::ApiError,
     form,
     fuzzy_watch::{HELD_NAMES_MAX, WATCHED_NAMES_MAX, read_group_key},
-    grpc, json,
+    json,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    request_json::RequestJson,
     response::Empty,
 };
 use access::{Action, Resource};
@@ -51,8 +52,8 @@ struct Body {
 }
 
 impl WatchConfigs {
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
-        let body: Body = grpc::read(body)?;
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+        let body: Body = json.read()?;
         let text = body.group_key_pattern.unwrap_or_default();
         let pattern = pattern(&text)?;
         let watch = match body.watch_type.as_deref() {

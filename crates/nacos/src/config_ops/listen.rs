@@ -7,8 +7,9 @@ use super::fields::{config_error, request_of_config, resource};
 use crate::{
     LISTENED_KEYS_MAX,
     error::ApiError,
-    grpc, json,
+    json,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    request_json::RequestJson,
     response::Response,
 };
 use access::Action;
@@ -50,8 +51,8 @@ request_of_config! {
 }
 
 impl BatchListen {
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
-        let body: Body = grpc::read(body)?;
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+        let body: Body = json.read()?;
         let contexts = body.config_listen_contexts.unwrap_or_default();
         if contexts.len() > LISTENED_KEYS_MAX {
             return Err(too_many(LISTENED_KEYS_MAX));

@@ -10,8 +10,9 @@ use super::{
 use crate::{
     error::{ApiError, ErrorCode, ErrorFormat},
     form::Form,
-    grpc, json,
+    json,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    request_json::RequestJson,
     response::{self, Empty, Response, Transport},
 };
 use config::{CONTENT_TYPES, ConfigKey, Details, GrayRule, LabelRule, Outcome, Reply, Request};
@@ -47,8 +48,8 @@ request_of_config! {
 const SOURCE_USER_CHARS_MAX: usize = 128;
 
 impl PublishConfig {
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
-        let mut body: Body = grpc::read(body)?;
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+        let mut body: Body = json.read()?;
         let fields = body.config();
         fields.filter()?;
         let key = fields.key_or_error()?;

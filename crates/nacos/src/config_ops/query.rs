@@ -12,8 +12,9 @@ use crate::{
     dates,
     error::{ApiError, ErrorCode},
     form::{self, Form},
-    grpc, json,
+    json,
     operation::{Context, Operate, Operation, Requirement, Step},
+    request_json::RequestJson,
     response::{self, Response, RestResult, Transport},
 };
 use base::Consistency;
@@ -68,8 +69,8 @@ impl QueryConfig {
         Self { key, part, tag, tenant: String::new(), received: None, local_md5: None }
     }
 
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
-        let mut body: Body = grpc::read(body)?;
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+        let mut body: Body = json.read()?;
         let fields = body.config();
         fields.filter()?;
         let (part, tag) = (ConfigPart::Content, version::tag(body.tag.as_deref())?);
@@ -213,6 +214,10 @@ impl QueryConfig {
         let (views, key) = (context.views, self.key.as_ref()?);
         match (self.part, &self.tag) {
             (ConfigPart::Details | ConfigPart::Beta | ConfigPart::Catalog, _) => {
+                views.config(key).map(Version::Formal)
+            }
+            // Most configs have no gray version, and building the audience would allocate.
+            (ConfigPart::Content | ConfigPart::V3Response, None) if views.grays(key).is_none() => {
                 views.config(key).map(Version::Formal)
             }
             (ConfigPart::Content | ConfigPart::V3Response, None) => {

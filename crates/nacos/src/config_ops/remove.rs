@@ -10,8 +10,9 @@ use super::{
 use crate::{
     error::ApiError,
     form::Form,
-    grpc, json,
+    json,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    request_json::RequestJson,
     response::{Response, RestResult},
 };
 use config::{ConfigKey, GrayName, Outcome, Reply, Request};
@@ -31,8 +32,8 @@ request_of_config! {
 }
 
 impl RemoveConfig {
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
-        let mut body: Body = grpc::read(body)?;
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+        let mut body: Body = json.read()?;
         let fields = body.config();
         fields.filter()?;
         let gray = version::tag(body.tag.as_deref())?.map(GrayName::Tag);

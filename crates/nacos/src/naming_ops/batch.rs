@@ -3,8 +3,9 @@
 use super::fields::{InstanceFields, outcome, request_of_service, resource, success_response};
 use crate::{
     error::{ApiError, ErrorFormat},
-    grpc, json,
+    json,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
+    request_json::RequestJson,
 };
 use http::StatusCode;
 use naming::{ClientId, Instance, Request, ServiceKey};
@@ -27,8 +28,8 @@ request_of_service! {
 }
 
 impl RegisterBatch {
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
-        let mut body: Body = grpc::read(body)?;
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+        let mut body: Body = json.read()?;
         let fields = body.service();
         fields.filter()?;
         let instances = body.instances.unwrap_or_default();

@@ -5,8 +5,9 @@ use crate::{
     check,
     error::{ApiError, ErrorCode, ErrorFormat},
     form::{self, Form},
-    grpc, json,
+    json,
     operation::{Event, Operation, failure},
+    request_json::RequestJson,
     response::{Response, Transport},
     service_info::cluster_or_default,
 };
@@ -152,18 +153,21 @@ request_of_service! {
 
 /// Parses `InstanceRequest`, which registers or deregisters an ephemeral instance. As in Nacos, the field `ephemeral` is
 /// ignored, because clients omit it when they deregister.
-pub(crate) fn instance_request(body: &[u8]) -> Result<Operation, ApiError> {
-    instance_operation(body, ServiceKind::Ephemeral)
+pub(crate) fn instance_request(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+    instance_operation(json, ServiceKind::Ephemeral)
 }
 
 /// Parses `PersistentInstanceRequest`, which registers or deregisters a persistent instance.
-pub(crate) fn persistent_request(body: &[u8]) -> Result<Operation, ApiError> {
-    instance_operation(body, ServiceKind::Persistent)
+pub(crate) fn persistent_request(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+    instance_operation(json, ServiceKind::Persistent)
 }
 
-fn instance_operation(body: &[u8], kind: ServiceKind) -> Result<Operation, ApiError> {
+fn instance_operation(
+    json: &mut RequestJson<'_>,
+    kind: ServiceKind,
+) -> Result<Operation, ApiError> {
     let ephemeral = kind == ServiceKind::Ephemeral;
-    let mut request: InstanceRequest = grpc::read(body)?;
+    let mut request: InstanceRequest = json.read()?;
     let fields = request.service();
     fields.filter()?;
     let instance = request.instance.map(InstanceFields::read).transpose()?;

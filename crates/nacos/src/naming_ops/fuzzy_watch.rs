@@ -9,8 +9,9 @@ use crate::{
     error::{ApiError, ErrorFormat},
     form,
     fuzzy_watch::{HELD_NAMES_MAX, WATCHED_NAMES_MAX, read_service_key},
-    grpc, json,
+    json,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    request_json::RequestJson,
     response::Empty,
 };
 use access::Resource;
@@ -54,8 +55,8 @@ struct Body {
 }
 
 impl WatchServices {
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
-        let body: Body = grpc::read(body)?;
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+        let body: Body = json.read()?;
         let text = body.group_key_pattern.unwrap_or_default();
         let pattern = read(&text)?;
         let watch = match body.watch_type.as_deref() {

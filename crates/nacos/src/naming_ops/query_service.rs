@@ -5,8 +5,9 @@ use crate::{
     check,
     error::ApiError,
     form::{self, Form},
-    grpc, json,
+    json,
     operation::{Context, Operate, Operation, Requirement, Step},
+    request_json::RequestJson,
     response::{Response, Transport},
     service_info::{self, Selection},
     udp::{Receiver, UdpSubscription},
@@ -37,8 +38,8 @@ request_of_service! {
 }
 
 impl QueryService {
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
-        let mut body: Body = grpc::read(body)?;
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+        let mut body: Body = json.read()?;
         let fields = body.service();
         fields.filter()?;
         let clusters = form::clusters(body.cluster.as_deref());

@@ -4,9 +4,10 @@ use super::fields::request_of_service;
 use crate::{
     error::ApiError,
     form::{self, Form},
-    grpc, json,
+    json,
     operation::{Context, Operate, Operation, Requirement, Step},
     paging::Paging,
+    request_json::RequestJson,
     response::{Response, Transport},
 };
 use access::Resource;
@@ -35,8 +36,8 @@ request_of_service! {
 }
 
 impl ListServices {
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
-        let mut body: Body = grpc::read(body)?;
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+        let mut body: Body = json.read()?;
         let fields = body.service();
         fields.filter()?;
         // Casts from float to integer saturate, so an absurd number results in an empty page.

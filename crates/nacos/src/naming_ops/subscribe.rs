@@ -4,8 +4,9 @@ use super::fields::{request_of_service, resource};
 use crate::{
     check,
     error::ApiError,
-    form, grpc, json,
+    form, json,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    request_json::RequestJson,
     service_info::{self, Selection},
 };
 use base::Consistency;
@@ -31,8 +32,8 @@ request_of_service! {
 }
 
 impl Subscribe {
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
-        let mut body: Body = grpc::read(body)?;
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+        let mut body: Body = json.read()?;
         let fields = body.service();
         fields.filter()?;
         let clusters = form::clusters(body.clusters.as_deref());

@@ -3,14 +3,17 @@
 use crate::{
     error::ApiError,
     operation::{Context, Operate, Operation, Requirement, Step},
+    request_json::RequestJson,
     response::Empty,
 };
+use serde::de::IgnoredAny;
 
 #[derive(Debug)]
 pub(crate) struct HealthCheck;
 
 impl HealthCheck {
-    pub(crate) fn from_grpc(_: &[u8]) -> Result<Operation, ApiError> {
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+        json.read::<IgnoredAny>()?;
         Ok(Self.into())
     }
 }

@@ -126,7 +126,8 @@ fn routed_grpc(kind: &str) -> (String, String) {
         assert!(grpc_api().any(|served| served == kind));
         return ("served".into(), "anyone".into());
     }
-    match grpc::route(&payload(&format!("{kind} {}", body_of(kind))), Ok(()), true) {
+    let request = payload(&format!("{kind} {}", body_of(kind)));
+    match grpc::route(kind, &mut request_json::RequestJson::of(&request), true) {
         Ok(parsed) => match parsed.operation {
             Ok(operation) => ("served".into(), permitted_users(&operation.requirement())),
             Err(error) if error.grpc_code == 501 => ("refused".into(), "–".into()),

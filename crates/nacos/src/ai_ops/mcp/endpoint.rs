@@ -7,9 +7,9 @@ use crate::{
     check,
     error::ApiError,
     form::DEFAULT_CLUSTER,
-    grpc,
     naming_ops::fields::{outcome, resource, success_response},
     operation::{Context, Event, Operate, Operation, Requirement, Step},
+    request_json::RequestJson,
 };
 use access::Action;
 use naming::{ClientId, Instance, Request, ServiceKey};
@@ -58,7 +58,7 @@ pub(super) fn instance(ip: &str, port: Option<i64>, ephemeral: bool) -> Result<I
 }
 
 impl ChangeMcpEndpoint {
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
         #[derive(Deserialize)]
         #[serde(rename_all = "camelCase")]
         struct Body {
@@ -69,7 +69,7 @@ impl ChangeMcpEndpoint {
             port: Option<i64>,
             r#type: Option<String>,
         }
-        let body: Body = grpc::read(body)?;
+        let body: Body = json.read()?;
         let target = Target::named(body.namespace_id.as_deref(), body.mcp_name.as_deref())?;
         let kind = [REGISTER, DEREGISTER].into_iter().find(|it| body.r#type.as_deref() == Some(it));
         let kind = kind.ok_or_else(|| {

@@ -14,9 +14,10 @@ use crate::{
     check, dates,
     error::{ApiError, ErrorCode},
     form::{DEFAULT_GROUP, Form},
-    grpc, json,
+    json,
     naming_ops::fields::resource,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
+    request_json::RequestJson,
     response::{Response, Transport},
     routes::reason,
 };
@@ -95,8 +96,8 @@ impl PublishMcpServer {
         Self::from_http(form, Mode::Release)
     }
 
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
-        Self::from_body(grpc::read(body)?, Mode::Release)
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+        Self::from_body(json.read()?, Mode::Release)
     }
 
     fn from_http(form: &Form, mode: Mode) -> Result<Operation, ApiError> {

@@ -9,8 +9,8 @@ use crate::{
     ai_ops::store,
     error::ApiError,
     form::Form,
-    grpc,
     operation::{Context, Operate, Operation, Requirement, Step},
+    request_json::RequestJson,
     response::{Response, Transport},
 };
 use access::Action;
@@ -30,7 +30,7 @@ impl QueryMcpServer {
         Ok(Self { target: Target::from_http(form)?, version }.into())
     }
 
-    pub(crate) fn from_grpc(body: &[u8]) -> Result<Operation, ApiError> {
+    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
         #[derive(Deserialize)]
         #[serde(rename_all = "camelCase")]
         struct Body {
@@ -38,7 +38,7 @@ impl QueryMcpServer {
             mcp_name: Option<String>,
             version: Option<String>,
         }
-        let Body { namespace_id, mcp_name, version } = grpc::read(body)?;
+        let Body { namespace_id, mcp_name, version } = json.read()?;
         let target = Target::named(namespace_id.as_deref(), mcp_name.as_deref())?;
         Ok(Self { target, version }.into())
     }

@@ -3,7 +3,7 @@
 use super::{
     activity::{ActiveRequest, Activity, TrackedBody},
     driver::{ConnectionError, Driver, LocalExecutor},
-    grpc,
+    grpc::{self, GrpcCall},
     origins::OriginPolicy,
     plain,
     proxies::Proxies,
@@ -31,6 +31,7 @@ use std::{
     convert::Infallible,
     future::poll_fn,
     net::{IpAddr, SocketAddr},
+    pin::Pin,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -267,29 +268,36 @@ pub(crate) async fn serve(shared: SharedState, socket: TcpStream) {
     host.close(clock.now(), id, reason);
 }
 
-/// Processes one request.
-pub(crate) async fn handle(
+/// Future of a response. It is boxed, because hyper moves it, and each HTTP/1 connection reserves
+/// space for one as long as it is open.
+pub(crate) type ResponseFuture =
+    Pin<Box<dyn Future<Output = Result<Response<TrackedBody>, Infallible>> + Send>>;
+
+/// Processes one request. A gRPC call gets its own type of future, which is much smaller than the
+/// one for plain HTTP and so is cheaper to allocate and to move.
+pub(crate) fn handle(
     connection: Arc<HttpConnection>,
     mut request: Request<Incoming>,
-) -> Result<Response<TrackedBody>, Infallible> {
-    let active = connection.activity.begin();
-    let guard = RequestGuard { connection: &connection, active: Some(active) };
+) -> ResponseFuture {
     let SharedState { is_console_port, metrics_access, .. } = &connection.shared;
     if *is_console_port {
         nacos_console::add_context_path(&mut request);
+    } else if grpc::is_grpc(&request) && !metrics_access.is_exclusive() {
+        let call = GrpcCall::new(&connection, request);
+        return Box::pin(async move {
+            let guard = RequestGuard::new(&connection);
+            Ok(guard.respond(call.serve(&connection).await))
+        });
     }
-    let response = if grpc::is_grpc(&request) && !is_console_port && !metrics_access.is_exclusive()
-    {
-        grpc::serve(connection.clone(), request).await
-    } else {
+    Box::pin(async move {
+        let guard = RequestGuard::new(&connection);
         let counters = &connection.shared.request_counters;
         let route = counters.route(request.method(), request.uri().path());
         let start = std::time::Instant::now();
         let response = plain::serve(connection.clone(), request).await;
         counters.record_http(route, response.status().as_u16(), start.elapsed());
-        response
-    };
-    Ok(guard.respond(response))
+        Ok(guard.respond(response))
+    })
 }
 
 /// Closes the connection if the client has abandoned too many requests. It checks whenever a
@@ -299,7 +307,11 @@ struct RequestGuard<'a> {
     active: Option<ActiveRequest>,
 }
 
-impl RequestGuard<'_> {
+impl<'a> RequestGuard<'a> {
+    fn new(connection: &'a HttpConnection) -> Self {
+        Self { connection, active: Some(connection.activity.begin()) }
+    }
+
     fn respond(mut self, response: Response<ResponseBody>) -> Response<TrackedBody> {
         let active = self.active.take().expect("taken here and nowhere else");
         self.connection.close_if_abusive();

@@ -13,13 +13,16 @@ use crate::limits;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use host::{Arrival, Sending, StreamId};
 use http::{
-    HeaderMap, HeaderValue, Request, Response,
+    HeaderMap, HeaderName, HeaderValue, Request, Response,
     header::{CONTENT_TYPE, ORIGIN},
 };
 use hyper::body::Incoming;
 use nacos::Payload;
 use prost::Message;
-use std::sync::{Arc, atomic::Ordering};
+use std::{
+    net::IpAddr,
+    sync::{Arc, atomic::Ordering},
+};
 use tokio::sync::oneshot;
 
 /// Size of the flag and the length.
@@ -55,41 +58,61 @@ pub(crate) fn frame(payload: &Payload) -> Bytes {
     bytes.freeze()
 }
 
-pub(crate) async fn serve(
-    connection: Arc<HttpConnection>,
-    request: Request<Incoming>,
-) -> Response<ResponseBody> {
+/// A gRPC request without its headers, which are large and not needed while the call runs.
+pub(crate) struct GrpcCall {
+    /// An error if the call is rejected.
+    method: Result<Method, CallError>,
+    /// Client address that a trusted proxy reported.
+    forwarded: Option<IpAddr>,
+    body: Incoming,
+}
+
+enum Method {
+    Unary,
+    Stream,
+}
+
+impl GrpcCall {
+    pub(crate) fn new(connection: &HttpConnection, request: Request<Incoming>) -> Self {
+        Self {
+            method: method(connection, &request),
+            forwarded: connection.forwarded_address(request.headers()),
+            body: request.into_body(),
+        }
+    }
+
+    pub(crate) async fn serve(self, connection: &Arc<HttpConnection>) -> Response<ResponseBody> {
+        match self.method {
+            Ok(Method::Unary) => unary(connection, self.forwarded, self.body).await,
+            Ok(Method::Stream) => stream(connection.clone(), self.body),
+            Err(error) => error.response(),
+        }
+    }
+}
+
+fn method(connection: &HttpConnection, request: &Request<Incoming>) -> Result<Method, CallError> {
     if connection.needs_tls() {
-        return reject(Status::PermissionDenied, "this server needs TLS: nothing was done");
+        return Err(CallError(Status::PermissionDenied, "this server needs TLS: nothing was done"));
     }
     if connection.shared.proxies.rejects(request.headers()) {
-        return reject(Status::PermissionDenied, REJECTION);
+        return Err(CallError(Status::PermissionDenied, REJECTION));
     }
     match request.uri().path() {
-        "/Request/request" => unary(connection, request).await,
-        "/BiRequestStream/requestBiStream" => stream(connection, request),
-        _ => reject(Status::Unimplemented, "only Request and BiRequestStream are served"),
+        "/Request/request" => Ok(Method::Unary),
+        "/BiRequestStream/requestBiStream" => Ok(Method::Stream),
+        _ => Err(CallError(Status::Unimplemented, "only Request and BiRequestStream are served")),
     }
 }
 
 async fn unary(
-    connection: Arc<HttpConnection>,
-    request: Request<Incoming>,
+    connection: &Arc<HttpConnection>,
+    forwarded: Option<IpAddr>,
+    body: Incoming,
 ) -> Response<ResponseBody> {
-    let message_bytes_max = connection.shared.limits.grpc_message_bytes_max;
-    let forwarded = connection.forwarded_address(request.headers());
-    let mut reader =
-        MessageReader::new(connection.request_body(request.into_body()), message_bytes_max);
-    reader.request_body.start();
-    let payload = match reader.next().await {
-        Ok(Some(payload)) => payload,
-        Ok(None) => return reject(Status::InvalidArgument, "a call without a message"),
-        Err(error) => {
-            reader.request_body.linger();
-            return error.response();
-        }
+    let payload = match read_message(connection, body).await {
+        Ok(payload) => payload,
+        Err(error) => return error.response(),
     };
-    drop(reader);
     let counters = &connection.shared.request_counters;
     let grpc_type = counters.grpc_type(payload.metadata.as_ref().map_or("", |m| &m.r#type));
     let sending = connection.call(|call| Arrival::Unary { call, forwarded, payload }).await;
@@ -97,13 +120,22 @@ async fn unary(
         Some(Sending::Unary { payload, .. }) => {
             counters.record_grpc(grpc_type, nacos::result_code(&payload));
             let trailers = Some(trailers(Status::Ok, ""));
-            respond(ResponseBody::new(&connection, frame(&payload), trailers))
+            respond(ResponseBody::new(connection, frame(&payload), trailers))
         }
         _ => reject(Status::Unavailable, "the connection is closing"),
     }
 }
 
-fn stream(connection: Arc<HttpConnection>, request: Request<Incoming>) -> Response<ResponseBody> {
+/// Reads the message of a unary call.
+async fn read_message(connection: &HttpConnection, body: Incoming) -> Result<Payload, CallError> {
+    let message_bytes_max = connection.shared.limits.grpc_message_bytes_max;
+    let mut reader = MessageReader::new(connection.request_body(body), message_bytes_max);
+    reader.request_body.start();
+    let message = reader.next().await.inspect_err(|_| reader.request_body.linger())?;
+    message.ok_or(CallError(Status::InvalidArgument, "a call without a message"))
+}
+
+fn stream(connection: Arc<HttpConnection>, incoming: Incoming) -> Response<ResponseBody> {
     // Increments the stream number before `Host` ends the previous stream. Ending that stream wakes its `StreamBody`, which
     // compares the numbers to detect that it was replaced.
     let number = connection.grpc_streams.fetch_add(1, Ordering::AcqRel) + 1;
@@ -119,7 +151,7 @@ fn stream(connection: Arc<HttpConnection>, request: Request<Incoming>) -> Respon
         request_end: Some(request_end),
         rest: Bytes::new(),
     };
-    let request_body = connection.request_body(request.into_body());
+    let request_body = connection.request_body(incoming);
     let executor = connection.executor.clone();
     executor.spawn(async move {
         let mut reader =
@@ -142,7 +174,9 @@ fn stream(connection: Arc<HttpConnection>, request: Request<Incoming>) -> Respon
 
 fn respond(body: ResponseBody) -> Response<ResponseBody> {
     let mut response = Response::new(body);
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
+    response
+        .headers_mut()
+        .insert(CONTENT_TYPE, const { HeaderValue::from_static("application/grpc") });
     response
 }
 
@@ -155,7 +189,11 @@ fn reject(status: Status, message: &'static str) -> Response<ResponseBody> {
 
 fn trailers(status: Status, message: &'static str) -> HeaderMap {
     let mut trailers = HeaderMap::new();
-    trailers.insert("grpc-status", HeaderValue::from(status as u16));
+    let code = match status {
+        Status::Ok => const { HeaderValue::from_static("0") },
+        error => HeaderValue::from(error as u16),
+    };
+    trailers.insert(const { HeaderName::from_static("grpc-status") }, code);
     if !message.is_empty() {
         trailers.insert("grpc-message", HeaderValue::from_static(message));
     }

@@ -5,7 +5,7 @@
 
 use super::{
     activity::TrackedBody,
-    connection::{self, HttpConnection},
+    connection::{self, HttpConnection, ResponseFuture},
     driver::LocalExecutor,
     long_query::LongQuery,
     socket::Socket,
@@ -44,8 +44,7 @@ pub(crate) enum Version {
     Http2,
 }
 
-/// Service that processes the requests of a connection. Its futures are boxed to keep them small: hyper moves them, and each
-/// HTTP/1 connection reserves space for one future as long as it is open.
+/// Service that processes the requests of a connection.
 pub(crate) struct RequestService {
     connection: Arc<HttpConnection>,
     /// Query that was removed from the first request, if it was too long.
@@ -55,12 +54,12 @@ pub(crate) struct RequestService {
 impl Service<Request<Incoming>> for RequestService {
     type Response = Response<TrackedBody>;
     type Error = Infallible;
-    type Future = Pin<Box<dyn Future<Output = Result<Self::Response, Infallible>> + Send>>;
+    type Future = ResponseFuture;
 
     fn call(&self, mut request: Request<Incoming>) -> Self::Future {
         let query = self.query.lock().unwrap_or_else(PoisonError::into_inner).take();
         query.and_then(|query| request.extensions_mut().insert(query));
-        Box::pin(connection::handle(self.connection.clone(), request))
+        connection::handle(self.connection.clone(), request)
     }
 }
 

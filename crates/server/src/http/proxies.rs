@@ -6,7 +6,7 @@ use serde::Deserialize;
 use std::{net::IpAddr, str::FromStr};
 
 /// Headers that proxies add. A request with any of them was forwarded.
-const FORWARDING: [HeaderName; 5] = [
+static FORWARDING: [HeaderName; 5] = [
     header::FORWARDED,
     HeaderName::from_static("x-forwarded-for"),
     HeaderName::from_static("x-forwarded-host"),
@@ -80,7 +80,8 @@ impl Proxies {
 }
 
 fn is_forwarded(headers: &HeaderMap) -> bool {
-    FORWARDING.iter().any(|name| headers.contains_key(name))
+    // Comparing the few names of a request is cheaper than five lookups, which hash their names.
+    headers.keys().any(|name| FORWARDING.contains(name))
 }
 
 /// Parses an address, with or without a port.

@@ -48,8 +48,9 @@ impl Agreements {
         Self { started, peers: BTreeMap::new() }
     }
 
-    /// Assumed time of the last match with a node that has never matched: [`START_TIME`] after the start of the younger
-    /// of the two nodes. `started_ms` is the start of the other node, by its own wall clock.
+    /// Time from which a missing match counts, for a node that has never matched: [`START_TIME`]
+    /// after the later of the two nodes has started. `started_ms` is the start of the other node,
+    /// by its own wall clock.
     fn due(&self, now: Now, started_ms: Option<u64>) -> Now {
         let own_age = now.instant.since(self.started.instant);
         let age = started_ms.map(|ms| Duration::from_millis(now.unix_ms.saturating_sub(ms)));
@@ -57,7 +58,8 @@ impl Agreements {
         back(now, age)
     }
 
-    /// Records the time of the last match with a node. Call this method after each message of the node.
+    /// Records that the registry of `peer` last matched the local one at `agreed_at`. Call this
+    /// method after each registry message from `peer`.
     pub(crate) fn update(
         &mut self,
         now: Now,
@@ -75,8 +77,8 @@ impl Agreements {
         let started_ms = if has_stopped { started_ms() } else { None };
         let due = self.due(now, started_ms);
         let peer = self.peers.get_mut(&peer).expect("inserted above");
-        // The time between a planned stop and the next start does not count as a disagreement, because a stopped node
-        // lists no instances.
+        // If the peer has restarted after a planned stop, treat it like a new node. Its downtime is
+        // not a disagreement, because a stopped node lists no instances.
         if started_ms.is_some_and(|started_ms| started_ms > peer.last_match.unix_ms) {
             peer.has_stopped = false;
             peer.last_match = due;

@@ -10,8 +10,9 @@ const DIFFERENCE_MAX_S: u64 = 60;
 /// Difference up to which a clock that was reported as wrong counts as right again. The gap to [`DIFFERENCE_MAX_S`]
 /// keeps the reports from flapping.
 const AGREEMENT_S: u64 = 30;
-/// Time for which a difference must last before it is reported. Messages that were delayed in a socket make the
-/// sender's clock look slow, but they all arrive within a moment.
+/// Time for which a difference must last before it is reported. This avoids false reports after a
+/// network delay: delayed messages make the sender's clock look slow, but only for the moment in
+/// which they all arrive.
 const SETTLED: Duration = Duration::from_secs(5);
 
 /// Nodes whose clocks differ, or may differ.
@@ -22,7 +23,8 @@ pub(crate) struct ClockWatch(BTreeMap<NodeId, Observation>);
 struct Observation {
     /// Whether the clock was reported as wrong.
     differs: bool,
-    /// Start of the current series of messages that contradict the last report.
+    /// Time since which every message has contradicted `differs`. After [`SETTLED`], `differs` is
+    /// flipped.
     contradicted: Option<Instant>,
 }
 

@@ -14,7 +14,7 @@ const FIRST_VERSION: u8 = 2;
 pub(crate) struct Origin {
     /// Node that received the request.
     pub(crate) node: NodeId,
-    /// Generation of that node. It distinguishes the entries of its runs.
+    /// Generation of that node, which tells entries of its current run from those of earlier runs.
     pub(crate) generation: HybridTime,
     /// The node's id for the proposal.
     pub(crate) proposal: ProposalId,
@@ -44,7 +44,8 @@ impl Entry {
     }
 
     /// # Errors
-    /// If the entry has another version or cannot be decoded. Damaged entries were already detected by their checksum.
+    /// If this build does not know the entry's version, or cannot decode the entry. Disk damage is
+    /// not the cause, because checksums detect it earlier.
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, String> {
         match bytes.split_first() {
             Some((found, rest)) if (FIRST_VERSION..=version(PROTOCOLS.max)).contains(found) => {

@@ -18,8 +18,9 @@ use std::collections::{BTreeMap, VecDeque};
 /// Maximum wait of a read for the requested freshness. After that it is answered from the local views and marked stale.
 const FRESH_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Maximum wait of a read on a node that has just started and may lack committed entries. Without a leader in that
-/// time, the read is answered from the local state. SDKs give up after 3 s.
+/// Maximum wait of a read on a node that has just started and may lack committed entries. If no
+/// leader is known by then, the read is answered from the local state. The wait is shorter than the
+/// 3 s after which SDKs give up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Maximum number of reads that wait for a starting node. Further ones are answered "starting".
@@ -167,7 +168,8 @@ impl Node {
             return false;
         };
         match &mut self.reloading {
-            // Outputs that need the replicated state wait until it is restored. Elections and messages continue.
+            // While the planes reload after a snapshot, hold back the outputs that need their
+            // state. All other outputs pass, so that elections and messages continue.
             Some(held) if needs_state(&output) => held.push_back(output),
             Some(_) | None => self.consensus_output(output),
         }
@@ -184,7 +186,7 @@ impl Node {
                 self.send(to, PeerPayload::Consensus(message));
             }
             consensus::Output::SnapshotWanted { to } => {
-                // The snapshot must contain the rows of all applied entries.
+                // Flush first, because the snapshot must contain the rows of all applied entries.
                 self.flush_tables();
                 self.disk(DiskJob::OpenSnapshot { to });
             }
@@ -266,7 +268,8 @@ impl Node {
         self.catch_up();
     }
 
-    /// Resets the planes after a snapshot has replaced the state tables, and requests the rows.
+    /// Resets the planes after a snapshot has replaced the state tables, and starts to read the new
+    /// tables from disk.
     fn reload(&mut self, index: LogIndex) {
         self.rows.clear();
         self.proposals.snapshot_installed();
@@ -278,7 +281,7 @@ impl Node {
         self.disk(DiskJob::Restore { table: RESTORED_TABLES.start, after: None });
     }
 
-    /// Continues with the delayed outputs of consensus when the rows are restored.
+    /// Handles the outputs of consensus that were held back while the planes reloaded.
     pub(crate) fn reloaded(&mut self, mut held: VecDeque<consensus::Output>) {
         self.advanced(self.applied);
         while let Some(output) = held.pop_front() {
@@ -312,11 +315,13 @@ impl Node {
         // Publish the views before the reply, so a read after the reply returns the written data.
         self.pump_planes();
         if origin.node == self.id && origin.generation == self.generation {
-            // The status must precede the reply, because the client's next read may require this log index.
+            // Publish the read status before the reply too, because the client's next read may
+            // require that this log index is applied.
             self.publish_read_status();
             match reply {
                 Some(reply) => self.settle(origin.proposal, reply),
-                // The client keeps waiting; the plane replies later.
+                // There is no outcome yet, as for a queued lock request. Stop tracking the
+                // proposal, because the plane itself replies later.
                 None => drop(self.proposals.settle(origin.proposal)),
             }
         }
@@ -377,7 +382,8 @@ impl Node {
                 ProposalRefusal::NotLeader
             }
             consensus::Refusal::LogFull | consensus::Refusal::Busy => ProposalRefusal::Overloaded,
-            // The cluster plane checks the members again and retries.
+            // No client waits for a membership change, so there is nobody to notify. The cluster
+            // plane checks the members again and retries.
             consensus::Refusal::InvalidMembers(_) => return,
             consensus::Refusal::TooLarge | consensus::Refusal::Empty => {
                 unreachable!("planes bound their commands below the limit of an entry: {why:?}")

@@ -4,8 +4,8 @@ use base::{ConnectionId, HybridTime, LogIndex, LogWrite, NodeId, RequestId, Row}
 use consensus::WriteId;
 use naming::WarmStartPiece;
 
-/// Job for the disk. Jobs run in the order in which the node issued them, with two exceptions: log writes can overtake
-/// `Tables`, and `WarmStart` pieces are written last.
+/// Job for the disk. Jobs run in the order in which the node issued them, with two exceptions:
+/// `Persist` can overtake `Tables`, and `WarmStart` runs after the other waiting jobs.
 #[derive(Clone, Debug, PartialEq)]
 pub enum DiskJob {
     /// Append to the Raft log. `Input::Persisted` follows when the write is durable.
@@ -32,8 +32,8 @@ pub enum DiskJob {
         /// Maximum number of rows.
         limit: usize,
     },
-    /// Read the state tables, from this table on. `Input::Restore` follows for each piece, and `Input::Restored` after
-    /// the last one.
+    /// Read the state tables, starting at `table`. `Input::Restore` follows for each batch of rows,
+    /// and `Input::Restored` after the last batch.
     Restore {
         /// Table to start with.
         table: u8,
@@ -49,7 +49,7 @@ pub enum DiskJob {
         /// Upper bound of the hybrid times issued so far.
         clock: HybridTime,
     },
-    /// Make this identity record durable. `Input::IdentityKept` follows.
+    /// Persist the node's encoded `cluster::Identity`. `Input::IdentityKept` follows.
     Identity(Vec<u8>),
     /// Write a piece of the warm-start snapshot. The node is not notified when it is written.
     WarmStart(WarmStartPiece),

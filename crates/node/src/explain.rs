@@ -32,7 +32,8 @@ impl Node {
                 || (matches!(event.kind, Kind::Closed(_))
                     && matches!(event.subject, Subject::Connection(c) if connections.contains(&c)))
                 || matches!(event.kind, Kind::Started | Kind::Halted(_))
-                // Includes leader changes for a lock, because a new leader restarts the full ttl of every lease.
+                // For a lock, leader changes are relevant too, because a new leader resets every
+                // lease to its full ttl.
                 || (matches!(subject, Subject::Lock(_)) && matches!(event.kind, Kind::BecameLeader { .. }));
             is_related && is_early(event)
         });

@@ -1,9 +1,10 @@
 //! Age of a forwarded write when it reaches the leader.
 //!
-//! TCP keeps undelivered data, so a write may arrive long after the partition that delayed it. By then its client may
-//! have received "outcome unknown", and others may have written. Therefore the leader appends a forwarded write only
-//! within [`FORWARD_TIMEOUT`] after it was sent. The sender answers "outcome unknown" no earlier than that. So the
-//! write cannot enter the log after the reply.
+//! TCP retransmits after a partition, so a forwarded write may arrive very late. By then its client
+//! may have received "outcome unknown", and the write could overwrite newer data. Therefore the
+//! leader appends a forwarded write only within [`FORWARD_TIMEOUT`] after it was sent, and the
+//! sender waits at least that long before it answers "outcome unknown". So the write cannot enter
+//! the log after the reply.
 //!
 //! The age is measured without comparing clocks. The write carries the newest hybrid time that its sender has received
 //! from the leader, and the leader remembers when it sent that timestamp. The write was created after that moment, so

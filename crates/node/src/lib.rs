@@ -23,8 +23,9 @@
 //! has applied the entry itself, so the client reads its own write. If no leader is known, a write
 //! waits up to 2 s for one and then fails, before the SDK gives up after 3 s.
 //!
-//! After a snapshot was installed, the planes drop their state and read all rows again (`DiskJob::Restore`). Until
-//! then, outputs of consensus that concern the replicated state are delayed; messages and elections are not.
+//! After a snapshot was installed, the planes drop their state and read all rows again
+//! (`DiskJob::Restore`). While they read, outputs of consensus that concern the replicated state
+//! are delayed; messages and elections are not.
 //!
 //! # Order
 //!
@@ -42,13 +43,13 @@
 //!
 //! A node that halts reports the reason once, and then produces no more output.
 //!
-//! The registry does not wait for Raft. A restarted node serves it as soon as its tables are read, the access tables
-//! are initialized, and its records match those of all reachable peers ([`naming::Naming::is_ready`]). This also works
-//! in a minority.
+//! The registry does not wait for Raft, so it also works without a quorum. A restarted node serves
+//! the registry as soon as the state tables are read, the key for login tokens exists, and its
+//! records match those of all reachable peers ([`naming::Naming::is_ready`]).
 //!
-//! Config reads wait until the node has caught up. If there is no leader for 2 s, they are answered from the local
-//! state and marked stale. Then [`ReadStatus::caught_up`] is `false`: a config that is missing here may exist on other
-//! nodes.
+//! Config reads wait until the node has caught up. If there is no leader for 2 s, they are answered
+//! from the local state and marked stale. In that case [`ReadStatus::caught_up`] is `false`, which
+//! tells the edges that a config missing here may exist on other nodes.
 //!
 //! # Invariants
 //!
@@ -123,7 +124,8 @@ enum Phase {
 /// Steps that must be done before a leaving node may stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum LeaveStep {
-    /// The registry was handed over and is on disk.
+    /// The registry has handed off its registrations and written the warm-start snapshot, or has
+    /// timed out.
     Registry,
     /// The other members know that this node leaves.
     Cluster,
@@ -171,7 +173,7 @@ pub struct Node {
     /// Requests that wait for replies of other nodes.
     queries: queries::Queries,
     agreements: agreement::Agreements,
-    /// Completed steps since `Input::Leave`.
+    /// Shutdown steps that were completed since `Input::Leave`.
     left: BTreeSet<LeaveStep>,
     read_status: ReadStatus,
     /// The views contain at least everything that was committed before this time.
@@ -301,7 +303,8 @@ impl Node {
         first
     }
 
-    /// Whether a snapshot of the leader is being installed: its rows are staged, or not all of them are read yet.
+    /// Whether a snapshot from the leader is being installed: its rows have not replaced the state
+    /// tables yet, or the planes are still reading them.
     #[must_use]
     pub fn installs(&self) -> bool {
         self.reloading.is_some()
@@ -385,7 +388,7 @@ impl Node {
         }
     }
 
-    /// Passes outputs between the parts until there are none left.
+    /// Carries out the outputs of the planes and of consensus until there are none left.
     fn pump(&mut self) {
         while self.pump_planes() || self.pump_engine() {}
         self.flush_tables();

@@ -116,7 +116,7 @@ impl PeerPayload {
         match self {
             Self::Consensus(message) if message.entries() == 0 => Lane::Urgent,
             Self::Cluster(message) => message.lane(),
-            // A client waits for this message.
+            // Urgent, because the reply to a client depends on this message.
             Self::Naming(message) if message.is_awaited() => Lane::Urgent,
             Self::Consensus(_) | Self::Naming(_) | Self::Proposal(_) | Self::Query(_) => Lane::Bulk,
         }
@@ -229,7 +229,8 @@ impl Node {
         }
     }
 
-    /// Sends a message. A message that an older node cannot read is dropped, because it would break the link.
+    /// Sends a message, unless the receiver runs an older build that cannot read it. Such a message
+    /// is dropped, because it would break the link.
     pub(crate) fn send(&mut self, to: NodeId, payload: PeerPayload) {
         if self.planes.cluster.protocol_of(to) < payload.protocol() {
             return;
@@ -237,10 +238,12 @@ impl Node {
         self.outputs.push_back(Output::Peer { to, message: PeerMessage::unsent(payload) });
     }
 
-    /// Stamps an outgoing message with the hybrid clock. The stamp is later than every event of this step, so effects
-    /// sort after causes. Every stamp includes the current wall clock, so even the heartbeats of an idle node advance
-    /// the clocks of its peers. The next service list of a peer then has a greater version than this node's lists.
-    /// Clients need that, because they ignore a list with an equal version.
+    /// Stamps an outgoing message with the hybrid clock. The stamp is later than every event of
+    /// this step, so effects sort after causes. It is also at least the current wall time, so even
+    /// the heartbeats of an idle node advance the clocks of its peers. Versions of service lists
+    /// come from these clocks, so a peer's next list has a greater version than this node's lists.
+    /// A client that switches to the peer needs that, because it ignores a list with an equal
+    /// version.
     pub(crate) fn stamp(&mut self, mut output: Output) -> Output {
         if let Output::Peer { message, .. } | Output::SendSnapshot { message, .. } = &mut output {
             message.time = self.planes.naming.stamp(self.now);
@@ -320,7 +323,8 @@ impl Node {
         }
     }
 
-    /// Stores the newest time received from a linked node. Messages on different lanes can overtake each other.
+    /// Stores the newest time received from a linked node. Keeps the maximum, because messages on
+    /// different lanes can overtake each other.
     fn record_received_time(&mut self, from: NodeId, at: HybridTime) {
         if self.peers.contains(&from) {
             let newest = self.received_times.entry(from).or_default();
@@ -383,8 +387,9 @@ impl Node {
         }
     }
 
-    /// Handles a proposal that is certain to be missing in the log. After `NotLeader` or `Late` it is proposed again,
-    /// if a copy of its entry exists. Otherwise the client receives the refusal.
+    /// Handles a proposal that has definitely not entered the log. If the reason is `NotLeader` or
+    /// `Late` and a copy of the entry exists, proposes it again. Otherwise the client receives the
+    /// refusal.
     fn proposal_missing(&mut self, proposal: ProposalId, why: ProposalRefusal) {
         let Some(SentProposal { waiter, began, term, entry, .. }) =
             self.proposals.take_sent(proposal)
@@ -402,14 +407,15 @@ impl Node {
         if held.is_err() {
             return self.reply(to, id, Reply::Unavailable(Unavailable::Overloaded));
         }
-        // Do not send the write to the same leader again in the same term, unless the only reason was its delay.
+        // Retry at once if a new term has begun, or if the write was only late. Otherwise the same
+        // node would refuse it again, so it waits for the next leader.
         if self.term > term || why == ProposalRefusal::Late {
             self.send_held();
         }
     }
 
-    /// Checks whether this node, as leader, may append a forwarded write. Its sender knew this node as leader of
-    /// `term`, and had received `leader_time` from it.
+    /// Checks whether this node may append a forwarded write: it must be the leader of `term`, and
+    /// must have sent the timestamp `leader_time` recently (see `forward_age.rs`).
     fn check_forwarded(&self, term: Term, leader_time: HybridTime) -> Result<(), ProposalRefusal> {
         if self.leader != Some(self.id) || self.term != term || self.phase == Phase::Restoring {
             return Err(ProposalRefusal::NotLeader);

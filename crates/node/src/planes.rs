@@ -107,8 +107,9 @@ pub(crate) trait ListedPlane: Sized {
     }
 }
 
-/// Numbers of the tables to restore, in this order. Includes the numbers of planes that only a newer build has, so that
-/// this build stops instead of ignoring their rows.
+/// Numbers of the tables to restore, in this order. The range also covers numbers that no plane of
+/// this build uses. So if a newer build has written such a table, this build finds the rows and
+/// halts instead of ignoring them.
 pub const RESTORED_TABLES: Range<u8> = TABLES_PER_PLANE..u8::MAX;
 
 /// Splits an on-disk table number into `(plane number, table number within the plane)`.

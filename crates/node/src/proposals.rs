@@ -16,10 +16,10 @@ use crate::forward_age::FORWARD_TIMEOUT;
 use base::{ConnectionId, Duration, HybridTime, Instant, ProposalId, RequestId, Term};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum wait for the outcome of a write while there is a leader. After that, the reply is "outcome unknown". The
-/// client must receive it within 5 s.
+/// Maximum wait for the outcome of a write while there is a leader. After that, the reply is
+/// "outcome unknown". The value leaves a margin to the 5 s within which every write is answered.
 const OUTCOME_TIMEOUT: Duration = Duration::from_millis(4_500);
-/// Maximum wait for a leader. SDKs give up after 3 s.
+/// Maximum wait for a leader. It is shorter than the 3 s after which SDKs give up.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
 /// A write is sent to a leader only within this time after its request, because the last attempt must end before the
 /// reply is due.
@@ -79,8 +79,9 @@ pub(crate) struct Proposals {
 }
 
 impl Proposals {
-    /// Starts the proposal ids at `generation`, so that they differ from the ids of earlier runs. This matters because
-    /// a former leader can still refuse an old proposal. `generation` is a hybrid time, which grows by 65 536 per
+    /// Starts the proposal ids at `generation`, so that they differ from the ids of earlier runs.
+    /// Otherwise a late refusal of an old proposal could be mistaken for the refusal of a new one.
+    /// The ranges do not overlap, because `generation` is a hybrid time, which grows by 65 536 per
     /// millisecond, much faster than a node uses ids.
     pub(crate) fn new(len_max: usize, generation: HybridTime) -> Self {
         Self {

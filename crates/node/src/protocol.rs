@@ -20,7 +20,7 @@ impl PeerPayload {
 }
 
 impl Node {
-    /// Reason to refuse a command: a member that cannot read it.
+    /// Returns the reason for refusing a command if some member runs a build too old to read it.
     pub(crate) fn refusal_of(&self, command: &Command) -> Option<Unavailable> {
         let needs = command.protocol();
         let (node, reads) = self.planes.cluster.outdated_member(needs)?;

@@ -21,7 +21,7 @@ pub const QUERIES_MAX: usize = 128;
 pub const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum number of events in the reply of one node.
 const EVENTS_MAX: usize = 1000;
-/// Maximum number of client moves that a node accepts in one query.
+/// Maximum number of `ClientMove`s that a node accepts in one rebalance query.
 const MOVES_MAX: usize = 1000;
 /// Maximum number of listeners in the reply of one node. Beyond that, the reply is a sample.
 const LISTENERS_MAX: usize = 100_000;
@@ -51,7 +51,7 @@ pub enum NodeQuery {
         subject: Subject,
         /// Maximum number of events. The newest ones are returned.
         limit: u32,
-        /// Time of the newest event, in Unix milliseconds; `None` for all events.
+        /// Only events up to this time are returned, in Unix milliseconds; `None` for no limit.
         until_ms: Option<u64>,
     },
     /// Requests a count or a move of clients.
@@ -113,7 +113,7 @@ struct PendingQuery {
 /// Connection, id and sender of a client's request.
 type ClientRequest = (ConnectionId, RequestId, QuotaOwner);
 
-/// Receiver of the merged reply.
+/// Requester of a query, which receives the merged reply.
 #[derive(Debug)]
 enum QueryOrigin {
     Client { to: ConnectionId, request: RequestId, kind: QueryKind, by: QuotaOwner },
@@ -338,8 +338,8 @@ impl Node {
         }
     }
 
-    /// Whether a node has announced that it stops. Such a node has no clients, so the merged reply does not need its
-    /// part.
+    /// Whether a node has announced a planned stop. Such a node has no clients, so queries for
+    /// client data can skip it.
     pub(crate) fn was_stopped(&self, node: NodeId) -> bool {
         let mut members = self.planes.cluster.view().members.iter();
         members.any(|member| member.node == node && member.state == State::Left)
@@ -427,7 +427,7 @@ mod tests {
         let user = |name: &str| Principal::User(name.into());
         let expected = [QUERIES_MAX / 2, 0, QUERIES_MAX / 4, QUERIES_MAX / 8];
         let mut queries = Queries::default();
-        // A user has one share, whatever the address.
+        // The limit is per user, so `ann` gets no further slots from a second address.
         let users = [("ann", "a"), ("ann", "b"), ("bob", "a"), ("eve", "a")];
         assert_eq!(users.map(|(name, from)| fill(&mut queries, &user(name), from)), expected);
         let mut queries = Queries::default();

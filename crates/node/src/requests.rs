@@ -53,7 +53,7 @@ impl Node {
                 self.reply(from, id, Reply::Status(Box::new(status)));
             }
             Request::Backup => {
-                // The backup must contain the rows of all applied entries.
+                // Flush first, because the backup must contain the rows of all applied entries.
                 self.flush_tables();
                 let clock = self.clock_high_water();
                 self.disk(DiskJob::OpenBackup { to: from, id, clock });
@@ -87,7 +87,8 @@ impl Node {
             cluster: self.planes.cluster.view().clone(),
             term: self.term,
             leader: self.leader,
-            // Applied entries are committed, even if the hard state on disk does not say so yet.
+            // At least `applied`, because applied entries are committed even if the hard state on
+            // disk does not say so yet.
             commit: self
                 .consensus
                 .as_ref()

@@ -1,5 +1,5 @@
-//! Reads the state on which the next step of a config's rollout depends: the instances of the guarded service, and the
-//! listeners of all nodes.
+//! Collects the data that decides the next step of a config rollout: the instances of the service
+//! that the rollout's guard watches, and the config's listeners on all nodes.
 
 use crate::Node;
 use base::{Duration, NodeId, Revision};
@@ -11,11 +11,11 @@ use std::sync::Arc;
 /// guarded service count as unknown. Nodes compare their registries every two seconds.
 const REGISTRY_LAG_MAX: Duration = Duration::from_secs(5);
 
-/// Observation that the config plane has requested.
+/// Request of the config plane for the data that decides the next step of a rollout.
 #[derive(Debug)]
 pub(crate) struct Observation {
     pub(crate) rollout: ConfigKey,
-    /// Start of the rollout.
+    /// Revision at which the rollout started.
     pub(crate) started: Revision,
     pub(crate) guard: Option<(GuardedService, Option<u64>)>,
 }
@@ -35,9 +35,10 @@ impl Node {
 
     /// Instances of the guarded service. Returns `Unchanged` if the service list still has the version `known`.
     fn guarded_instances(&self, service: GuardedService, known: Option<u64>) -> GuardedInstances {
-        // After a partition, this node may lack changes from a peer, so the instances are unknown until both registries
-        // match again. Peers that are down are ignored, because they send no changes. They can still be linked: if a
-        // process hangs, its link stays open for minutes.
+        // After a partition, this node may lack changes from a peer, so the instances are unknown
+        // until both registries match again. Peers that are down are ignored, because they send no
+        // changes. Being in `self.peers` does not prove that a peer is up: the link to a hung
+        // process stays open for minutes.
         let members = &self.planes.cluster.view().members;
         let is_down = |peer| {
             members.iter().any(|member| member.node == peer && member.state == cluster::State::Down)

@@ -15,11 +15,13 @@ use edge::Counters;
 use journal::{Cause, Journal, Kind, Subject};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Sender of the node's own proposals. No connection has this id, because counters begin at 1.
+/// Placeholder for the client in proposals that the node makes itself. No real connection has this
+/// id, because connection counters begin at 1.
 pub const NO_CLIENT: ConnectionId =
     ConnectionId { node: NodeId(0), boot: HybridTime(0), counter: 0 };
 
-/// Upper limit for the size of an entry, independent of the size of the log. Peers send an entry in one message.
+/// Upper limit for the size of an entry, however large the log may be. It is needed because an
+/// entry must fit into one message between peers.
 const ENTRY_BYTES_MAX: usize = 16 << 20;
 
 /// Number of possible generations per millisecond. A starting node chooses among them at random, so two starts rarely
@@ -71,9 +73,10 @@ pub(crate) enum Initialization {
     Done,
 }
 
-/// Issues the generation of this run. Two nodes on copies of one data directory may start at the same hybrid time,
-/// because both clocks continue from the upper bound stored in that directory. The random part within the millisecond
-/// distinguishes them.
+/// Issues the generation of this run: the current hybrid time plus a random part below one
+/// millisecond. The random part tells apart two nodes that run on copies of one data directory.
+/// Their clocks continue from the same stored time, so they could otherwise get the same
+/// generation.
 fn new_generation(clock: &mut HybridClock, now: Now, rng: &mut Rng) -> HybridTime {
     let generation = HybridTime(clock.tick(now).0 + rng.below(GENERATIONS_PER_MS));
     clock.raise(generation);
@@ -81,7 +84,8 @@ fn new_generation(clock: &mut HybridClock, now: Now, rng: &mut Rng) -> HybridTim
 }
 
 impl Node {
-    /// Creates a node that waits for its state tables: `Restore`, `WarmStart`, then `Restored`.
+    /// Creates a node that waits for its stored state. Pass it the inputs `Restore`, `WarmStart`
+    /// and `Restored`, in this order.
     #[must_use]
     pub fn new(settings: Settings, now: Now, mut rng: Rng, recovered: Recovered) -> Self {
         let mut clock = HybridClock::above(recovered.clock_high_water);
@@ -203,7 +207,8 @@ impl Node {
         self.propose(NO_CLIENT, RequestId(0), command);
     }
 
-    /// Halts the node because of its disk. Returns the last output, or `None` if the node had halted already.
+    /// Halts the node after a disk failure, and discards its pending outputs. Returns
+    /// `Output::Halt`, or `None` if the node had halted already.
     pub fn stop(&mut self, now: Now, reason: &str) -> Option<Output> {
         self.now = now;
         if self.phase == Phase::Halted {

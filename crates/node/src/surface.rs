@@ -16,15 +16,16 @@ pub struct InitialSecrets {
     pub password_hash: Option<Arc<str>>,
 }
 
-/// Input of a node. The `host` crate queues inputs in lanes, and passes them to `Node::step` under the node's lock.
+/// Input of a node. The `host` crate queues inputs, and passes them to `Node::step` while it holds
+/// the node's lock.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Input {
     /// A client that can own instances and subscriptions has connected.
     Opened(ConnectionId),
     /// A client sent something on this connection.
     Activity(ConnectionId),
-    /// The client was asked to connect to another node. When this connection closes, the client is expected at that
-    /// node.
+    /// The client was asked to connect to another node. So when this connection closes, the client
+    /// is assumed to be moving, not gone.
     Moving(ConnectionId),
     /// A connection closed, whether it was `Opened` or not.
     Closed {

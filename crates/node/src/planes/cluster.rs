@@ -38,8 +38,8 @@ impl Plane for Cluster {
         match event {
             NodeEvent::Leader { leader, is_self } => Some(Input::Leader { leader, is_self }),
             NodeEvent::Applied(index) => Some(Input::Applied(index)),
-            // Not forwarded here, because this event also follows each snapshot. `Node::restored` sends
-            // `Input::Restored` only at startup, where it lets consensus start.
+            // The plane needs `Input::Restored` only at startup, but this event also follows each
+            // snapshot. So `Node::restored` sends that input directly.
             NodeEvent::Restored => None,
             NodeEvent::Closed(_) | NodeEvent::Unanswered { .. } => None,
         }

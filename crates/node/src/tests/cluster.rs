@@ -330,7 +330,8 @@ impl Cluster {
                 let reply = match query {
                     ClientsQuery::Count => {
                         let streams = 10 * id.0 as u32;
-                        // A wrong id, which the receiver must ignore: the link identifies the sender of the count.
+                        // Deliberately wrong: the receiver must take the sender's id from the link,
+                        // not from the count.
                         let node = NodeId(77);
                         QueryReply::ClientCount(ClientCount {
                             node,

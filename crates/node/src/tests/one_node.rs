@@ -242,7 +242,8 @@ impl Subject for OneNode {
     }
 }
 
-/// The host passes several inputs to the node before it polls the outputs.
+/// The host may pass several inputs before it polls the outputs. Each journal event must still name
+/// the input that caused it.
 #[test]
 fn events_of_batched_inputs_have_their_own_causes() {
     let mut one = OneNode::new();

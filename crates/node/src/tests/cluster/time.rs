@@ -90,7 +90,8 @@ fn merged_journal_orders_causes_before_effects() {
     }
 }
 
-/// Config changes carry no hybrid time of their own, unlike registrations. Only the time in messages orders them.
+/// The leader's event for a config change sorts first, although its clock is ahead. Config changes
+/// carry no hybrid time of their own, so this tests the time in peer messages.
 #[test]
 fn merged_journal_lists_leader_before_followers() {
     let (mut cluster, [leader, a, b]) = three();
@@ -161,7 +162,8 @@ fn member_list_shows_wall_time_of_start() {
     }
 }
 
-/// Reports compare wall clocks. Hybrid times would show no difference, because all nodes follow the fastest clock.
+/// The check must compare wall clocks. Hybrid times would show no difference, because all nodes
+/// follow the fastest clock.
 #[test]
 fn clock_difference_is_reported_by_all_nodes() {
     let (mut cluster, [leader, a, b]) = three();

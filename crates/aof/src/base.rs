@@ -1,4 +1,4 @@
-//! Writes files with a snapshot of all keys: the base of the log, and `dump.rdb`.
+//! Writes RDB snapshots of all keys: the base file of the append-only directory, and `dump.rdb`.
 
 use crate::{
     DUMP, Directory, Error, LogFile,
@@ -10,13 +10,15 @@ use cache::SnapshotWriter;
 /// cache, and the next sync of the log would wait until it is flushed.
 const SYNC_BYTES: u64 = 8 << 20;
 
-/// Path of a dump that is not complete.
+/// Temporary path of `dump.rdb` while it is being written.
 fn new_dump() -> String {
     format!("{DUMP}.new")
 }
 
-/// Removes the files that the manifest does not list, such as an incomplete base, so that they do not fill the disk.
-/// Must not be called while a base is being written, or while [`crate::LogWriter::is_listed`] returns false.
+/// Removes the files that the manifest does not list, such as an incomplete base, so that they do
+/// not fill the disk. Must not be called while a base is being written, or while
+/// [`crate::LogWriter::is_listed`] returns false, because it would then delete files that are in
+/// use.
 ///
 /// # Errors
 /// If the directory cannot be read or changed.
@@ -46,7 +48,8 @@ pub struct BaseWriter {
 }
 
 impl BaseWriter {
-    /// Begins the next base file. It contains all changes made before the last log in the manifest began.
+    /// Begins the next base file. `snapshot` must contain the keys as they were when the last log
+    /// in `manifest` began. The base will replace all logs before that one.
     pub(crate) fn after(
         directory: &dyn Directory,
         manifest: &Manifest,
@@ -79,7 +82,7 @@ impl BaseWriter {
     /// Writes the next part. Returns false after the last one.
     ///
     /// # Errors
-    /// If the disk is full or fails. The file is useless then.
+    /// If the disk is full or fails. The file must then be discarded.
     pub fn write_part(&mut self) -> Result<bool, Error> {
         let Some(part) = self.snapshot.next_part() else {
             self.file.sync().map_err(Error::io(&self.path))?;

@@ -6,16 +6,17 @@
 //!  *3…                                            31 bytes of whole commands
 //! ```
 //!
-//! Redis skips lines that begin with `#`. `synced` is the length of the file that was durable when the block was
-//! written. A later power failure cannot have damaged these bytes. The salt is random, so that a value that contains
-//! such lines is never mistaken for a block.
+//! Redis skips lines that begin with `#`, so it can load such a log. `synced` is the length of the
+//! file that was durable when the block was written. Recovery refuses damage within that length,
+//! because a power failure cannot have caused it. Each checksum includes the file's random salt, so
+//! that a cached value that looks like a block is never mistaken for one.
 
 use std::fmt::Write as _;
 
 /// Maximum length of a comment line. Redis reads at most 1024 bytes.
 pub(crate) const LINE_BYTES_MAX: usize = 1000;
 
-/// Beginning of the line before a block.
+/// Prefix of the header line of a block.
 pub(crate) const BLOCK_LINE: &[u8] = b"#block length=";
 
 /// First line of a log.

@@ -78,7 +78,7 @@ impl RealDirectory {
     pub fn new(path: &Path) -> io::Result<Self> {
         let mut builder = DirBuilder::new();
         builder.recursive(true).mode(DIRECTORY_MODE).create(path.join("appendonlydir"))?;
-        // The entry of this directory must be durable, too.
+        // Sync the parent too, because a power failure could otherwise lose the new directory.
         path.parent().map_or(Ok(()), sync_directory)?;
         sync_directory(path)?;
         Ok(Self(path.to_owned()))
@@ -104,7 +104,8 @@ impl Directory for RealDirectory {
 
     fn create(&self, path: &str) -> io::Result<Box<dyn LogFile>> {
         let path = self.0.join(path);
-        // An earlier writer may still have the old file open. Its writes must not reach the new file.
+        // Remove an existing file instead of truncating it. An earlier writer may still have it
+        // open, and that writer's data must not end up in the new file.
         match fs::remove_file(&path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}

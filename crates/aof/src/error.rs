@@ -13,7 +13,7 @@ pub enum Error {
         /// Error from the operating system.
         source: io::Error,
     },
-    /// The manifest is malformed, or names a file that cannot belong to it.
+    /// The manifest is malformed, or names a file outside its directory.
     #[error("{file}, line {line}: {reason}")]
     Manifest {
         /// Path of the manifest.

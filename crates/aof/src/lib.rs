@@ -12,8 +12,9 @@
 //! effects of a power failure from other damage. After a power failure, recovery removes the incomplete end of the log.
 //! Recovery refuses a log with any other damage.
 //!
-//! The crate has no threads and no clock. The caller decides when to call [`LogWriter::sync`], and can write a new base
-//! with [`BaseWriter`] while the log continues.
+//! The crate has no threads and no clock. The caller decides when to call [`LogWriter::sync`]. To
+//! rewrite the log, the caller writes a new base file with [`BaseWriter`], while commands are still
+//! being appended.
 //!
 //! Source: `aof.c` of Redis 7.0.15, and the documentation "Redis persistence".
 #![forbid(unsafe_code)]

@@ -24,7 +24,8 @@ pub(crate) struct FileReader {
     offset: u64,
     part: Part,
     log: LogReader,
-    /// Salt of the checksums. `None` if another program has begun the log.
+    /// Salt of the checksums, from the first line. `None` if the file has no such line, as in a log
+    /// that Redis created.
     salt: Option<u32>,
 }
 
@@ -34,12 +35,12 @@ enum Part {
     Log,
 }
 
-/// State after a step.
+/// Result of [`FileReader::step`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     More,
-    /// The file has ended. `intact` is less than its length if it ends with an incomplete command, as after a power
-    /// failure.
+    /// The end of the file was reached. `intact` is the length of its valid part. It is less than
+    /// the file's length if the last command is incomplete, as after a power failure.
     End {
         intact: u64,
     },
@@ -207,9 +208,10 @@ impl FileReader {
         Ok(())
     }
 
-    /// Handles invalid data at the current position. Normally the log ends here, because unsynced bytes can have any
-    /// content after a power failure. Returns an error if later data proves that this position was durable, or if the
-    /// log has no checksums.
+    /// Handles invalid data at the current position. Normally treats it as the end of the log,
+    /// because unsynced bytes can have any content after a power failure. Returns an error instead
+    /// if the log has no checksums, if Redis has appended commands after the invalid data, or if a
+    /// later block proves that this position was durable.
     fn reject(&mut self, reason: &'static str) -> Result<Step, Error> {
         let damage = Error::Damaged { file: self.path.clone(), offset: self.offset, reason };
         let Some(salt) = self.salt else { return Err(damage) };
@@ -226,8 +228,9 @@ impl FileReader {
         }
     }
 
-    /// Whether Redis has appended commands after the invalid block. Redis cuts off an incomplete command and then
-    /// appends `SELECT`. So this function consumes whole commands until it finds `SELECT`.
+    /// Whether Redis has appended commands after the invalid block. Truncating the log would then
+    /// lose them. When Redis takes over a log, it cuts off an incomplete command and appends
+    /// `SELECT` first. So this function skips whole commands and looks for `SELECT`.
     fn is_continued_by_redis(&mut self) -> Result<bool, Error> {
         if let Some(line) = self.line()?.filter(|line| line.starts_with(b"#")) {
             self.consume(line.len());

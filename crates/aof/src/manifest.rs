@@ -93,7 +93,7 @@ impl Manifest {
                     manifest.logs.push(entry);
                 }
                 "i" => return Err(refuse("the logs are not in order")),
-                // A file that was replaced, but not removed yet.
+                // Type `h` (history) marks a file that a rewrite has replaced, so it is not read.
                 "h" => {}
                 _ => return Err(refuse("the type is not b, i or h")),
             }

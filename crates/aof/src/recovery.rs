@@ -15,7 +15,8 @@ pub struct Recovery {
     /// Files that were not read yet.
     paths: VecDeque<String>,
     current: Option<FileReader>,
-    /// `appendonly.aof` or `dump.rdb`, if there is no manifest. No other file is read then.
+    /// File from which the keys are imported if there is no manifest: `appendonly.aof` or
+    /// `dump.rdb`. It is then the only file that is read.
     imported: Option<&'static str>,
     base_length: u64,
     log_length: u64,
@@ -25,7 +26,7 @@ pub struct Recovery {
     cut: u64,
 }
 
-/// How much was read.
+/// Progress of a recovery, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
     /// Bytes that were read.
@@ -108,8 +109,9 @@ impl Recovery {
         Ok(true)
     }
 
-    /// Removes an incomplete command from the end of a file. Only the last file can have one, because a new log begins
-    /// only after the earlier files are durable.
+    /// Removes an incomplete command from the end of the last file. In an earlier file, an
+    /// incomplete command is an error, because the writer syncs each log before it begins the next
+    /// one.
     fn end_incomplete(&mut self, path: &str, intact: u64, length: u64) -> Result<(), Error> {
         if !self.paths.is_empty() {
             return Err(Error::Damaged {
@@ -151,13 +153,14 @@ impl Recovery {
     }
 }
 
-/// Checks a directory without a manifest, and fails if it contains base files or logs. The manifest may have been left
-/// out of a copy, and recovery would then delete these files as unlisted. The base file of an interrupted import is
-/// accepted.
+/// Fails if a directory without a manifest contains base files or logs. Somebody may have copied
+/// them without the manifest, and recovery would otherwise delete them as unlisted. One base file
+/// is accepted: the copy of `appendonly.aof` or `dump.rdb` that an interrupted [`Recovery::finish`]
+/// has left behind.
 fn check_unlisted(directory: &dyn Directory, has_import: bool) -> Result<(), Error> {
-    // Files no longer than the header line of a log are accepted, because an interrupted first
-    // start can leave such a log. This overlooks no data: even a Redis log, which has no header
-    // line, is longer once it contains a key.
+    // Accept files up to the length of a log's header line, because an interrupted first start can
+    // leave a log with only that line. So short a file holds no keys: even a Redis log, which has
+    // no header line, is longer once it contains one.
     let empty_bytes = crate::block::header(0).len() as u64;
     for name in directory.names("appendonlydir").map_err(Error::io("appendonlydir"))? {
         let is_copy = has_import && name == Entry::base(1).name;

@@ -9,15 +9,16 @@ use crate::{
 use cache::SnapshotWriter;
 use std::sync::Arc;
 
-/// Minimum size of the logs at which a new base replaces them, as `auto-aof-rewrite-min-size` of Redis.
+/// Minimum total size of the logs for a rewrite, like `auto-aof-rewrite-min-size` of Redis.
 const REWRITE_BYTES_MIN: u64 = 64 << 20;
-/// Maximum number of logs before a new base replaces them. Each start begins a new log.
+/// Number of logs above which a rewrite is due, whatever their size. Logs accumulate because each
+/// start of the store begins a new one.
 const LOGS_MAX: usize = 16;
 
-/// Writes the effects of commands to disk.
+/// Appends the commands that changed keys to the current log.
 ///
-/// After an error, the writer must be dropped, because the end of its log is unknown. [`Self::replace`] continues with
-/// a new base.
+/// After an error, the writer must be dropped, because its log may end with a partial write.
+/// [`Self::replace`] creates a new writer, with a new base and a new log.
 pub struct LogWriter {
     directory: Arc<dyn Directory>,
     manifest: Manifest,
@@ -62,7 +63,8 @@ impl Log {
 }
 
 impl LogWriter {
-    /// Continues after the files that [`crate::Recovery`] has read.
+    /// Creates a writer with a new log, which follows the files that [`crate::Recovery`] has read.
+    /// `earlier` is the total length of the existing logs.
     ///
     /// # Errors
     /// If the files cannot be written.
@@ -81,8 +83,9 @@ impl LogWriter {
         Ok(Self { directory, manifest, log, is_listed: true, earlier, base_length, buffer })
     }
 
-    /// Begins a new log and a new base after another writer has failed. Until the base is complete, a restart restores
-    /// the keys that the failed writer has saved.
+    /// Begins a new log and a new base after the previous writer has failed. The manifest on disk
+    /// lists neither file until [`Self::finish_base`]. So a restart before that restores only what
+    /// the failed writer had saved.
     ///
     /// # Errors
     /// If the files cannot be written.
@@ -165,13 +168,15 @@ impl LogWriter {
             || self.manifest.logs.len() > LOGS_MAX
     }
 
-    /// Begins a new base, which will replace all earlier files. `snapshot` must contain exactly the changes that were
-    /// appended. Later ones go to a new log.
+    /// Begins a rewrite: starts a new log, and returns the writer of a new base that will replace
+    /// all earlier files. `snapshot` must contain exactly the changes that were appended so far.
+    /// Later changes go to the new log.
     ///
     /// # Errors
     /// If the files cannot be written.
     pub fn begin_base(&mut self, snapshot: SnapshotWriter, salt: u32) -> Result<BaseWriter, Error> {
-        // Recovery accepts an incomplete end only in the last log.
+        // Sync the current log before starting another, because recovery accepts an incomplete end
+        // only in the last log.
         self.sync()?;
         let log = Log::create(&*self.directory, &mut self.manifest, salt)?;
         if self.is_listed {
@@ -182,7 +187,8 @@ impl LogWriter {
         BaseWriter::after(&*self.directory, &self.manifest, snapshot)
     }
 
-    /// Replaces the earlier files by a complete base.
+    /// Completes a rewrite: writes the rest of `base`, lists it in the manifest, and deletes the
+    /// previous base and the logs that `base` replaces.
     ///
     /// # Errors
     /// If the files cannot be written.
@@ -190,8 +196,8 @@ impl LogWriter {
         let (first_log, length) = base.end()?;
         self.manifest.base = Some(Entry::base(self.manifest.next_base()));
         self.manifest.logs.retain(|log| log.number >= first_log);
-        // After [`Self::replace`], the stored manifest does not list this log yet. The log must be durable before the
-        // manifest lists it.
+        // Sync the current log, because it must be durable before the manifest on disk lists it.
+        // After `Self::replace`, the manifest below is the first to list it.
         self.sync()?;
         self.manifest.store(&*self.directory)?;
         (self.is_listed, self.earlier, self.base_length) = (true, 0, length);

@@ -23,8 +23,8 @@ pub const RESERVE_BYTES: u64 = 16 << 20;
 /// contain password hashes and signing keys.
 const DIRECTORY_MODE: u32 = 0o700;
 const FILE_MODE: u32 = 0o600;
-/// The sticky bit. It marks directories that are shared on purpose, such as `/tmp`, whose
-/// permissions are left unchanged.
+/// The sticky bit. A data directory with this bit is shared on purpose, like `/tmp`, so the node
+/// does not restrict its permissions.
 const STICKY: u32 = 0o1000;
 
 pub(crate) const RESERVE_FILE: &str = "reserve";
@@ -52,7 +52,7 @@ impl Location {
         }
     }
 
-    /// Name of any file at this location that is not in `ignored`. `None` if there is no such file.
+    /// Name of one file at this location that is not in `ignored`. `None` if there is no such file.
     pub(crate) fn other_file(&self, ignored: &[&str]) -> Result<Option<String>, Error> {
         let names = match self {
             Self::Directory(path) => names_in(path).map_err(|error| {
@@ -87,7 +87,7 @@ pub(crate) trait RawFile: fmt::Debug + Send + Sync {
     fn sync(&self) -> io::Result<()>;
 }
 
-/// An open location. Clones share it.
+/// An opened [`Location`], through which files are accessed. Clones share it.
 #[derive(Clone, Debug)]
 pub(crate) enum Area {
     Directory(Arc<Directory>),
@@ -237,7 +237,7 @@ impl Directory {
     fn file(&self, name: &str) -> io::Result<Box<dyn RawFile>> {
         let path = self.path.join(name);
         let file = open_private(&path)?;
-        // The directory entry of a new file is only durable after an fsync of the directory.
+        // The file may be new, so sync the directory to make its entry durable.
         File::open(&self.path)?.sync_all()?;
         Ok(Box::new(RealFile(file)))
     }
@@ -254,7 +254,8 @@ impl Directory {
         let path = self.path.join(RESERVE_FILE);
         let held = fill_with_zeros(&path, RESERVE_BYTES).is_ok();
         if !held {
-            // A partial reserve is useless and would take up the space that an operator frees.
+            // Remove a partly written reserve, because it would only use up the space that an
+            // operator frees.
             let _ = fs::remove_file(&path);
         }
         self.reserve_held.store(held, Ordering::SeqCst);
@@ -264,16 +265,16 @@ impl Directory {
 
 /// Opens or creates a file that only its owner can read.
 ///
-/// Root may run a command in a data directory that belongs to another user. Therefore links are not
-/// followed, so that this user cannot make root overwrite other files. A new file is given to the
-/// directory's owner, so that this user can still open it.
+/// Root may run `trine` in a data directory that belongs to another user. Therefore links are not
+/// followed, so that the directory's owner cannot make root overwrite other files. A new file is
+/// given to the directory's owner, who could otherwise not open it.
 fn open_private(path: &Path) -> io::Result<File> {
     let mut options = OpenOptions::new();
     options.read(true).write(true).mode(FILE_MODE);
     let file = match files::open_unlinked(path, options.clone().create_new(true)) {
         Ok(file) => {
-            // Fails if this process may not change a file's owner. The file then belongs to the
-            // user who runs the process.
+            // Ignore the error if this process may not change a file's owner. The file then belongs
+            // to the user who runs the process.
             let _ = path.parent().map(|directory| files::give_to_owner_of(directory, &file));
             file
         }

@@ -11,7 +11,8 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
-/// The first error of one file. After it, redb only reports "previous I/O error".
+/// Holds the first I/O error of one file. The error is kept because redb afterwards reports only
+/// "previous I/O error", without the cause.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FaultCell(Arc<Mutex<Option<Fault>>>);
 
@@ -42,8 +43,8 @@ impl Backend {
         Self { file, area, faults }
     }
 
-    /// Hides a full disk from redb: releases the reserve and repeats the write. Unlike an fsync, a
-    /// write can safely be repeated.
+    /// Runs a write. If the disk is full, releases the reserved space and repeats the write, so
+    /// that redb sees no error. Unlike an fsync, a write can safely be repeated.
     fn with_reserve(&self, write: impl Fn() -> io::Result<()>) -> io::Result<()> {
         match write() {
             Err(error) if is_full(&error) && self.area.release_reserve() => {
@@ -76,8 +77,8 @@ impl StorageBackend for Backend {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        // Even "no space" counts as a failed fsync, because the kernel may have dropped the pages
-        // already.
+        // A failed fsync is never repeated, not even after "no space", because the kernel may
+        // already have dropped the unwritten pages.
         self.file.sync().inspect_err(|error| self.faults.note(Fault::Sync(error.to_string())))
     }
 }

@@ -1,4 +1,5 @@
-//! Backup files. They contain the pieces of a snapshot, as nodes send them to each other.
+//! Backup files. A backup is a header followed by a snapshot of the state tables, split into the
+//! same pieces that nodes send to each other (`snapshot.rs`).
 //!
 //! | bytes | content |
 //! |---|---|
@@ -7,8 +8,8 @@
 //! | 4 for a length, then this many | header: checksum, then the fields of [`BackupHeader`] |
 //! | 4 for a length, then this many | a piece with its checksum and number; repeated until the piece marked as the last one |
 //!
-//! Numbers are little-endian. If the node cannot read its disk, the length [`FAILED`] and the reason follow instead of
-//! the next piece.
+//! Numbers are little-endian. If the node cannot read its disk while it writes the backup, the file
+//! ends with the marker [`FAILED`] in place of the next length, followed by an error message.
 
 use crate::{
     Error, PIECE_BYTES_MAX, SnapshotReader, record::CHECKSUM_BYTES, snapshot::SnapshotProgress,
@@ -225,7 +226,8 @@ impl BackupDecoder {
         let Some(length) = self.buffer.first_chunk() else { return Ok(None) };
         let length = u32::from_le_bytes(*length);
         if length == FAILED {
-            // The reason stays in the buffer, and `finish` returns it.
+            // The rest of the file is the node's error message. Keep it in the buffer, up to a
+            // limit, so that `finish` can return it.
             self.buffer.truncate(LENGTH_BYTES + REASON_BYTES_MAX);
             return Ok(None);
         }

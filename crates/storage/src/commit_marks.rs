@@ -3,9 +3,9 @@
 //! redb keeps its last two commits, and a single bit in its header selects the current one. If this
 //! bit flips, redb silently returns to the previous commit, as if the last one had been
 //! interrupted. To detect this, the number of each acknowledged commit (its *mark*) is also written
-//! to a separate file, in one sector and without an fsync. The mark survives a crash of the
-//! process, so a database that is older than its mark has lost data. After a power failure, the
-//! mark may be outdated. So a flip of this one bit together with a power failure can go undetected.
+//! to a separate file. A database that is older than its mark has lost data. The mark is written
+//! without an fsync, so it survives a crash of the process, but may be outdated after a power
+//! failure. Therefore a flip of this one bit together with a power failure can go undetected.
 
 use crate::{
     Error,

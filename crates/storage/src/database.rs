@@ -69,8 +69,9 @@ impl File {
             file.check_format()?;
             Ok(file)
         };
-        // redb reads its own tables before it verifies their pages, and panics if a table name is not valid text.
-        // Catching the panic is safe, because no state outlives the closure.
+        // A damaged file can make redb panic: redb reads its table names before it verifies their
+        // pages, and panics if a name is not valid text. So report a panic as corruption. Catching
+        // it is safe, because no state outlives the closure.
         catch_unwind(AssertUnwindSafe(open))
             .unwrap_or_else(|_| Err(Error::corrupt(spec.name, "redb cannot read its tables")))
     }
@@ -118,9 +119,9 @@ impl File {
     /// Starts a transaction that is durable once committed.
     pub(crate) fn write(&self) -> Result<WriteTransaction, Error> {
         let mut write = self.database.begin_write().map_err(|error| self.convert_error(error))?;
-        // With one-phase commits, redb treats a damaged newest tree as an interrupted commit and
-        // returns to the previous one. So a flipped bit would undo an acknowledged write. With two
-        // phases it reports an error, at the cost of a second fsync.
+        // Use two-phase commits, at the cost of a second fsync, so that redb reports damage in the
+        // newest commit. With one phase, redb would take the damage for an interrupted commit and
+        // return to the previous one. A flipped bit could then undo an acknowledged write.
         write.set_two_phase_commit(true);
         Ok(write)
     }

@@ -46,7 +46,7 @@ struct Open {
 }
 
 impl Open {
-    /// Updates the marks before a durable change is acknowledged.
+    /// Updates the commit marks. Call this method after a durable change, before acknowledging it.
     fn record_marks(&mut self, checkpoint: Option<u64>) {
         self.marks.log = self.log.sequence();
         self.marks.checkpoint = checkpoint.unwrap_or(self.marks.checkpoint);
@@ -89,8 +89,8 @@ impl Disk {
         Ok(recovered)
     }
 
-    /// Appends to the Raft log. All writes share one transaction, which is durable on return. Snapshots to
-    /// install are ignored here; see [`Disk::install`].
+    /// Appends to the Raft log. All writes share one transaction, which is durable on return.
+    /// `LogWrite::install` is ignored here; use [`Disk::install`] for such a write.
     ///
     /// # Errors
     /// [`Error::Full`], [`Error::SyncFailed`], [`Error::Corrupt`], [`Error::Io`]. The writes must not be acknowledged.
@@ -196,8 +196,8 @@ impl Disk {
         self.warm_start.begin()
     }
 
-    /// Appends a piece to the snapshot started by [`Disk::begin_warm_start`], before or after it is
-    /// finished.
+    /// Appends a piece to the snapshot started by [`Disk::begin_warm_start`]. Pieces can still be
+    /// appended after [`Disk::finish_warm_start`].
     ///
     /// # Errors
     /// As [`Disk::begin_warm_start`], and if the snapshot would exceed
@@ -293,9 +293,10 @@ impl Disk {
         Ok(())
     }
 
-    /// Replaces the state tables and the whole log with the received snapshot, durably. Then executes the other parts
-    /// of the write. After a crash, either both tables and log are replaced or neither is. After [`Error::Full`] and a
-    /// [`Disk::reopen`], the call can be repeated if a checkpoint followed the last piece.
+    /// Replaces the state tables and the whole log with the received snapshot, durably. Then
+    /// applies the rest of `write` as [`Disk::append`] does. After a crash, either both tables and
+    /// log are replaced or neither is. After [`Error::Full`] and a [`Disk::reopen`], the call can
+    /// be repeated, provided that a [`Disk::checkpoint`] had made the complete snapshot durable.
     ///
     /// # Errors
     /// [`Error::Piece`] if pieces are missing or the write installs no snapshot, or as [`Disk::append`].
@@ -308,7 +309,8 @@ impl Disk {
     }
 
     fn opened(&self) -> Result<&Open, Error> {
-        // `open` is `None` only after a failed `reopen`, which is called when the disk was full.
+        // Closed files are reported as a full disk, because `open` is `None` only after a failed
+        // `reopen`, which is called only after the disk was full.
         self.open.as_ref().ok_or(Error::Full { file: "the data directory" })
     }
 

@@ -29,7 +29,7 @@ pub enum Error {
         /// Error of the operating system.
         why: String,
     },
-    /// Stored data has changed.
+    /// Stored data is damaged.
     ///
     /// The node must stop, because it must neither vote nor lead with this data. With an empty data
     /// directory it joins as a new node, copies the data from the others and replaces the old node.
@@ -105,7 +105,8 @@ impl Error {
     }
 }
 
-/// The first error of a database file. After it, redb only reports "previous I/O error".
+/// The first I/O error of a database file. It is kept because redb afterwards reports only
+/// "previous I/O error", without the cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Fault {
     Full,

@@ -3,9 +3,8 @@
 //!
 //! # Problem
 //!
-//! Acknowledged data must survive a power failure. Data that changed on the disk must be detected
-//! before the node serves it or votes with it. redb provides the first guarantee; this crate adds
-//! the second.
+//! Acknowledged data must survive a power failure. Damaged data must be detected before the node
+//! serves it or votes with it. redb provides the first guarantee; this crate adds the second.
 //!
 //! # Files
 //!

@@ -42,7 +42,8 @@ impl Log {
         Ok(Self { file, sequence })
     }
 
-    /// Creates a log with named values and a first write. The file has a temporary name until it is complete.
+    /// Creates the log file for a restored backup, with the named `values` and the content of
+    /// `write`. The file has a temporary name until it is complete.
     pub(crate) fn create(
         area: &Area,
         values: &[(&str, &[u8])],
@@ -76,7 +77,7 @@ impl Log {
             for write in writes {
                 self.put(&mut entries, &mut meta, write)?;
             }
-            // Later hard states replace earlier ones.
+            // Store only the last hard state of the batch, because it replaces the earlier ones.
             if let Some(hard_state) =
                 writes.iter().rev().find_map(|write| write.hard_state.as_ref())
             {
@@ -158,7 +159,8 @@ impl Log {
         }
     }
 
-    /// Replaces the whole log after a snapshot from the leader.
+    /// Deletes all entries after a snapshot from the leader was installed. The log then continues
+    /// after the index `through`.
     pub(crate) fn restart_after(&mut self, through: u64, snapshot: &[u8]) -> Result<(), Error> {
         self.append(&[LogWrite {
             truncate_from: Some(LogIndex(0)),

@@ -1,5 +1,5 @@
-//! Values with checksums. redb only verifies its pages on request, and a flipped bit must never be
-//! served.
+//! Adds a checksum to each stored value, so that a flipped bit is never served. redb's own
+//! checksums are not enough, because it does not verify them on normal reads.
 
 use crate::Error;
 use crc32fast::Hasher;

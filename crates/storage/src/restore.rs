@@ -36,7 +36,8 @@ impl NewDisk {
             return Err(Error::NotEmpty { name });
         }
         let area = Area::open(place)?;
-        // Another restore may have finished before this one got the lock.
+        // Check again under the directory lock, because another restore may have finished since the
+        // check above.
         if area.exists(log::FILE) {
             return Err(Error::NotEmpty { name: log::FILE.to_owned() });
         }

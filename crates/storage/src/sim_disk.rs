@@ -131,8 +131,8 @@ impl SimDisk {
         self.lock().sync_failures = count;
     }
 
-    /// Makes fsyncs succeed without an effect, until disabled or until the next crash. The crash can lose the writes
-    /// that they should have made durable.
+    /// While `lost` is true, fsyncs report success but make nothing durable, so a crash can still
+    /// lose the synced writes. A crash also ends this mode.
     pub fn lose_syncs(&self, lost: bool) {
         self.lock().syncs_lost = lost;
     }

@@ -53,14 +53,16 @@ impl SnapshotReader {
     /// Returns the next piece, or `None` after the last one.
     ///
     /// # Errors
-    /// [`Error::Corrupt`] if a row is damaged, so that the damage does not spread.
+    /// [`Error::Corrupt`] if a row is damaged. The row is not sent, so the damage cannot spread to
+    /// other nodes.
     pub fn next_piece(&mut self) -> Result<Option<Vec<u8>>, Error> {
         if self.done {
             return Ok(None);
         }
         let mut piece = vec![0; HEAD_BYTES];
         let corrupt = |error: redb::Error| match error {
-            // `Disk::reopen` closed the database during the transfer, which happens only after the disk was full.
+            // Not corruption: `Disk::reopen` closed the database during the transfer. That happens
+            // only after the disk was full, so report a full disk.
             redb::Error::DatabaseClosed => Error::Full { file: FILE },
             error => Error::corrupt(FILE, error),
         };

@@ -181,8 +181,8 @@ impl Tables {
 
     /// Opens a consistent view of the rows, together with its applied index.
     pub(crate) fn view(&self) -> Result<(ReadTransaction, u64, Rows), Error> {
-        // No write can happen between these two reads, because writes need exclusive access to the
-        // disk.
+        // The index matches the rows although they are read separately, because writes need
+        // `&mut Disk` and so cannot happen in between.
         let applied = self.applied()?;
         Ok((self.file.read()?, applied, GENERATIONS[self.generation]))
     }
@@ -249,7 +249,8 @@ fn bounds(range: &Range) -> (Bound<Vec<u8>>, Bound<Vec<u8>>) {
     (from, until)
 }
 
-/// Whether the range is empty. redb panics if a range ends before it starts.
+/// Whether the range is empty. Such a range is not passed to redb, which panics if a range ends
+/// before it starts.
 fn is_empty(from: &Bound<Vec<u8>>, until: &Bound<Vec<u8>>) -> bool {
     match (from, until) {
         (Bound::Unbounded, _) | (_, Bound::Unbounded) => false,

@@ -56,7 +56,8 @@ impl WarmStart {
             });
         }
         let frame = [&length.to_le_bytes()[..], &sealed].concat();
-        // If this write fails halfway, the next one overwrites its bytes.
+        // Advance `written.len` only after success, so that the next piece overwrites a partly
+        // written one.
         written.file.write(written.len, &frame).map_err(|error| io_error(FILE, &error))?;
         written.len = len;
         Ok(())

@@ -85,7 +85,8 @@ fn flipped_bit_in_file_header_never_restores_older_state() {
         for offset in 0..HEAD_BYTES {
             is_found(&sim, file, offset, (offset % 8) as u8, &right, &rows);
         }
-        // Byte 9 contains the bit that selects the current one of redb's last two commits.
+        // Flip every bit of byte 9, because one of them selects which of redb's last two commits is
+        // current.
         for bit in 0..8 {
             is_found(&sim, file, 9, bit, &right, &rows);
         }

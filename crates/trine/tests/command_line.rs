@@ -60,7 +60,7 @@ impl Server {
     /// Runs a command to its end. Returns exit code, standard output and standard error.
     fn run_with(&self, line: &str, input: &str) -> (i32, String, String) {
         let mut child = self.command(line).spawn().expect("the binary was built");
-        // The command may exit without reading its input.
+        // A write error is ignored, because the command may exit without reading its input.
         let _ = child.stdin.take().expect("piped").write_all(input.as_bytes());
         let Output { status, stdout, stderr } = child.wait_with_output().expect("it ends");
         let text = |bytes| String::from_utf8(bytes).expect("plain text");
@@ -173,7 +173,8 @@ fn cluster_commands_need_login_and_valid_arguments() {
     assert!(server.fails(3, "cluster remove n1").starts_with("error[not-found]"));
     assert!(server.fails(5, "cluster transfer-leader n1").starts_with("error[conflict]"));
     let join = server.run("cluster join-token --ttl 2h");
-    // The token must not be an argument, because other users of the machine can read the arguments of a process.
+    // The printed command must pass the token in a file, because other users of the machine can
+    // read the arguments of a process.
     assert!(join.contains("echo trine-"), "{join}");
     assert!(join.contains("trine server --join ") && !join.contains(" --token "), "{join}");
     let invited = server.run("cluster members -o json");
@@ -217,7 +218,7 @@ fn account_commands_create_user_with_permission() {
     server.log_in();
     assert_eq!(server.run_with("user put orders", "too few\n").0, 2);
     assert_eq!(server.run_with("user put orders", "first password\n").0, 0);
-    // A role exists once a user has it.
+    // The first grant fails, because a role exists only after it was granted to a user.
     server.fails(3, "permission grant developer public:*:* r");
     server.run("role grant developer orders");
     server.run("permission grant developer public:*:* r");
@@ -399,7 +400,7 @@ fn config_rollout_publishes_in_steps_or_rolls_back() {
     server.fails(3, "config rollout status app");
     let progress =
         server.run("config rollout start app --content new --steps 50,100 --interval 1s");
-    // The command may miss steps if it is slow.
+    // Checks only the last line, because a slow command may not print every step of the rollout.
     assert!(progress.ends_with("  published to all clients\n"), "{progress}");
     assert_eq!(server.run("config get app"), "new");
 
@@ -492,7 +493,8 @@ fn lock_commands_acquire_wait_and_release() {
             .contains(" the lock job as free: the lease of "),
         "{explanation}"
     );
-    // `lock run` exits with the code of the command that it runs.
+    // `lock run` exits with the code of the command that it runs. `grep` without arguments exits
+    // with 2.
     let (code, _, _) = server.run_with("lock run job -- grep", "");
     assert_eq!(code, 2);
     server.fails(2, "lock run job -- /nowhere/at/all");
@@ -590,7 +592,8 @@ fn drain_succeeds_only_if_all_callers_confirm() {
         "{errors}"
     );
 
-    // A client of version 1.x subscribes with its poll, and never polls again.
+    // A 1.x client subscribes by polling once. It never confirms a newer list, so the drain must
+    // time out.
     server.run("instance enable web 10.0.0.7:80");
     let subscribed = server.poll_as_old_sdk("web");
     assert!(subscribed.contains("10.0.0.7"), "{subscribed}");

@@ -93,7 +93,7 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // Both calls fail if the process has already ended.
+        // Errors are ignored, because the process may have ended already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
@@ -163,7 +163,8 @@ fn stop_signal_answers_polls_and_keeps_acknowledged_writes() {
     until("the poll is held", || process.metric("trine_config_listeners") == 1.0);
     // Another client publishes continuously on one connection.
     let mut writer = process.connect();
-    // Without this write, the stop signal could arrive before the first write of the thread.
+    // Publishes once before the thread starts, so that an acknowledged write exists even if the
+    // stop signal arrives before the thread's first write.
     let first = exchange(&mut writer, "POST", "/nacos/v1/cs/configs", "dataId=k&group=g&content=0");
     assert!(first.is_some_and(|(status, _)| status == 200));
     let writing = std::thread::spawn(move || {
@@ -317,7 +318,8 @@ fn metrics_listener_serves_only_metrics() {
     let directory = tempfile::tempdir().expect("a directory");
     let (log, token) = (directory.path().join("log"), directory.path().join("token"));
     fs::write(&token, "a-token-of-this-test\n").expect("a file");
-    // A forwarded request does not get the rights of a local one.
+    // The scrapes send `X-Forwarded-For`, because they would otherwise get the rights of a local
+    // client.
     let scrape = |port: SocketAddr, headers: &str| {
         let mut stream = TcpStream::connect(port).expect("it listens");
         stream.write_all(request("GET", "/metrics", headers, "").as_bytes()).expect("sent");
@@ -422,7 +424,7 @@ fn server_without_free_descriptors_accepts_again_later() {
     assert_eq!(process.wait_for_exit().code(), Some(0));
 }
 
-/// Other clients are served quickly while the polls wait.
+/// Ten thousand waiting long polls stay within a memory limit, and do not slow down other clients.
 #[test]
 fn ten_thousand_long_polls_use_bounded_memory() {
     const POLLS: usize = 10_000;

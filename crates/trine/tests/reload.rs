@@ -64,7 +64,7 @@ impl Server {
         stream.write_all(request.as_bytes()).expect("sent");
         let mut response = String::new();
         stream.read_to_string(&mut response).expect("a response");
-        // The config does not exist.
+        // The config does not exist, so a permitted read returns 404.
         response.starts_with("HTTP/1.1 404 ")
     }
 }

@@ -50,7 +50,8 @@ struct Server {
 }
 
 impl Server {
-    /// Starts a server with the certificate in `current`, a link to a directory, as cert-manager creates it.
+    /// Starts a server that reads its certificate through `current`, a symlink to a directory.
+    /// Tests replace the certificate by switching this link, as happens with cert-manager.
     fn start(arguments: &[&str]) -> (Self, Authority) {
         let directory = tempfile::tempdir().expect("a directory");
         let authority = Authority::new(&directory.path().join("ca.pem"));
@@ -158,7 +159,7 @@ fn replaced_certificate_is_used_without_restart() {
     server.until_logged("TLS certificate replaced");
     assert_eq!(server.run("whoami").0, 6, "the first authority has not signed it");
     assert_eq!(server.run("whoami --ca-file other-ca.pem").0, 0);
-    // Invalid files change nothing.
+    // A certificate with the wrong key is refused, and the previous certificate stays in use.
     fs::create_dir(server.path("third")).expect("a directory");
     fs::copy(server.path("first/tls.crt"), server.path("third/tls.crt")).expect("a copy");
     fs::copy(server.path("second/tls.key"), server.path("third/tls.key")).expect("a copy");
@@ -194,7 +195,7 @@ fn authority_as_server_certificate_is_explained() {
     let (code, _, errors) = login("authority");
     assert_eq!(code, 6, "{errors}");
     assert!(errors.contains("CA:FALSE") && !errors.contains("--ca-file"), "{errors}");
-    // A certificate that follows the advice is accepted.
+    // A self-signed certificate with `CA:FALSE`, as the error message advises, is accepted.
     use_own("server", IsCa::ExplicitNoCa);
     while login("server").0 != 0 {}
 }

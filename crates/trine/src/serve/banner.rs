@@ -78,7 +78,8 @@ pub(super) fn server(settings: &Settings, running: &RunningServer, elapsed: Dura
     print_line!("  ready in {} ms", elapsed.as_millis());
 }
 
-/// Whether the administrator needs a password, now or at a later start with the same data.
+/// Whether a generated administrator password must be shown: logins are enabled now, or the data is
+/// kept on disk, so a later start may enable them.
 pub(super) fn needs_password(settings: &Settings) -> bool {
     settings.auth != Auth::Off || settings.data.is_some()
 }

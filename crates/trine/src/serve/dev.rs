@@ -105,8 +105,8 @@ pub(super) async fn serve(mut settings: Vec<Settings>) -> ExitCode {
     }
 }
 
-/// Sets the same administrator password for all nodes, because any of them may create the user.
-/// Returns the password if it was generated.
+/// Sets the same administrator password for all nodes, because the first leader creates the
+/// administrator, and any node may become that leader. Returns the password if it was generated.
 fn share_password(settings: &mut [Settings]) -> Result<Option<String>, StartError> {
     if settings.iter().any(|settings| settings.admin_password.is_some()) {
         return Ok(None);

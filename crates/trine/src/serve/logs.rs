@@ -1,5 +1,5 @@
-//! Log lines on standard error: JSON for programs, one readable line for people. Names and ids come
-//! from outside, so control characters are escaped.
+//! Writes the log to standard error, one line per event, as JSON or as readable text. Control
+//! characters are escaped, because logged names and ids can come from clients.
 
 use serde_json::{Map, Value};
 use server::{LogFormat, LogLevel};
@@ -44,7 +44,7 @@ pub(super) fn start(format: LogFormat, level: LogLevel) -> impl Fn(LogLevel) + S
         .event_format(LineFormat { json });
     tracing_subscriber::registry().with(lines).with(levels).init();
     move |level| {
-        // Fails only if the log has ended.
+        // The error is ignored, because it only means that the subscriber no longer exists.
         let _ = handle.reload(self::levels(level));
     }
 }
@@ -100,7 +100,8 @@ where
     }
 }
 
-/// Stores the fields of a span as JSON, for the lines within it.
+/// Stores the fields of a span as JSON, so that `LineFormat` can add them to each event in that
+/// span.
 struct SpanFields;
 
 impl<'w> FormatFields<'w> for SpanFields {
@@ -147,7 +148,8 @@ impl Fields {
     fn pretty(self, ts: &str, level: &Level, target: &str) -> String {
         let mut line = format!("{ts} {level:>5} {}", self.message.escape_debug());
         for (name, value) in self.others {
-            // A JSON text is already quoted and escaped.
+            // `value` needs no escaping here, because it prints as JSON, which quotes and escapes
+            // strings.
             line.push_str(&format!(" {name}={value}"));
         }
         line.push_str(&format!("  ({target})"));

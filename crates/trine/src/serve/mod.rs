@@ -66,7 +66,8 @@ pub struct Server {
 /// Runs nodes on loopback, for evaluation.
 pub fn dev(dev: Dev) -> ExitCode {
     let flags = without_login_token(dev.flags);
-    // If another Redis uses the default port, `trine dev` starts without the cache.
+    // Without an explicit `--listen-redis` the cache is optional, so that `trine dev` also starts
+    // when a local Redis already uses the default port.
     let cache_is_optional = flags.listen_redis.is_none();
     let flags = dev::with_defaults(flags);
     let mut settings = match Settings::resolve(flags, None) {
@@ -117,8 +118,9 @@ pub fn server(server: Server) -> ExitCode {
     run(serve(settings, Some(source), banner::server))
 }
 
-/// Ignores `TRINE_TOKEN_FILE`, which names the login token of the client commands. clap also reads this variable for
-/// the `--token-file` of the server commands, which expects a join token.
+/// Drops `--token-file` if its value comes from `TRINE_TOKEN_FILE`. That variable names the login
+/// token of the client commands. clap also applies it to the server commands, where `--token-file`
+/// must name a join token.
 fn without_login_token(mut flags: Flags) -> Flags {
     let login_token = std::env::var_os("TRINE_TOKEN_FILE").map(PathBuf::from);
     flags.token_file = flags.token_file.filter(|path| Some(path) != login_token.as_ref());
@@ -159,7 +161,8 @@ async fn serve(
         Err(error) => return fail(NOT_STARTED, "the server did not start", &with_advice(&error)),
     };
     let span = running.span().clone();
-    // The first node of a cluster is ready only when enough other nodes have started, however long that takes.
+    // Waits for readiness without a timeout, and concurrently with the signals below, because the
+    // first node of a cluster becomes ready only when enough other nodes have started.
     let show_banner = async {
         running.ready().await;
         running.cache_decided().await;
@@ -189,7 +192,8 @@ fn exit_at_once() -> ! {
 /// Adds advice to the error of a failed start.
 fn with_advice(error: &StartError) -> String {
     let advice = match error {
-        // SDKs connect to the API port + 1000, so `--listen-grpc` alone would not help them.
+        // Advises `--listen-api` instead of `--listen-grpc`, because SDKs always expect gRPC at the
+        // API port + 1000.
         StartError::Listen { kind: ListenerKind::Grpc, .. } => {
             "is another server running? choose another port with --listen-api: the gRPC port is 1000 above it"
         }
@@ -206,7 +210,8 @@ fn with_advice(error: &StartError) -> String {
         StartError::ClientTls(_) => "check --tls-cert, --tls-key and --tls-client-ca",
         StartError::NacosConsole(_) => "correct the directory, or start without --nacos-console",
         StartError::NoPorts => "",
-        // The error explains the recovery. The advice adds what to do with the old directory.
+        // The error text already says how to recover, so only add what to do with the damaged
+        // directory.
         StartError::Host(host::StartError::Disk(storage::Error::Corrupt { .. })) => {
             "move the damaged directory, and delete it only after the node is ready again"
         }

@@ -23,11 +23,13 @@ use std::{
 
 /// Number of writers. Each publishes increasing numbers in its own config.
 const WRITERS: usize = 3;
-/// Number of large configs. They fill all buffers between a node and a command whose output nobody reads.
+/// Number of large configs. Together they exceed all buffers between a node and
+/// `trine backup create`, so a backup stalls while the test does not read the command's output.
 const LARGE_CONFIGS: usize = 40;
 const LARGE_CONFIG_BYTES: usize = 1 << 20;
 
-/// Last number that a writer has sent, and last number that was acknowledged.
+/// Progress of one writer: the last number that it has published, and the last one that was
+/// acknowledged.
 #[derive(Default)]
 struct Counter {
     sent: AtomicU64,
@@ -238,8 +240,8 @@ fn names(directory: &Path, start: &str) -> Vec<String> {
     names.filter(|name| name.starts_with(start)).collect()
 }
 
-/// A killed `create` leaves no file with the name of the backup. After a killed `restore`, no node starts, and the next
-/// restore succeeds.
+/// A killed `backup create` leaves no incomplete file under the requested name. After a killed
+/// `backup restore`, a node refuses to start on the directory, and a second restore succeeds.
 #[test]
 fn killed_backup_and_restore_leave_nothing_usable() {
     let mut cluster = Cluster::on_loopback(1).started();
@@ -251,7 +253,7 @@ fn killed_backup_and_restore_leave_nothing_usable() {
     wait_until("a temporary file appears", || !names(&directory, "backup").is_empty());
     create.kill().expect("it was started");
     create.wait().expect("it ran");
-    // The command may have been faster than the kill.
+    // If the command finished before the kill, the file exists and must be a complete backup.
     if file.exists() {
         succeed(&["backup", "verify", path]);
     }

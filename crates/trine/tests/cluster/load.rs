@@ -62,7 +62,7 @@ pub struct Client {
     refused_slowest: Duration,
     /// Number of attempts since the last acknowledged write.
     attempts: u32,
-    /// Maximum number of attempts for one write.
+    /// Greatest number of attempts that one write has needed.
     attempts_max: u32,
 }
 
@@ -97,7 +97,8 @@ impl Client {
         }
         let outcome = answer.map_or(Outcome::Unknown, |answer| match (kind, answer.status) {
             (false, 200) if answer.body == "true" => Outcome::Done,
-            // The checker can only judge linearizable reads.
+            // A stale read counts as unknown, because the checker can only judge linearizable
+            // reads.
             (true, 200 | 404) if answer.header("x-trine-consistency") != Some("linearizable") => {
                 Outcome::Unknown
             }
@@ -147,7 +148,7 @@ impl Client {
 pub struct LoadReport {
     /// Longest time that has passed without an acknowledged write.
     pub gap: Duration,
-    /// Maximum number of attempts for one write, each at the next node.
+    /// Greatest number of attempts that one write has needed. Each retry goes to the next node.
     pub attempts_max: u32,
 }
 

@@ -32,7 +32,8 @@ const BETWEEN: usize = 60;
 /// Length of a pause by SIGSTOP: much longer than the other nodes need to elect a leader.
 const STOPPED: Duration = Duration::from_secs(15);
 
-/// At all times, every ready node lists the instances of all live clients.
+/// The leader and then a follower are killed and restarted. No acknowledged write is lost, and
+/// every ready node keeps listing the instances of all live clients.
 #[test]
 fn kill_of_leader_and_follower_loses_nothing() {
     let mut cluster = Cluster::on_loopback(3).started();
@@ -106,8 +107,8 @@ fn rolling_restart_under_load_loses_nothing() {
     history.verify();
 }
 
-/// An instance that is registered just before a node stops is listed after its restart, although no
-/// other node knows it.
+/// An instance that is registered just before the only node stops is listed again after the
+/// restart. There are no peers, so it must come from the warm-start snapshot.
 #[test]
 fn stopped_node_lists_its_instances_after_restart() {
     let mut cluster = Cluster::on_loopback(1).started();
@@ -186,8 +187,8 @@ fn copy_directory(from: &Path, to: &Path) {
     }
 }
 
-/// A second process runs with the id of another one. One of the two stops and reports the reason,
-/// and no write is lost.
+/// Two processes run with the same node id, one of them on a copy of the other's data directory.
+/// One of the two stops and reports the reason, and no write is lost.
 #[test]
 fn duplicate_node_stops_and_reports_reason() {
     let mut cluster = Cluster::on_loopback(3).started();
@@ -202,7 +203,8 @@ fn duplicate_node_stops_and_reports_reason() {
     let duplicate = cluster.start_duplicate(&copy);
     let (stopped, code, log) = cluster.wait_exit(&[2, duplicate]);
     assert_eq!(code, Some(1), "{log}");
-    // The leader may notice first that the copy lacks writes which the other process has acknowledged.
+    // Either reason is valid: before the duplicate id is detected, the leader may notice that the
+    // copy lacks writes which the original has acknowledged.
     let reasons = ["is a copy of the other", "the data directory is an old copy"];
     assert!(reasons.iter().any(|reason| log.contains(reason)), "{log}");
     load.wait_for(BETWEEN);

@@ -24,7 +24,8 @@ fn body(at: SocketAddr, path: &str) -> String {
     exchange(at, "GET", path, "").expect("it serves").body
 }
 
-/// Waits until all variants of the list show this state for the third node.
+/// Waits until all four Nacos APIs that list members show the state `expected` for the node
+/// `third`.
 fn wait_state(at: SocketAddr, third: SocketAddr, expected: &str) {
     let began = Instant::now();
     loop {
@@ -56,7 +57,8 @@ fn hanging_node_is_listed_as_down_until_it_resumes() {
     assert!(servers.contains(&format!("{third}\n")), "{servers}");
 
     cluster.signal(2, "STOP");
-    // Requests do not wait long for the hanging node, even before it is detected.
+    // A request that queries all nodes must answer soon, even before the hanging node is marked as
+    // down.
     let requested_at = Instant::now();
     let answer = body(at, "/nacos/v2/core/loader/smartReloadCluster");
     assert!(answer.starts_with(&format!("Fail: {third} did not answer")), "{answer}");

@@ -1,5 +1,6 @@
-//! Nodes in separate network namespaces, connected by a bridge. A neighbour entry with an unused
-//! hardware address cuts one direction between two nodes: packets are lost silently.
+//! Nodes in separate network namespaces, connected by a bridge. To cut one direction between two
+//! nodes, the sender gets a static ARP entry that maps the receiver to an unused MAC address. Its
+//! packets are then lost silently.
 
 use crate::process::{Cluster, NodeAddress};
 use std::{
@@ -30,7 +31,7 @@ impl Net {
     pub fn new(len: usize) -> Self {
         static CALLS: AtomicU8 = AtomicU8::new(0);
         let call = CALLS.fetch_add(1, Ordering::Relaxed);
-        // Device names have at most 15 characters.
+        // The tag is short, because it is part of device names, which have at most 15 characters.
         let net = Self { tag: format!("t{:x}c{call}", std::process::id()), call, len };
         let tag = &net.tag;
         must(&format!("ip link add {tag} type bridge"));
@@ -111,8 +112,9 @@ mod tests {
         exchange(of, "GET", &target, "").map_or(String::new(), |answer| answer.body)
     }
 
-    /// A partitioned follower answers a write with an error, but the write is still in its socket to the leader and
-    /// arrives after the partition. Meanwhile the leader has accepted a newer write.
+    /// A partitioned follower answers a write with an error, but the forwarded write stays in its
+    /// socket and reaches the leader when the partition heals. It must not overwrite the newer
+    /// write that the leader has accepted meanwhile.
     #[test]
     #[ignore = "needs root and network namespaces"]
     fn late_write_does_not_replace_a_newer_one() {
@@ -132,7 +134,8 @@ mod tests {
                 net.heal(alone, other);
                 net.heal(other, alone);
             }
-            // This write follows the delayed write on the same connection.
+            // The write of `next` travels behind the delayed write on the same connection. So once
+            // `next` is visible, the leader has handled the delayed write.
             while !publish(cluster.api(alone), "next", &new) {}
             for api in cluster.apis() {
                 while content(api, "next") != new {}
@@ -141,8 +144,8 @@ mod tests {
         }
     }
 
-    /// The leader is alone on its side. It rejects writes in time, the other nodes continue, and no
-    /// write is lost.
+    /// A partition isolates the leader. It rejects writes within the time limit, the other nodes
+    /// continue, and no write is lost.
     #[test]
     #[ignore = "needs root and network namespaces"]
     fn isolated_leader_refuses_writes_and_loses_none() {

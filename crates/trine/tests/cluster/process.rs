@@ -18,7 +18,7 @@ use tempfile::TempDir;
 
 /// Maximum time for any expected event. A working node needs much less.
 pub const PATIENCE: Duration = Duration::from_secs(60);
-/// Program of this build.
+/// Path of the `trine` binary under test.
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_trine");
 const API_PORT: u16 = 8848;
 const PEER_PORT: u16 = 7848;
@@ -55,7 +55,7 @@ pub fn trine(command: &[&str]) -> (Option<i32>, String, String) {
 pub struct Node {
     pub address: NodeAddress,
     pub data: PathBuf,
-    /// Program that the next start runs.
+    /// Binary for the next start of this node. Upgrade tests change it.
     pub program: PathBuf,
     /// Flags with the join token. Empty if the node has joined without a token.
     token_flags: Vec<String>,
@@ -178,7 +178,8 @@ impl Cluster {
         thread::spawn(move || {
             for line in lines.map_while(Result::ok) {
                 if line.trim().starts_with("ready") {
-                    // Fails if the test no longer waits for this node, which is no error.
+                    // The error is ignored, because it only means that the test no longer waits for
+                    // this node.
                     let _ = sender.send(());
                 }
             }
@@ -339,7 +340,7 @@ fn wait_stopped(process: u32) {
     let began = Instant::now();
     let is_stopped = |task: io::Result<fs::DirEntry>| {
         let stat = fs::read_to_string(task.expect("a thread").path().join("stat"));
-        // The state follows the name, which is in brackets.
+        // In `stat`, the thread's state follows its name in parentheses. `T` means stopped.
         stat.is_ok_and(|stat| stat.rsplit(") ").next().is_some_and(|rest| rest.starts_with('T')))
     };
     while !fs::read_dir(format!("/proc/{process}/task")).expect("a process").all(is_stopped) {

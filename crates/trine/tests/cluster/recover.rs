@@ -1,4 +1,4 @@
-//! Steps of an operator after nodes were lost.
+//! Tests of the procedures with which an operator recovers a cluster after nodes were lost.
 
 use crate::{
     copy_directory,

@@ -27,14 +27,17 @@ const SLOW_PORT: u16 = 50;
 /// First port of the instances that are registered over gRPC.
 const GRPC_PORT: u16 = 100;
 
-/// Maximum time that an SDK may take to reconnect. After that its instance may be missing. An
-/// orphan is listed for 15 s, and some of that time passes before the SDK gives up its connection.
+/// Longest reconnect of an SDK during which its instance must stay listed. It is less than the 15 s
+/// for which an orphan is listed, because part of that time passes before the SDK notices the lost
+/// connection.
 const RECONNECT_MAX: Duration = Duration::from_secs(10);
 /// Maximum time from a reconnect until the SDK registers its instance again. Its redo task runs every 3 s.
 const REDO_MAX: Duration = Duration::from_secs(4);
 
-/// Times of the last replies to the gRPC clients, by port of their instance. After a reconnect that took longer than
-/// `RECONNECT_MAX`, replies are not recorded for `REDO_MAX`, because the orphan can expire before the SDK registers again.
+/// Time of the last reply to each gRPC client, by the port of its instance. A client without a
+/// reply for `RECONNECT_MAX` counts as disconnected, so its instance may be missing. After such a
+/// gap, the time is not updated for another `REDO_MAX`, because the instance may stay missing until
+/// the SDK registers it again.
 type Contacts = Arc<Mutex<BTreeMap<u16, Instant>>>;
 
 /// A node, the ports of the instances that it did not list, and the time.
@@ -173,8 +176,8 @@ async fn connect(nodes: &[SocketAddr], port: u16) -> NamingService {
     naming
 }
 
-/// An application that uses its client continuously. Otherwise the SDK notices a lost connection
-/// only after some ten seconds, when a restart of three nodes is already over.
+/// Queries the service continuously, so that the SDK notices a lost connection at once. An idle SDK
+/// needs about ten seconds for that, and the restart of all three nodes would be over by then.
 async fn resolve(naming: NamingService, port: u16, contacts: Contacts) {
     let mut pace = tokio::time::interval(PACE);
     let (mut last_reply, mut record_from) = (Instant::now(), Instant::now());

@@ -117,8 +117,8 @@ fn restarts_of_invited_members_repeat_no_old_events() {
     for old in ["member joined", "member became voter", "peer port closed"] {
         assert!(!log.contains(old), "{old}: {log}");
     }
-    // Each restart breaks four links. A link that is opened while its node is still starting may
-    // break again.
+    // Each of the three restarts reopens four links. The limit allows six, because a link that is
+    // opened while its node is still starting may break and be opened again.
     let linked_count = log.matches("linked to member").count();
     assert!(linked_count <= 3 * 6, "{linked_count}: {log}");
 }

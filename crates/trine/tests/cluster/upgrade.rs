@@ -80,8 +80,9 @@ fn transfer_leadership(nodes: &[SocketAddr], to: usize) {
     }
 }
 
-/// Waits until all nodes have the same replicated state. Both builds have applied parts of the log, so a difference can
-/// mean that a command has different effects in them.
+/// Waits until all nodes have the same replicated state. The nodes have applied the same entries
+/// with different builds, so a lasting difference can mean that the builds execute a command
+/// differently.
 fn wait_for_equal_states(cluster: &Cluster) {
     let began = Instant::now();
     let states = || -> Vec<Vec<u8>> {

@@ -33,7 +33,7 @@ impl Client {
         (length > 0).then(|| line.trim_end().to_owned())
     }
 
-    /// Waits until the keys are read from disk, and returns a counter.
+    /// Waits until the store has loaded its keys, and returns the value of the key `counter`.
     fn counter(&mut self) -> u64 {
         let began = Instant::now();
         loop {
@@ -56,13 +56,14 @@ fn increment(address: SocketAddr, replies: &Sender<()>) -> History {
     while let Some(reply) = client.ask("incr counter") {
         let value = reply.strip_prefix(':').expect("an integer").parse().expect("a number");
         history.push((Instant::now(), value));
-        // The receiver is gone after the kill.
+        // A send error is ignored, because the test no longer waits for replies after the kill.
         let _ = replies.send(());
     }
     history
 }
 
-/// Kills the process during writes. `may_be_lost` receives the time between a reply and the kill.
+/// Repeatedly kills the process during writes, and checks which increments survive. `may_be_lost`
+/// says whether an increment that was acknowledged this long before the kill may be lost.
 fn kill_repeatedly(persist: &str, may_be_lost: impl Fn(Duration) -> bool) {
     let data = tempfile::tempdir().expect("a directory");
     let mut expected = 0;
@@ -134,7 +135,8 @@ fn cache_refuses_changes_until_disk_works_again() {
     process.kill();
 }
 
-/// A new base file of the AOF must contain all earlier changes and no later one.
+/// An `INCR` that is pipelined between `SAVE` and `BGREWRITEAOF` must be restored exactly once. So
+/// a new base file must contain all changes before its snapshot, and none after it.
 #[test]
 fn commands_behind_save_are_restored_once() {
     let data = tempfile::tempdir().expect("a directory");

@@ -235,7 +235,8 @@ fn real_registration_replaces_copied_instance() {
         std::iter::repeat_with(|| server.run_with("instance get s1 10.1.0.1:8080 -o json", ""));
     let (_, copy, _) = copy.into_iter().find(|(code, _, _)| *code == 0).expect("it appears");
     assert!(copy.contains(&format!(r#""trine.copied-from": "nacos://{}""#, old.address)), "{copy}");
-    // The application moves, although the old server still lists it.
+    // The application now registers its instance at Trine itself, while the old server still lists
+    // it.
     let (code, _, errors) = server.run_with("instance put s1 10.1.0.1:8080 --once -m own=yes", "");
     assert_eq!(code, 0, "{errors}");
     let (code, _, errors) = server::finish(follow);

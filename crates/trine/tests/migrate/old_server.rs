@@ -25,7 +25,7 @@ pub enum Version {
     V3,
 }
 
-/// Size of the data.
+/// Number of configs and services that the old server has.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
     pub configs: usize,
@@ -340,7 +340,8 @@ impl Data<'_> {
         json!({"status": "UP", "serviceCount": listed + usize::from(self.faults.has_unlisted_namespace)})
     }
 
-    /// A client that uses no service listens to `app1.yaml`.
+    /// Listeners of the requested config. With `has_unlisted_namespace`, `app1.yaml` has one
+    /// listener, a client that uses no service.
     fn listeners(&self) -> Value {
         let listens = self.faults.has_unlisted_namespace && self.param("dataId") == "app1.yaml";
         if listens { json!({"10.8.0.1": "md5"}) } else { json!({}) }
@@ -359,7 +360,8 @@ impl Data<'_> {
         std::iter::once(permission(":*:*")).chain(more).collect()
     }
 
-    /// The default namespace has all configs but one.
+    /// Configs of the requested namespace. `app0.yaml` is in `ns1`, and all others are in the
+    /// default namespace.
     fn configs(&self) -> Vec<Value> {
         let (field, public) = match self.version {
             Version::V2 => ("tenant", ""),
@@ -388,7 +390,7 @@ impl Data<'_> {
             "desc": "hello", "use": null, "effect": null, "schema": null, "configTags": "t1,t2"})
     }
 
-    /// The application `shop` calls `s1`, which calls `s3`.
+    /// Subscribers of the requested service. The application `shop` calls `s1`, which calls `s3`.
     fn subscribers(&self) -> Vec<Value> {
         let (ip, application) = match self.param("serviceName") {
             "s1" => ("10.9.0.1", "shop"),
@@ -413,7 +415,7 @@ impl Data<'_> {
         self.param("dataId") == "app1.yaml"
     }
 
-    /// The config `app2.yaml` was created and updated once.
+    /// History of the requested config. Only `app2.yaml` has one: it was created, and updated once.
     fn history(&self) -> Vec<Value> {
         let numbers = if self.param("dataId") == "app2.yaml" { [2, 1].as_slice() } else { &[] };
         numbers.iter().map(|number| self.history_row(*number, None)).collect()
@@ -441,7 +443,7 @@ impl Data<'_> {
     }
 }
 
-/// Only the service `s0` is not checked by TCP.
+/// Health checker of a service: HTTP for `s0`, TCP for all others.
 fn checker(service: &str) -> Value {
     if service.ends_with("s0") {
         return json!({"type": "HTTP", "path": "/alive", "headers": "", "expectedResponseCode": 204});

@@ -59,7 +59,7 @@ impl Server {
             .stderr(Stdio::piped())
             .spawn()
             .expect("the binary was built");
-        // The command may exit without reading its input.
+        // A write error is ignored, because the command may exit without reading its input.
         let _ = child.stdin.take().expect("piped").write_all(input.as_bytes());
         child
     }

@@ -80,7 +80,8 @@ fn three_stores_form_cluster_and_restart() {
     check_keys(&stores[2]);
 }
 
-/// A real server joins, takes slots with their keys, and gives them back.
+/// A Redis server joins a cluster of Trine stores, takes over slots with their keys, and gives them
+/// back.
 #[test]
 fn slots_move_to_redis_and_back() {
     if !store::has_redis() {
@@ -114,7 +115,8 @@ fn replicate(replica: &Store, primary: &Store, all: &[&Store]) {
     wait("the replica has all keys", || replica.ask(&["dbsize"]) == primary.ask(&["dbsize"]));
 }
 
-/// A real server dies, and our replica replaces it. Then one of our stores dies, and a real server replaces it.
+/// A Redis primary dies, and its Trine replica takes over. Then a Trine primary dies, and its Redis
+/// replica takes over.
 #[test]
 fn replicas_replace_primaries_of_other_kind() {
     if !store::has_redis() {

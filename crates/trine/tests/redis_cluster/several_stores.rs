@@ -108,7 +108,8 @@ fn commands_cover_stores_of_all_nodes() {
     wait("the scan finds each key once", || {
         second.run("cache scan").matches("key:").count() == KEYS
     });
-    // `a` is in slot 15495, `b` in slot 3300.
+    // The key `a` is in slot 15495, which the second node owns. `b` is in slot 3300, on the first
+    // node.
     expect(&first, "cache set a red", &["owns slot 15495", "send the request to"]);
     wait("the owner stores the key", || !second.run("cache set a red").contains("error"));
     expect(&first, "cache get a", &["value\tred"]);

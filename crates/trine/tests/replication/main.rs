@@ -1,4 +1,5 @@
-//! The cache follows a real Redis, and a real Redis follows the cache. All are processes.
+//! Replication between real processes, in both directions: the cache as a replica of Redis, and
+//! Redis as a replica of the cache.
 #![allow(missing_docs, clippy::disallowed_methods)]
 
 #[path = "../kill/process.rs"]
@@ -88,7 +89,8 @@ fn wait_for_replica(primary: SocketAddr) {
     assert_eq!(ask_on(&stream, &format!("wait 1 {}", PATIENCE.as_millis())), ":1");
 }
 
-/// Lets a server follow another one while clients increment counters, and checks that no increment is lost or doubled.
+/// Makes `replica` replicate `primary` while clients increment counters, and checks that no
+/// increment is lost or doubled.
 fn follow_during_writes(primary: SocketAddr, replica: SocketAddr) {
     let fill =
         format!("eval \"for i = 1, {KEYS} do redis.call('set', 'key' .. i, i) end return 1\" 0");
@@ -131,7 +133,8 @@ fn live_redis_moves_to_the_cache_and_back() {
     let (trine, cache) = start_trine(&data);
     assert_eq!(ask(cache, "set old 1"), "+OK");
     follow_during_writes(redis, cache);
-    // Trine acknowledges this write only after the keys replicated from Redis are also on its disk.
+    // Writes once more before the kill, to make the replicated keys durable: Trine acknowledges
+    // this write only after those keys are on its disk too.
     assert_eq!(ask(cache, "set late 1"), "+OK");
     trine.kill();
     let (trine, cache) = start_trine(&data);

@@ -1,7 +1,7 @@
 //! Builds the files of a release in `target/dist`: `cargo xtask dist [--arch ARCH] [FORMAT…]`.
 //!
-//! It always builds the archive with the static binary. The other formats contain the same files, and need the tools
-//! that `Format` names. `SHA256SUMS` covers all of them.
+//! The task always builds a `tar.gz` archive with the static binary. The optional formats (see
+//! `Format`) each need an external tool. `SHA256SUMS` covers all built files.
 
 mod architecture;
 mod binary;
@@ -31,7 +31,8 @@ struct Release {
     architecture: Architecture,
     /// Name of the archive without its extension, and of the folder in it.
     name: String,
-    /// Time of the files, in seconds since 1970. The same commit gives the same archive.
+    /// Modification time for all files, in Unix seconds. It defaults to the commit time, so that
+    /// the same commit gives the same archive.
     epoch: String,
 }
 
@@ -57,7 +58,8 @@ impl Release {
         let target = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| OsString::from("target"));
         let target = root.join(target);
         let dist = target.join("dist");
-        // Files of an earlier version must not end up in the checksums.
+        // Start with an empty directory, so that files of an earlier build do not end up in the
+        // checksums.
         if dist.exists() {
             fs::remove_dir_all(&dist).map_err(|error| format!("{}: {error}", dist.display()))?;
         }

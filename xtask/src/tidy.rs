@@ -1,8 +1,8 @@
 //! Rules that the compiler does not check. Each one has its own module, with tests that contain
 //! violations.
 //!
-//! A check is a function from the workspace to findings. It reads texts and never the disk, so a
-//! test can pass a workspace of two lines.
+//! A check is a function from the workspace to findings. It gets the file contents in memory and
+//! never reads the disk, so a test can pass it a tiny made-up workspace.
 
 mod architecture;
 mod code;

@@ -23,7 +23,7 @@ impl Architecture {
         found.map(|architecture| (architecture, rest)).ok_or_else(unknown)
     }
 
-    /// As `uname -m` prints it.
+    /// Name of the architecture, as `uname -m` prints it.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::X86_64 => "x86_64",
@@ -31,7 +31,7 @@ impl Architecture {
         }
     }
 
-    /// Name in packages and images.
+    /// Name of the architecture in packages and container images.
     pub(super) fn package_name(self) -> &'static str {
         match self {
             Self::X86_64 => "amd64",

@@ -7,7 +7,8 @@ use std::{env, path::PathBuf, process::Command};
 pub(super) struct Binaries {
     /// The program of the release.
     pub(super) trine: PathBuf,
-    /// The same program for this machine.
+    /// The same program, built for this machine. It is run to generate man pages and completion
+    /// scripts.
     pub(super) native: PathBuf,
 }
 
@@ -24,13 +25,15 @@ pub(super) fn build(release: &Release) -> Result<Binaries, String> {
     Ok(Binaries { trine, native })
 }
 
-/// Links glibc statically, because this machine's glibc has symbols that older distributions lack.
+/// Links glibc statically, so that the binary also runs on distributions with an older glibc than
+/// this machine's.
 fn build_static(release: &Release, options: &[&str]) -> Result<(), String> {
     let compiler = release.architecture.compiler();
     let name_service = release.target.join("name_service.o");
     let source = release.root.join("xtask/src/dist/name_service.c");
     run_command(Command::new(&compiler).args(["-c", "-O2", "-o"]).arg(&name_service).arg(source))?;
-    // The flags after `--` apply to the binary alone: its libraries are those of `cargo build --release`.
+    // The flags after `--` apply only to the final binary, so its dependencies are built as for
+    // `cargo build --release`.
     let mut linked = cargo(release);
     linked.args(options).args(["--", "-C", "target-feature=+crt-static"]);
     linked.args(["-C", &format!("linker={compiler}"), "-C"]);

@@ -1,9 +1,9 @@
-//! Formats besides the archive.
+//! Builds the optional formats of a release: SBOM, packages and container image.
 
 use super::{Release, run_command};
 use std::{fs, process::Command};
 
-/// Format that needs a tool of its own.
+/// Optional format of a release. Each one needs an external tool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Format {
     /// List of all crates in the binary, as CycloneDX.

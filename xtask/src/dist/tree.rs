@@ -32,7 +32,7 @@ const COMPLETIONS: &[(&str, &str)] =
 pub(super) fn write(release: &Release, binaries: &Binaries) -> Result<(), String> {
     let tree = release.tree();
     let (man, completions) = (tree.join("man/man1"), tree.join("completions"));
-    // `data` stays empty: the Dockerfile needs it.
+    // `data` stays empty. The Dockerfile copies it to create the data directory of the image.
     for directory in [&man, &completions, &tree.join("data")] {
         fs::create_dir_all(directory)
             .map_err(|error| format!("{}: {error}", directory.display()))?;

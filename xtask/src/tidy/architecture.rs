@@ -100,7 +100,8 @@ fn part_matches(part: &str, wanted: &str) -> bool {
     }
 }
 
-/// By crate: all declared names, and all pairs of a name and its parent (`Parent::child`).
+/// Declared names by crate. Each name is stored twice: alone, and with its parent as
+/// `Parent::child`.
 type Declared = BTreeMap<String, BTreeSet<String>>;
 
 fn declared(workspace: &Workspace) -> Declared {
@@ -147,8 +148,8 @@ impl Declarations<'_> {
         self.names.insert(format!("{}::{name}", self.parent));
     }
 
-    /// Adds all identifiers of a macro call, because any of them may be declared by it. Their
-    /// parent is unknown (`!::child`).
+    /// Adds all identifiers in a macro call, because the macro may declare any of them. Their
+    /// parent is unknown, so they are stored as `!::child`, which matches any parent.
     fn add_macro_words(&mut self, tokens: TokenStream) {
         for token in tokens {
             match token {

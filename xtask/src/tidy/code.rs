@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 use syn::visit::{self, Visit};
 use syn::{Expr, Stmt};
 
-/// Minimum number of arms of a dispatching `match`.
+/// Minimum number of arms from which a `match` with one call per arm counts as dispatching, so that
+/// its arms are left out of the size limits.
 const DISPATCH_ARMS_MIN: usize = 5;
 
 /// A function, its line number, and the number of its counted lines.

@@ -1,4 +1,5 @@
-//! Checks that the README exists in both languages or in neither, and the CHANGELOG likewise.
+//! Checks that the English README, the Chinese README and the CHANGELOG all exist, unless none of
+//! them does.
 
 use super::Finding;
 use super::workspace::Workspace;

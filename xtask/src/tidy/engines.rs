@@ -1,4 +1,5 @@
-//! Checks that an external engine is used only by its own crate, so that it can be replaced.
+//! Checks that major dependencies ("engines" such as tokio, raft and redb) are used only by the
+//! crates that own them, so that they can be replaced.
 
 use super::Finding;
 use super::workspace::Workspace;

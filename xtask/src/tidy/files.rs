@@ -35,7 +35,8 @@ fn tracked(root: &Path) -> Option<Vec<String>> {
     let listed = String::from_utf8(listed.stdout).ok()?;
     let paths: Vec<String> =
         listed.split('\0').filter(|path| !path.is_empty()).map(str::to_owned).collect();
-    // If git lists no files, the sources were unpacked into another repository that ignores them.
+    // An empty list means that the sources lie inside another repository that ignores them. Return
+    // `None`, so that the caller walks the folders instead.
     if paths.is_empty() { None } else { Some(paths) }
 }
 

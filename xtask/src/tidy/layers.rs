@@ -3,7 +3,8 @@
 use super::Finding;
 use super::workspace::Workspace;
 
-/// A crate, its layer, and the crates that it may import besides lower layers: its core, or `edge`.
+/// A crate and its layer. `owns` lists the crates that it may import although the layer rules in
+/// `may_import` forbid it, such as the core of a plane.
 struct Row {
     name: &'static str,
     layer: u8,
@@ -58,7 +59,7 @@ const TABLE: &[Row] = &[
     row("fuzz", 7),
 ];
 
-/// Helper crate for tests. Every crate may use it in tests, and no crate elsewhere.
+/// Helper crate for tests. Any crate may use it, but only as a dev-dependency.
 const TESTKIT: &str = "testkit";
 
 /// Crates whose tests may use every other crate, because they test the whole system.

@@ -1,4 +1,5 @@
-//! Checks that `server` lists every limit for its metrics. Rejections at an unlisted limit would not be counted.
+//! Checks that every `Limit` of the workspace is in the list from which `server` exports its
+//! metrics. Otherwise the metrics would miss the rejections at that limit.
 
 use super::Finding;
 use super::source::Source;

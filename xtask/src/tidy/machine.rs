@@ -22,7 +22,7 @@ const HOSTS: &[&str] = &[
     "www.w3.org",
 ];
 
-/// Files that say from where packages are downloaded, by the end of their path.
+/// Path suffixes of the files that name package sources, such as lock files.
 const PACKAGE_FILES: &[&str] = &[
     "Cargo.lock",
     "Cargo.toml",
@@ -70,7 +70,7 @@ pub fn check(workspace: &Workspace) -> Vec<Finding> {
     findings
 }
 
-/// Machine-specific folder of an absolute path on this line.
+/// Returns the entry of [`FOLDERS`] with which an absolute path on this line begins, if any.
 fn folder(line: &str) -> Option<&'static str> {
     let absolute = |start: usize| {
         !line[..start].ends_with(|c: char| c.is_alphanumeric() || "._-)}/*$]<".contains(c))

@@ -47,8 +47,8 @@ fn follow(
     test: bool,
     reached: &mut BTreeMap<String, bool>,
 ) {
-    // A second visit is only needed if the file was included by tests alone before, and now by
-    // other code.
+    // Skip a file that was already visited, unless it was marked as test-only and is now reached
+    // from other code.
     if reached.get(path).is_some_and(|&only_tests| !only_tests || test) {
         return;
     }

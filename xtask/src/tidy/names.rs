@@ -69,7 +69,8 @@ impl<'ast> Visit<'ast> for Names<'_> {
             syn::Item::Union(item) => self.name(&item.ident, false),
             syn::Item::Trait(item) => self.name(&item.ident, false),
             syn::Item::Type(item) => self.name(&item.ident, false),
-            // For a module in its own file, the file name is checked.
+            // Only inline modules are checked here, because `check` covers the others by their file
+            // names.
             syn::Item::Mod(item) if item.content.is_some() => self.name(&item.ident, true),
             _ => {}
         }

@@ -36,7 +36,8 @@ const EVERYWHERE: &[&str] = &[
     "worth",
 ];
 
-/// Names that no type may have. They can be plain words for a function or a field, such as `due`.
+/// Names that are banned for types only, because they are ordinary words for a function or a field,
+/// such as `due`.
 const TYPES: &[&str] =
     &["answered", "asked", "due", "hint", "place", "shift", "stage", "taken", "turn"];
 

@@ -24,7 +24,8 @@ impl Samples {
         while index < tokens.len() {
             if let Some(length) = doc_attribute(&tokens[index..]) {
                 let (line, mut text) = (tokens[index].span().start().line, String::new());
-                // `//!` and `///` have different numbers of tokens, and belong to different comments.
+                // Joins consecutive lines into one comment. Comparing the token count keeps a `//!`
+                // comment apart from a following `///` comment, because `//!` has one token more.
                 while doc_attribute(&tokens[index..]) == Some(length) {
                     index += length;
                     text += &doc_text(&tokens[index - 1]);

@@ -22,7 +22,7 @@ pub struct Source {
     pub test: bool,
     /// Whether the file is generated. Size limits do not apply then.
     pub generated: bool,
-    /// Doc comments and names.
+    /// Doc comments and test names, for the `language` check.
     pub samples: Samples,
     /// Lines of items that are used by tests only.
     test_items: Vec<Lines>,
@@ -53,8 +53,8 @@ impl Source {
         self.test || self.test_items.iter().any(|lines| lines.contains(&line))
     }
 
-    /// Calls `look` for each token, including those in macros, with all following tokens of the
-    /// same group.
+    /// Calls `look` once per token, including the tokens in macros. The slice begins with that
+    /// token and runs to the end of its bracket group.
     pub fn each_token(&self, look: &mut dyn FnMut(&[TokenTree])) {
         visit_tokens(self.tokens.clone(), look);
     }

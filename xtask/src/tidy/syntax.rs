@@ -1,4 +1,4 @@
-//! Checks that every Rust file and manifest can be parsed. Otherwise no other check would cover it.
+//! Checks that every Rust file can be parsed, because the other checks skip a file that cannot.
 
 use super::Finding;
 use super::workspace::Workspace;

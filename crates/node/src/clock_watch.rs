@@ -29,7 +29,8 @@ struct Observation {
 }
 
 impl ClockWatch {
-    /// Compares the wall clock in a message of another node. Returns a notice when the result changes.
+    /// Compares the send time of a message from `member` with the local wall clock. Returns a
+    /// notice when that member's clock begins or ceases to count as wrong.
     pub(crate) fn observe(&mut self, now: Now, member: NodeId, sent_ms: u64) -> Option<Notice> {
         let ahead_ms = signed(sent_ms).saturating_sub(signed(now.unix_ms));
         // Rounded to seconds, because the message was a few milliseconds on its way.

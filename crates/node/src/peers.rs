@@ -12,8 +12,9 @@
 //! * Clients still accept new service lists after switching nodes, although they ignore a list whose version is lower
 //!   than the version they have.
 //!
-//! The clock does not follow a time that is too far ahead (see [`base::HybridClock`]). Each such message is counted,
-//! and the first one on a link is written to the journal.
+//! If the time in a message is too far ahead, the clock does not follow it (see
+//! [`base::HybridClock`]). The node counts these messages, and writes one warning per link to the
+//! journal.
 
 use crate::{
     Node, Output, Phase,

@@ -55,7 +55,8 @@ fn spans(text: &str) -> Vec<(usize, &str)> {
     found
 }
 
-/// Beginnings of texts that contain a `/` but are not paths in this repository: build output and media types.
+/// Prefixes of build output and media types. Text in backticks with such a prefix contains a `/`,
+/// but is not a path in this repository.
 const OTHER_FOLDERS: &[&str] = &["target/", "application/", "text/"];
 
 fn is_path(span: &str) -> bool {

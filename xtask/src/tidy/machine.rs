@@ -70,7 +70,7 @@ pub fn check(workspace: &Workspace) -> Vec<Finding> {
     findings
 }
 
-/// Returns the entry of [`FOLDERS`] with which an absolute path on this line begins, if any.
+/// If the line contains an absolute path that begins with one of [`FOLDERS`], returns that folder.
 fn folder(line: &str) -> Option<&'static str> {
     let absolute = |start: usize| {
         !line[..start].ends_with(|c: char| c.is_alphanumeric() || "._-)}/*$]<".contains(c))

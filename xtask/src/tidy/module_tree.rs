@@ -40,7 +40,8 @@ pub fn is_root(manifest: &Manifest, path: &str) -> bool {
         || binary.is_some_and(|name| !name.contains('/') || name.ends_with("/main.rs"))
 }
 
-/// Follows the modules of a file. `reached` contains, by path, whether only tests include the file.
+/// Visits a file and, recursively, the files of its `mod` declarations. Adds the path of each file
+/// to `reached`, with `true` if only test code includes it.
 fn follow(
     sources: &BTreeMap<&str, &Source>,
     path: &str,

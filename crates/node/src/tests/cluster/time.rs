@@ -90,8 +90,9 @@ fn merged_journal_orders_causes_before_effects() {
     }
 }
 
-/// The leader's event for a config change sorts first, although its clock is ahead. Config changes
-/// carry no hybrid time of their own, so this tests the time in peer messages.
+/// Every node records an event for a config change. The merged journal lists the leader's event
+/// first, although the leader's clock is an hour ahead. A config change carries no hybrid time, so
+/// this order depends on the time in peer messages.
 #[test]
 fn merged_journal_lists_leader_before_followers() {
     let (mut cluster, [leader, a, b]) = three();

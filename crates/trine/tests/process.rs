@@ -22,6 +22,8 @@ struct Process {
     api: SocketAddr,
     /// Address that serves only metrics.
     metrics: Option<SocketAddr>,
+    /// Address of the cache.
+    redis: Option<SocketAddr>,
 }
 
 impl Process {
@@ -40,10 +42,13 @@ impl Process {
             .spawn()
             .expect("a shell");
         let lines = BufReader::new(child.stdout.take().expect("piped")).lines();
-        let (mut api, mut metrics) = (None, None);
+        let (mut api, mut metrics, mut redis) = (None, None, None);
         for line in lines.map_while(Result::ok) {
             if let Some(rest) = line.trim().strip_prefix("nacos ") {
                 api = rest.split_whitespace().next().and_then(|text| text.parse().ok());
+            }
+            if let Some(rest) = line.trim().strip_prefix("redis ") {
+                redis = rest.split_whitespace().next().and_then(|text| text.parse().ok());
             }
             if let Some((_, rest)) = line.split_once(" http://")
                 && line.trim().starts_with("metrics")
@@ -55,7 +60,7 @@ impl Process {
             }
         }
         let api = api.expect("the banner contains the address once the node is ready");
-        Self { child, api, metrics }
+        Self { child, api, metrics, redis }
     }
 
     fn connect(&self) -> TcpStream {
@@ -454,4 +459,36 @@ fn ten_thousand_long_polls_use_bounded_memory() {
         assert!(status == 200 && text.starts_with("watched%02g"), "{status} {text}");
     }
     assert_eq!(process.metric("trine_config_listeners"), 0.0);
+}
+
+/// No other client connects, so only the cache's own retry can accept the waiting client.
+#[test]
+#[cfg(target_os = "linux")]
+fn cache_accepts_waiting_client_once_files_are_free() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let log = directory.path().join("log");
+    let arguments = "--memory --auth off --listen-api 127.0.0.1:0 --listen-redis 127.0.0.1:0 --cache-cluster single";
+    let process = Process::start(Some(1024), arguments, &log);
+    let limit_files = |files: u32| {
+        let arguments = [format!("--pid={}", process.child.id()), format!("--nofile={files}:")];
+        assert!(Command::new("prlimit").args(arguments).status().expect("prlimit").success());
+    };
+    let ping = || {
+        let mut client = TcpStream::connect(process.redis.expect("a cache")).expect("it listens");
+        client.set_read_timeout(Some(PATIENCE)).expect("a socket");
+        client.write_all(b"PING\r\n").expect("sent");
+        BufReader::new(client).lines()
+    };
+    let mut first = ping();
+    assert_eq!(first.next().expect("a line").expect("a reply"), "+PONG");
+
+    limit_files(3);
+    let mut waiting = ping();
+    let until = Instant::now() + PATIENCE;
+    while !fs::read_to_string(&log).expect("a log").contains("cache could not be accepted") {
+        assert!(Instant::now() < until, "no accept has failed");
+        std::thread::yield_now();
+    }
+    limit_files(1024);
+    assert_eq!(waiting.next().expect("a line").expect("a reply"), "+PONG");
 }

@@ -17,7 +17,7 @@ use super::{
     turn_meter::TurnMeter,
 };
 use crate::{
-    accept::{ConnectionPermit, ConnectionPermits, FailureLog},
+    accept::{ACCEPT_BACKOFF, ConnectionPermit, ConnectionPermits, FailureLog},
     clock::Clock,
     metrics::process,
     tls::acceptor::ClientTls,
@@ -199,6 +199,9 @@ struct Loop {
     /// Whether the last turn may have left mail unread.
     has_mail: bool,
     accept_errors: FailureLog,
+    /// Time of the next attempt after `accept` has failed. The listener reports no new event for
+    /// clients that are already in its backlog.
+    accept_retry_at: Option<base::Instant>,
     meter: TurnMeter,
     context: StoreContext,
     requests: Requests,
@@ -237,6 +240,7 @@ impl Loop {
             mail,
             has_mail: false,
             accept_errors: FailureLog::default(),
+            accept_retry_at: None,
             meter: TurnMeter::default(),
             context,
             requests,
@@ -312,7 +316,7 @@ impl Loop {
         let sent = self.sent_replies();
         let has_input = !self.unfinished.is_empty() || self.primary.is_readable || self.has_mail;
         let timeout = if !has_input && sent.is_empty() {
-            let deadlines = [self.clients.deadline(), self.files.deadline()];
+            let deadlines = [self.clients.deadline(), self.files.deadline(), self.accept_retry_at];
             deadlines.into_iter().flatten().min().map(|it| it.since(self.context.clock.instant()))
         } else {
             Some(base::Duration::ZERO)
@@ -343,6 +347,9 @@ impl Loop {
         // A resumed client may have closed its side while it was paused. No new event reports that, so read it again next turn.
         for client in sent {
             self.unfinished.entry(client).or_insert(true);
+        }
+        if self.accept_retry_at.take_if(|at| *at <= begin.instant).is_some() {
+            self.accept();
         }
         for event in &*events {
             self.handle(event);
@@ -488,6 +495,7 @@ impl Loop {
                     if let Some(count) = self.accept_errors.record() {
                         tracing::warn!(%error, count, "connections of the cache could not be accepted");
                     }
+                    self.accept_retry_at = Some(self.context.clock.instant().after(ACCEPT_BACKOFF));
                     return;
                 }
             }

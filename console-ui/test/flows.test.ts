@@ -282,7 +282,13 @@ test('node that is cut off is reported and explained, also later', async () => {
   await page.getByRole('heading', { name: /lists 10.0.0.3:80/ }).waitFor()
 
   const ribbon = page.getByRole('slider')
-  for (let at = Date.now(); at > seenAt + 1000; at -= 1000) await ribbon.press('ArrowLeft')
+  const duringCut = seenAt + 1000
+  // The ribbon returns to now if the chosen moment is less than four seconds ago.
+  await expect.poll(async () => Number(await ribbon.getAttribute('max')), PATIENCE).toBeGreaterThan(duringCut + 5000)
+  await ribbon.evaluate((slider: HTMLInputElement, at) => {
+    slider.valueAsNumber = at
+    slider.dispatchEvent(new Event('input', { bubbles: true }))
+  }, duringCut)
   await page.getByRole('heading', { name: /does not list 10.0.0.3:80/ }).waitFor()
   await page.getByRole('button', { name: 'back to now' }).click()
   await page.getByRole('heading', { name: /lists 10.0.0.3:80/ }).waitFor()

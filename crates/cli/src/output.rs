@@ -62,41 +62,8 @@ pub(crate) fn write(format: Format, data: &impl Serialize, rows: impl FnOnce() -
 
 /// Prints a formatted JSON document.
 pub(crate) fn json(data: &impl Serialize) {
-    let text = indent(&serde_json::to_string(data).expect("API types have text keys"));
+    let text = serde_json::to_string_pretty(data).expect("API types have text keys");
     line(&text);
-}
-
-/// Formats compact JSON as `serde_json::to_string_pretty` would. That function would compile the
-/// serializers of all API types a second time.
-fn indent(compact: &str) -> String {
-    let (mut text, mut depth) = (String::new(), 0);
-    let (mut in_string, mut is_escaped) = (false, false);
-    let line_break = |depth| format!("\n{}", "  ".repeat(depth));
-    let mut characters = compact.chars().peekable();
-    while let Some(character) = characters.next() {
-        if !in_string && matches!(character, '}' | ']') {
-            depth -= 1;
-            text += &line_break(depth);
-        }
-        text.push(character);
-        match character {
-            _ if is_escaped => is_escaped = false,
-            '\\' => is_escaped = true,
-            '"' => in_string = !in_string,
-            _ if in_string => {}
-            '{' | '[' => match characters.next_if(|next| matches!(next, '}' | ']')) {
-                Some(closing) => text.push(closing),
-                None => {
-                    depth += 1;
-                    text += &line_break(depth);
-                }
-            },
-            ',' => text += &line_break(depth),
-            ':' => text.push(' '),
-            _ => {}
-        }
-    }
-    text
 }
 
 /// Prints a JSON document on one line, for streams.
@@ -148,19 +115,6 @@ pub(crate) fn duration(seconds: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn indented_json_equals_that_of_serde_json() {
-        let nested = serde_json::json!({
-            "empty": [[], {}, ""],
-            "a\":{": ["\\", "[x, y]", "\\\"}", "值"],
-            "nested": [{"a": null, "b": {"c": [1, 2.5]}}],
-        });
-        for value in [nested, serde_json::json!([]), serde_json::json!("a")] {
-            let expected = serde_json::to_string_pretty(&value).expect("text keys");
-            assert_eq!(indent(&value.to_string()), expected);
-        }
-    }
 
     #[test]
     fn table_has_borders_only_on_a_terminal() {

@@ -6,7 +6,11 @@ use crate::{
     manifest::{Entry, Manifest, SUFFIXES},
 };
 use cache::Store;
-use std::{collections::VecDeque, io, sync::Arc};
+use std::{
+    collections::VecDeque,
+    io::{self, Read},
+    sync::Arc,
+};
 
 /// Restores keys step by step, so that the caller can do other work meanwhile.
 pub struct Recovery {
@@ -99,7 +103,7 @@ impl Recovery {
         let is_base = self.imported.is_some()
             || self.manifest.base.as_ref().is_some_and(|base| base.path() == path);
         if is_base {
-            self.base_length = length
+            self.base_length = intact
         } else {
             self.log_length += intact
         }
@@ -120,7 +124,10 @@ impl Recovery {
                 reason: "it ends within a command, although a later log exists",
             });
         }
-        self.directory.truncate(path, intact).map_err(Error::io(path))?;
+        // An imported file belongs to another server. Only its copy lacks the incomplete command.
+        if self.imported.is_none() {
+            self.directory.truncate(path, intact).map_err(Error::io(path))?;
+        }
         self.cut = length - intact;
         Ok(())
     }
@@ -146,7 +153,7 @@ impl Recovery {
     pub fn finish(mut self, salt: u32) -> Result<LogWriter, Error> {
         if let Some(path) = self.imported {
             let base = Entry::base(1);
-            copy(&*self.directory, path, &base.path())?;
+            copy(&*self.directory, path, &base.path(), self.base_length)?;
             self.manifest.base = Some(base);
         }
         LogWriter::after(self.directory, self.manifest, self.base_length, self.log_length, salt)
@@ -175,9 +182,9 @@ fn check_unlisted(directory: &dyn Directory, has_import: bool) -> Result<(), Err
     Ok(())
 }
 
-/// Copies a file. The original stays, because another server may still need it.
-fn copy(directory: &dyn Directory, from: &str, to: &str) -> Result<(), Error> {
-    let (mut source, _) = directory.open(from).map_err(Error::io(from))?;
+/// Copies the first `length` bytes of a file. The original stays, because another server may still need it.
+fn copy(directory: &dyn Directory, from: &str, to: &str, length: u64) -> Result<(), Error> {
+    let mut source = directory.open(from).map_err(Error::io(from))?.0.take(length);
     let mut target = directory.create(to).map_err(Error::io(to))?;
     let mut buffer = vec![0; 1 << 20];
     loop {

@@ -411,7 +411,10 @@ impl Store {
     pub(crate) fn notify(&mut self, key: &[u8], class: Class, event: &'static str) {
         if !self.observers.is_idle() && !self.is_loading {
             self.observers.touch(key);
-            self.observers.record(Some(key), !matches!(class, Class::Expired | Class::Evicted));
+            // The expiry of a hash field has the class of hashes, but no command has caused it.
+            let is_unasked =
+                matches!(class, Class::Expired | Class::Evicted) || event == "hexpired";
+            self.observers.record(Some(key), !is_unasked);
             self.observers.publish(&mut self.pubsub, class, event, key);
         }
         if !self.waiting.is_empty() {

@@ -324,3 +324,20 @@ fn dump_without_log_is_loaded() {
         assert!(!machine.directory.read(DUMP).is_empty());
     }
 }
+
+/// The log of a Redis server before version 7 may end within a command. That server may still need the file.
+#[test]
+fn import_of_incomplete_log_leaves_the_original() {
+    let log = b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n*3\r\n$3\r\nSET\r\n$1\r\nb";
+    let directory = SimDirectory::new(2);
+    directory.write("appendonly.aof", log);
+    for _ in 0..2 {
+        let mut store = Store::new(machine_with_log().now, rng(1));
+        store.is_loading = true;
+        let mut recovery = Recovery::begin(Arc::new(directory.clone())).expect("a log");
+        while recovery.step(&mut store).expect("only the end is incomplete") {}
+        recovery.finish(1).expect("a disk without faults");
+        assert_eq!(run(&mut store, "get a"), "$1\r\n1\r\n");
+        assert_eq!(directory.read("appendonly.aof"), log);
+    }
+}

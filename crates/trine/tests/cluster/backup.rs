@@ -173,6 +173,36 @@ fn backup_under_load_contains_all_earlier_writes() {
     }
 }
 
+/// The backup has a row in every table, and must restore with every later build. Never make it again.
+#[test]
+fn backup_of_first_format_restores() {
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../compat/backups/98c65ced.backup");
+    let mut cluster = Cluster::on_loopback(1);
+    succeed(&["backup", "restore", file, "--data", &cluster.nodes[0].data.display().to_string()]);
+    cluster.start_bare(0);
+    cluster.wait_ready(0);
+    for (path, expected) in [
+        ("/v1/namespaces/team", r#""description":"of the backup""#),
+        ("/v1/configs/app?namespace=team", r#""content":"a: 2""#),
+        ("/v1/configs/app/history?namespace=team", "270f9e65a80226eccd82c99cdd0dd2fb"),
+        ("/v1/configs/app/gray?namespace=team", r#""content":"a: 3""#),
+        ("/v1/configs/cipher-key", "the-key"),
+        ("/v1/configs/rolled/rollout", "stopped"),
+        ("/v1/roles", "team:*:*"),
+        ("/v1/services/db", r#""protect_threshold":0.5"#),
+        ("/v1/services/db/instances/127.0.0.9:5432", r#""weight":3.0"#),
+        ("/nacos/v1/ns/service?serviceName=db", r#""type":"NONE""#),
+        ("/nacos/v1/ns/operator/switches", r#""clientBeatInterval":7000"#),
+        ("/v1/locks/held", r#""owner":"one""#),
+    ] {
+        let body = exchange(cluster.api(0), "GET", path, "").expect("the node runs").body;
+        assert!(body.contains(expected), "{path}: {body}");
+    }
+    let login = "username=dev&password=password-of-dev";
+    let answer = exchange(cluster.api(0), "POST", "/nacos/v1/auth/login", login).expect("a reply");
+    assert_eq!(answer.status, 200, "{}", answer.body);
+}
+
 /// Starts a command with pipes. The command blocks until the test reads its output, or writes its input.
 fn piped(command: &[&str]) -> Child {
     Command::new(env!("CARGO_BIN_EXE_trine"))

@@ -1,6 +1,6 @@
 //! Selection of the addresses to connect to.
 
-use crate::{Address, Cluster, Effect, Introduction, LinkRefusal, Output};
+use crate::{Address, Cluster, Effect, Introduction, LinkRefusal, Output, View};
 use base::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,6 +61,15 @@ impl Links {
     }
 }
 
+impl View {
+    /// Whether the address of one member has led to another member. This happens while a name still resolves to an IP that
+    /// has changed hands. Such a link must not stay, or the name would never be resolved again.
+    #[must_use]
+    pub fn is_misdirected(&self, dialed: &Address, peer: &Introduction) -> bool {
+        *dialed != peer.address && self.peers.contains(dialed) && self.peers.contains(&peer.address)
+    }
+}
+
 impl Cluster {
     /// Emits the wanted links if they have changed.
     pub(crate) fn refresh_links(&mut self) {
@@ -84,9 +93,11 @@ impl Cluster {
         }
     }
 
-    /// Whether the address leads to this node itself.
+    /// Whether the address leads to this node itself. The address of another member does so only until its name is right
+    /// again, so it does not count.
     pub(crate) fn is_own_address(&self, address: &Address) -> bool {
-        *address == self.settings.advertise || self.links.own_names.contains(address)
+        *address == self.settings.advertise
+            || self.links.own_names.contains(address) && !self.identity.peers.contains(address)
     }
 
     /// Whether there is a link to every member.

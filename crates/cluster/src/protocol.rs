@@ -52,9 +52,8 @@ impl Cluster {
 
     /// Records the protocol version of a command that is being applied. Returns the changed rows.
     pub fn use_protocol(&mut self, protocol: u16) -> Vec<Row> {
-        let rows = self.replicated.use_protocol(protocol);
-        self.view_is_old |= !rows.is_empty();
-        rows
+        self.view_is_old |= protocol > self.replicated.protocol;
+        self.replicated.use_protocol(protocol)
     }
 }
 

@@ -19,6 +19,8 @@ pub struct View {
     pub formation: Formation,
     /// All known nodes including this one, sorted by id.
     pub members: Vec<Member>,
+    /// Addresses that the other members advertise. Unlike `members`, they are known right after a restart.
+    pub peers: Vec<Address>,
     /// Secret by which members authenticate to each other. `None` until one exists.
     pub secret: Option<Secret>,
     /// Open join tokens.
@@ -104,6 +106,7 @@ impl View {
             strangers: BTreeMap::new(),
             ignored_seeds: Vec::new(),
             lacks_seeds: false,
+            peers: Vec::new(),
             protocol: 0,
             cache: None,
         }
@@ -161,10 +164,21 @@ impl Cluster {
         if !std::mem::take(&mut self.view_is_old) {
             return;
         }
-        let view = View {
+        let view = self.view_from_scratch();
+        if view != *self.view {
+            self.view = Arc::new(view);
+            self.outputs.push_back(Output::Publish(self.view.clone()));
+        }
+    }
+
+    /// Builds the view of the current state.
+    #[must_use]
+    pub fn view_from_scratch(&self) -> View {
+        View {
             me: self.me.clone(),
             formation: self.identity.formation.clone(),
             members: self.listed(),
+            peers: self.identity.peers.clone(),
             secret: self.secret().cloned(),
             tokens: self.replicated.tokens.clone(),
             removed: self
@@ -180,10 +194,6 @@ impl Cluster {
             lacks_seeds: self.forms_alone(),
             protocol: self.replicated.protocol,
             cache: self.replicated.cache,
-        };
-        if view != *self.view {
-            self.view = Arc::new(view);
-            self.outputs.push_back(Output::Publish(self.view.clone()));
         }
     }
 

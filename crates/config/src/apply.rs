@@ -5,6 +5,7 @@ use crate::{
     Output, RolloutState, StampedContent,
     config::{subject, weight_of},
     many::MissingConfig,
+    patch::without_effect,
     rows,
 };
 use base::{LogIndex, Revision, Row};
@@ -49,16 +50,17 @@ impl Config {
     /// write.
     pub fn apply(&mut self, index: LogIndex, command: Command) -> Applied {
         self.finish_restore();
+        let by = |author, at_ms| Publication { revision: index.into(), at_ms, author };
         match command {
             Command::Publish { key, content, md5, cas_md5, details, author, at_ms } => {
                 let content = StampedContent { content, md5, details };
-                let by = Publication { revision: index.into(), at_ms, author };
-                let entry = by.entry(self.entry(&key).map(AsRef::as_ref), key, content);
+                let entry =
+                    by(author, at_ms).entry(self.entry(&key).map(AsRef::as_ref), key, content);
                 self.apply_publish(entry, cas_md5.as_deref(), Arc::default())
             }
             Command::PublishWithMessage { key, content, cas_md5, author, at_ms, message } => {
-                let by = Publication { revision: index.into(), at_ms, author };
-                let entry = by.entry(self.entry(&key).map(AsRef::as_ref), key, content);
+                let entry =
+                    by(author, at_ms).entry(self.entry(&key).map(AsRef::as_ref), key, content);
                 self.apply_publish(entry, cas_md5.as_deref(), message)
             }
             Command::Remove { key, author, at_ms } => {
@@ -66,9 +68,8 @@ impl Config {
             }
             Command::PublishGray { key, rule, content, md5, cas_md5, details, author, at_ms } => {
                 let content = StampedContent { content, md5, details };
-                let by = Publication { revision: index.into(), at_ms, author };
                 let replaced = self.gray(&key, &rule.name()).map(|gray| &gray.entry);
-                let entry = by.entry(replaced, key, content);
+                let entry = by(author, at_ms).entry(replaced, key, content);
                 self.apply_publish_gray(Gray { rule, entry }, cas_md5.as_deref())
             }
             Command::PublishMany { changes, author, at_ms } => {
@@ -79,6 +80,19 @@ impl Config {
             }
             Command::RemoveGray { key, name, author, at_ms } => {
                 self.apply_remove_gray(index.into(), &key, &name, author, at_ms)
+            }
+            Command::PatchMany { patches, author, at_ms } => {
+                let changes = self.completed(patches);
+                self.apply_many(index, changes, &author, at_ms, MissingConfig::Fails)
+            }
+            Command::Describe { key, details, author, at_ms } => {
+                self.apply_describe(key, &details, &by(author, at_ms))
+            }
+            Command::PatchGray { patch, author, at_ms } => {
+                self.apply_patch_gray(*patch, &by(author, at_ms))
+            }
+            Command::PromoteGray { key, name, cas_md5, author, at_ms } => {
+                self.apply_promote_gray((key, name), cas_md5, &by(author, at_ms))
             }
             Command::Rollout(command) => self.apply_rollout(index.into(), command),
             Command::RecordPast { versions } => self.apply_past(index.into(), versions),
@@ -91,6 +105,9 @@ impl Config {
         if let Some((outcome, why)) = self.refusal(replaced, weights, cas_md5) {
             self.outputs.push_back(Output::Event(Kind::Refused(why.into()), subject(&entry.key)));
             return Applied { outcome, rows: Vec::new() };
+        }
+        if replaced.is_some_and(|replaced| entry.repeats(replaced)) {
+            return without_effect(Outcome::Unchanged);
         }
         let revision = entry.revision;
         let mut rows = Vec::new();

@@ -154,6 +154,13 @@ impl Config {
         self.entries.get(key)
     }
 
+    /// Views of all configs, then of all gray versions, for checkers.
+    #[must_use]
+    pub fn views_from_scratch(&self) -> Vec<ViewUpdate> {
+        let entries = self.entries.values().cloned().map(ViewUpdate::Entry);
+        entries.chain(self.grays.values().cloned().map(ViewUpdate::Grays)).collect()
+    }
+
     #[must_use]
     pub fn entries_count(&self) -> usize {
         self.entries.len()
@@ -195,17 +202,27 @@ impl Config {
                     Self::publish_gray(at_ms, key, rule, content, cas_md5, *details, author)
                 })
                 .map(propose),
-            Request::RemoveGray { key, name, author } => {
-                Self::remove_gray(now, key, name, author).map(propose)
-            }
+            Request::RemoveGray { key, name, author } => check_gray(&key, &name, &author)
+                .map(|()| propose(Command::RemoveGray { key, name, author, at_ms })),
             Request::PublishMany { changes, author } => {
                 self.publish_many(now, changes, author).map(propose)
             }
             Request::Rollout(request) => self.rollout_request(now, to, id, request),
             Request::RecordPast { versions } => self.record_past(now, versions).map(propose),
-            Request::CheckMany { changes } => {
-                self.check_many(changes).map(Reply::Checked).map(reply)
+            Request::PatchMany { patches, author } => check::author(&author)
+                .and_then(|()| self.stamp_patches(patches))
+                .map(|patches| propose(Command::PatchMany { patches, author, at_ms })),
+            Request::CheckMany { patches } => {
+                self.check_many(patches).map(Reply::Checked).map(reply)
             }
+            Request::Describe { key, details, author } => {
+                Self::describe(key, *details, author, at_ms).map(propose)
+            }
+            Request::PatchGray { patch, author } => {
+                self.patch_gray(*patch, author, at_ms).map(propose)
+            }
+            Request::PromoteGray { key, name, cas_md5, author } => check_gray(&key, &name, &author)
+                .map(|()| propose(Command::PromoteGray { key, name, cas_md5, author, at_ms })),
             Request::Listen { listener, items, audience } => {
                 self.listen((to, listener), items, audience).map(reply)
             }
@@ -266,18 +283,6 @@ impl Config {
         check::key(&key)?;
         check::author(&author)?;
         Ok(Command::Remove { key, author, at_ms: now.unix_ms })
-    }
-
-    fn remove_gray(
-        now: Now,
-        key: ConfigKey,
-        name: crate::GrayName,
-        author: crate::Author,
-    ) -> Result<Command, Refusal> {
-        check::key(&key)?;
-        check::author(&author)?;
-        check::gray_name(&name)?;
-        Ok(Command::RemoveGray { key, name, author, at_ms: now.unix_ms })
     }
 
     fn publish_many(
@@ -477,6 +482,17 @@ pub(crate) fn stamp(
     let details = Box::new(check::details(details)?);
     let (content, md5) = content.into_parts();
     Ok(StampedContent { content, md5, details })
+}
+
+/// Validates a request that names an existing gray version.
+fn check_gray(
+    key: &ConfigKey,
+    name: &crate::GrayName,
+    author: &crate::Author,
+) -> Result<(), Refusal> {
+    check::key(key)?;
+    check::author(author)?;
+    check::gray_name(name)
 }
 
 pub(crate) fn subject(key: &ConfigKey) -> journal::Subject {

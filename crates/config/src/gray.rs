@@ -10,6 +10,7 @@ use crate::{
     GrayRule, Grays, HistoryRow, Operation, Outcome, Output, Refusal, StampedContent, ViewUpdate,
     check,
     config::{stamp, subject, weight_of},
+    patch::without_effect,
     rows,
 };
 use base::Revision;
@@ -57,6 +58,9 @@ impl Config {
         if let Some((outcome, why)) = refusal {
             self.outputs.push_back(Output::Event(Kind::Refused(why.into()), subject(&key)));
             return Applied { outcome, rows: Vec::new() };
+        }
+        if replaced.is_some_and(|old| gray.rule == old.rule && gray.entry.repeats(&old.entry)) {
+            return without_effect(Outcome::Unchanged);
         }
         let revision = gray.entry.revision;
         let published = if name == GrayName::Rollout {

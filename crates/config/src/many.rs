@@ -5,7 +5,7 @@
 //! history and quota, each change has the same effect as a separate publish.
 
 use crate::{
-    Applied, Author, Config, ConfigKey, Content, Details, Outcome, Output, Refusal,
+    Applied, Author, Config, ConfigKey, Content, Details, Entry, Outcome, Output, Patch, Refusal,
     apply::Publication,
     check,
     config::{subject, weight_of},
@@ -51,6 +51,13 @@ pub struct StampedContent {
     /// Computed by the proposing node.
     pub md5: Arc<str>,
     pub details: Box<Details>,
+}
+
+impl StampedContent {
+    pub(crate) fn of(entry: &Entry) -> Self {
+        let Entry { content, md5, details, .. } = entry.clone();
+        Self { content, md5, details: Box::new(details) }
+    }
 }
 
 /// Result of the CAS check for a change that expects a non-empty md5 of a config that does not
@@ -169,15 +176,19 @@ impl Config {
                 // as the id.
                 entry.created = Revision(revision.0 | (place as u64) << PLACE_SHIFT);
             }
-            self.set(entry, &mut rows);
+            if !replaced.is_some_and(|replaced| entry.repeats(replaced)) {
+                self.set(entry, &mut rows);
+            }
         }
         self.publish_views_first(first_output);
-        Applied { outcome: Outcome::Published(revision), rows }
+        let outcome =
+            if rows.is_empty() { Outcome::Unchanged } else { Outcome::Published(revision) };
+        Applied { outcome, rows }
     }
 
-    /// Outcome with which `PublishMany` would refuse these changes now. `None` if it would accept them.
-    pub(crate) fn check_many(&self, changes: Vec<Change>) -> Result<Option<Outcome>, Refusal> {
-        let changes = stamp(changes, self.settings.content_bytes_max)?;
+    /// Outcome with which `PatchMany` would refuse these patches now. `None` if it would accept them.
+    pub(crate) fn check_many(&self, patches: Vec<Patch>) -> Result<Option<Outcome>, Refusal> {
+        let changes = self.completed(self.stamp_patches(patches)?);
         Ok(self.refusal_of_many(&changes, MissingConfig::Fails))
     }
 

@@ -92,6 +92,15 @@ pub struct Entry {
     pub author: Author,
 }
 
+impl Entry {
+    /// Whether publishing this entry over `current` would change nothing but revision, time and author.
+    pub(crate) fn repeats(&self, current: &Self) -> bool {
+        self.md5 == current.md5
+            && self.details == current.details
+            && self.content == current.content
+    }
+}
+
 /// One change in the history of a config.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryRow {

@@ -1,9 +1,10 @@
 //! Requests, replicated commands and replies of the config plane.
 
 use crate::{
-    Audience, Author, Change, ConfigKey, Conflict, Content, Details, GrayName, GrayRule,
-    HistoryRow, LabelRuleError, PastVersion, Pattern, Rollout, RolloutCommand, RolloutRefusal,
-    RolloutRequest, StampedChange, StampedContent, StampedPastVersion, limits,
+    Audience, Author, Change, ConfigKey, Conflict, Content, Details, DetailsPatch, GrayName,
+    GrayPatch, GrayRule, HistoryRow, LabelRuleError, PastVersion, Patch, Pattern, Rollout,
+    RolloutCommand, RolloutRefusal, RolloutRequest, StampedChange, StampedContent,
+    StampedPastVersion, StampedPatch, limits,
 };
 use base::{Limit, Revision};
 use serde::{Deserialize, Serialize};
@@ -66,9 +67,33 @@ pub enum Request {
         /// One to `CHANGES_MAX` versions of different configs.
         versions: Vec<PastVersion>,
     },
-    /// Find out whether `PublishMany` would accept these changes now, without making them.
+    /// Like `PublishMany`, but omitted details stay as they are.
+    PatchMany {
+        patches: Vec<Patch>,
+        author: Author,
+    },
+    /// Find out whether `PatchMany` would accept these patches now, without applying them.
     CheckMany {
-        changes: Vec<Change>,
+        patches: Vec<Patch>,
+    },
+    /// Change some details of an existing config, and keep its content.
+    Describe {
+        key: ConfigKey,
+        details: Box<DetailsPatch>,
+        author: Author,
+    },
+    /// Change the content of a gray version, or create the version.
+    PatchGray {
+        patch: Box<GrayPatch<Content>>,
+        author: Author,
+    },
+    /// Publish a gray version to all clients and remove it, atomically.
+    PromoteGray {
+        key: ConfigKey,
+        name: GrayName,
+        /// CAS condition for the formal version, as in [`Change`].
+        cas_md5: Option<Arc<str>>,
+        author: Author,
     },
     /// Notify this listener of changes of some keys. The reply contains the keys whose md5 already differs from the one
     /// that the client knows. Each later change of the md5 causes one notification.
@@ -207,6 +232,33 @@ pub enum Command {
         at_ms: u64,
         message: Arc<str>,
     },
+    /// Replicated form of `Request::PatchMany`.
+    PatchMany {
+        patches: Vec<StampedPatch>,
+        author: Author,
+        at_ms: u64,
+    },
+    /// Replicated form of `Request::Describe`.
+    Describe {
+        key: ConfigKey,
+        details: Box<DetailsPatch>,
+        author: Author,
+        at_ms: u64,
+    },
+    /// Replicated form of `Request::PatchGray`.
+    PatchGray {
+        patch: Box<GrayPatch<StampedContent>>,
+        author: Author,
+        at_ms: u64,
+    },
+    /// Replicated form of `Request::PromoteGray`.
+    PromoteGray {
+        key: ConfigKey,
+        name: GrayName,
+        cas_md5: Option<Arc<str>>,
+        author: Author,
+        at_ms: u64,
+    },
 }
 
 /// Result of a committed command, the same on every node.
@@ -214,6 +266,11 @@ pub enum Command {
 pub enum Outcome {
     /// The command succeeded. Contains the revision of the change, which is the log index of the command.
     Published(Revision),
+    /// The command succeeded, but everything already was as requested. So there is no new revision, no history row and no
+    /// notification.
+    Unchanged,
+    /// Nothing changed, because the config or gray version that the command builds on does not exist.
+    Missing,
     /// The config, gray version or running rollout does not exist any more. Also the outcome of a rollout command that had
     /// no effect.
     Removed {
@@ -333,6 +390,8 @@ impl Reply {
             ) => Some(limits::CONFIG_QUOTA),
             Self::Outcome(
                 Outcome::Published(_)
+                | Outcome::Unchanged
+                | Outcome::Missing
                 | Outcome::Removed { .. }
                 | Outcome::CasConflict { .. }
                 | Outcome::Conflicts(_)

@@ -179,6 +179,9 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Take an instance out of traffic, and wait until no caller has it in its list")
         .body::<Drain>(r#"{"settle_ms": 40000, "timeout_ms": 60000}"#)
         .streams::<DrainEvent>(),
+    route(Method::DELETE, "/v1/services/{}/instances/{}/drain", op::instance_drain::parse_end)
+        .summary("End a drain, even if the instance is gone")
+        .returns::<WriteResult>(),
     route(Method::POST, "/v1/services/{}/instances/{}/beat", op::instance_beat::parse)
         .summary("Keep an instance alive")
         .returns::<BeatResult>(),

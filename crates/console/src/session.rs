@@ -14,7 +14,7 @@ use crate::{
     stream::Stream,
 };
 use access::{DeniedRequest, Principal};
-use base::{Consistency, Freshness, Instant, Limit, LogIndex, Now, RequestId};
+use base::{Consistency, Duration, Freshness, Instant, Limit, LogIndex, Now, RequestId};
 use bytes::Bytes;
 use edge::{
     CallId, INDEX_HEADER, NodePhase, NodeRead, Notification, SessionEvent, Unavailable, Views,
@@ -97,6 +97,8 @@ pub(crate) struct Call {
     consistency: Option<Consistency>,
     /// Log index that the client has seen so far.
     seen: LogIndex,
+    /// Whether the method of the request is one that can change data.
+    may_write: bool,
     operation: Box<dyn Operation>,
     /// Service that the call has subscribed to. If the call becomes a stream, the stream takes over the subscription.
     pub(crate) subscribed: Option<ServiceKey>,
@@ -267,6 +269,7 @@ impl Session {
             freshness: None,
             consistency: plan.consistency,
             seen,
+            may_write: !head.method.is_safe(),
             operation: plan.operation,
             subscribed: None,
             dropped: false,
@@ -318,7 +321,15 @@ impl Session {
                 self.set_freshness(now, views, call, freshness);
             }
             (PendingReply::Freshness(_), other) => crate::operation::unexpected_reply(&Some(other)),
-            (PendingReply::Operation(call), reply) => self.resume(now, views, call, Some(reply)),
+            (PendingReply::Operation(mut call), reply) => {
+                if matches!(reply, edge::Reply::Config(config::Reply::Outcome(_))) {
+                    // The log has decided this outcome, however old the views are.
+                    let (level, staleness) = (Consistency::Linearizable, Some(Duration::ZERO));
+                    let views = views.freshness(now, Consistency::Stale, LogIndex(0));
+                    call.freshness = views.map(|views| Freshness { level, staleness, ..views });
+                }
+                self.resume(now, views, call, Some(reply));
+            }
         }
     }
 
@@ -380,8 +391,16 @@ impl Session {
 
     fn respond(&mut self, views: &dyn Views, call: &Call, response: HttpResponse) {
         if !call.dropped {
-            self.send(views, call.id, call.freshness, response);
+            self.send(views, call.id, self.freshness_of(views, call), response);
         }
+    }
+
+    /// Freshness that the response to a call reports. After a write, the log index is one at which the write is visible, and
+    /// not that of the reads before it.
+    pub(crate) fn freshness_of(&self, views: &dyn Views, call: &Call) -> Option<Freshness> {
+        let current = || views.freshness(self.now, Consistency::Stale, LogIndex(0));
+        let written = call.may_write.then(current).flatten().map(|current| current.applied);
+        call.freshness.map(|read| Freshness { applied: written.unwrap_or(read.applied), ..read })
     }
 
     pub(crate) fn fail(&mut self, views: &dyn Views, mut call: Call, problem: Problem) {

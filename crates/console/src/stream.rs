@@ -161,7 +161,7 @@ impl Watch {
                     return None;
                 }
                 let access = views.access();
-                let newest: Vec<_> = namespace_list::all(&access).collect();
+                let newest = namespace_list::all(views);
                 if sent.as_ref() == Some(&newest) {
                     return None;
                 }

@@ -98,7 +98,8 @@
 //! When an owner crashes, or this node restarts, the clients are usually alive and about to connect
 //! to another node. So their records stay listed as *orphans* until `ORPHAN_LISTED_TIME` has passed
 //! since the last sign of life of the owner or the client. After that they are hidden. A hidden
-//! record is kept for `ORPHAN_KEEP_TIME`, because its version still rejects outdated states.
+//! record is kept for `ORPHAN_KEEP_TIME`, because its version still rejects outdated states. Records
+//! whose clients need longer to return can stay listed for longer (`with_orphan_listed_time`).
 //!
 //! When the client contacts a node, this node writes the record and becomes its owner (*adoption*).
 //! A client that returns with a different identity, such as a new connection, writes a record with
@@ -159,7 +160,7 @@ pub use tombstone::{TOMBSTONE_KEEP_TIME, TOMBSTONES_MAX};
 pub use version::{Incarnation, Version};
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque, btree_map};
-use base::{HybridClock, HybridTime, Instant, NodeId, Now};
+use base::{Duration, HybridClock, HybridTime, Instant, NodeId, Now};
 use core::ops::Bound;
 use digest::Digests;
 use key::KeyHash;
@@ -187,6 +188,8 @@ pub struct Distro<K, V> {
     owners: BTreeMap<NodeId, Owner>,
     sweeps: VecDeque<Sweep<K>>,
     owned_count: usize,
+    /// Time for which an orphan with this value stays listed.
+    orphan_listed_time: fn(&V) -> Duration,
     digests: Digests,
     peers: BTreeMap<NodeId, Peer<K>>,
     stepped: Instant,
@@ -209,11 +212,19 @@ impl<K: Key, V: Clone> Distro<K, V> {
             owners: BTreeMap::new(),
             sweeps: VecDeque::new(),
             owned_count: 0,
+            orphan_listed_time: |_| ORPHAN_LISTED_TIME,
             digests: Digests::default(),
             peers: BTreeMap::new(),
             stepped: now.instant,
             outputs: VecDeque::new(),
         }
+    }
+
+    /// Replaces [`ORPHAN_LISTED_TIME`] by a time that depends on the record's value. It must be the same on all nodes, and
+    /// at most [`ORPHAN_KEEP_TIME`].
+    #[must_use]
+    pub fn with_orphan_listed_time(self, orphan_listed_time: fn(&V) -> Duration) -> Self {
+        Self { orphan_listed_time, ..self }
     }
 
     /// Processes one input.

@@ -77,7 +77,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
         value: V,
         last_seen: Instant,
     ) {
-        let late = last_seen.after(ORPHAN_LISTED_TIME) <= now;
+        let late = last_seen.after((self.orphan_listed_time)(&value)) <= now;
         let (state, change) = if late {
             (RecordState::Hidden, Change::Hidden)
         } else {
@@ -89,7 +89,8 @@ impl<K: Key, V: Clone> Distro<K, V> {
     }
 
     pub(crate) fn watch_orphan(&mut self, last_seen: Instant, key: K) {
-        self.orphans.insert((last_seen.after(ORPHAN_LISTED_TIME), key));
+        let Some(entry) = self.entries.get(&key) else { return };
+        self.orphans.insert((last_seen.after((self.orphan_listed_time)(&entry.value)), key));
     }
 
     fn orphan(&mut self, key: K, last_seen: Instant) {
@@ -121,7 +122,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
 
     fn age_orphan(&mut self, now: Instant, key: K) {
         let Some(entry) = self.entries.get(&key) else { return };
-        let hide = entry.last_seen.after(ORPHAN_LISTED_TIME);
+        let hide = entry.last_seen.after((self.orphan_listed_time)(&entry.value));
         let drop = entry.last_seen.after(ORPHAN_KEEP_TIME);
         match entry.state {
             RecordState::Living => {}

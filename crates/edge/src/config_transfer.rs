@@ -176,7 +176,10 @@ impl ConfigTransfer {
     pub fn handle(&mut self, reply: Reply) -> Result<(), Reply> {
         match (self.pending.take(), reply) {
             (Some(PendingRequest::One(key)), reply) => self.handle_one(&key, reply),
-            (Some(PendingRequest::Batch), Reply::Outcome(Outcome::Published(_))) => {
+            (
+                Some(PendingRequest::Batch),
+                Reply::Outcome(Outcome::Published(_) | Outcome::Unchanged),
+            ) => {
                 self.published = self.remaining.len();
                 self.remaining.clear();
                 Ok(())
@@ -192,7 +195,7 @@ impl ConfigTransfer {
 
     fn handle_one(&mut self, key: &ConfigKey, reply: Reply) -> Result<(), Reply> {
         match reply {
-            Reply::Outcome(Outcome::Published(_)) => self.published += 1,
+            Reply::Outcome(Outcome::Published(_) | Outcome::Unchanged) => self.published += 1,
             Reply::Outcome(Outcome::CasConflict { .. }) => {
                 let existing = unpublished(key, String::new());
                 match self.policy {

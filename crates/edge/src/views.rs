@@ -6,7 +6,10 @@ use base::{Consistency, Freshness, LogIndex, Now};
 use bytes::Bytes;
 use config::ConfigKey;
 use naming::{ClusterNames, ServiceKey, ServiceView};
-use std::sync::Arc;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 /// Readiness of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -119,6 +122,18 @@ pub trait Views {
     ) -> Page<Arc<config::Entry>>;
     /// Number of configs in a namespace.
     fn config_count(&self, namespace: &str) -> usize;
+    /// Ids of the namespaces that contain a config or a service.
+    fn occupied_namespaces(&self) -> BTreeSet<Arc<str>>;
+    /// The namespaces that lists show besides the default one: those that were created, and those that have content. The
+    /// latter have no properties, and there are at most [`access::NAMESPACES_MAX`] of them.
+    fn listed_namespaces(&self) -> BTreeMap<Arc<str>, Option<access::Namespace>> {
+        let created = self.access().namespaces.clone().into_iter();
+        let mut listed: BTreeMap<_, _> = created.map(|(id, known)| (id, Some(known))).collect();
+        let mut others = self.occupied_namespaces();
+        others.retain(|id| **id != *access::PUBLIC_NAMESPACE && !listed.contains_key(id));
+        listed.extend(others.into_iter().take(access::NAMESPACES_MAX).map(|id| (id, None)));
+        listed
+    }
 
     /// A lock, if a client holds it.
     fn lock(&self, key: &str) -> Option<Arc<lock::View>>;

@@ -128,7 +128,11 @@ fn lane(input: &Input) -> Lane {
         | Input::SnapshotSent { .. } => Lane::Peers,
         // These inputs share the lane of the writes, so that the closing of a connection cannot overtake its earlier
         // writes.
-        Input::Opened(_) | Input::Moving(_) | Input::Closed { .. } | Input::Leave => Lane::Write,
+        Input::Opened(_)
+        | Input::SlowClient(_)
+        | Input::Moving(_)
+        | Input::Closed { .. }
+        | Input::Leave => Lane::Write,
         Input::ClientsReply { .. } | Input::RegistrationDenied { .. } => Lane::Inspect,
         Input::Request { request, .. } => match request.kind() {
             // Keep-alives get the highest priority, so that clients do not lose their instances and locks under load.

@@ -128,6 +128,7 @@ mod tests {
             strangers: [].into(),
             ignored_seeds: Vec::new(),
             lacks_seeds: false,
+            peers: Vec::new(),
             protocol: 0,
             cache: None,
         }

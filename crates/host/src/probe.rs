@@ -48,6 +48,16 @@ impl Host {
         }
     }
 
+    /// Describes each published view that differs from one built from scratch. Returns `None` while the node loads its
+    /// tables or has halted. No other thread may step the node meanwhile.
+    #[must_use]
+    pub fn outdated_views(&self) -> Option<Vec<String>> {
+        let is_running = self.halted().is_none();
+        let cell = lock(&self.node);
+        let is_quiet = is_running && cell.node.is_whole();
+        is_quiet.then(|| self.views.differences(&cell.node.views_from_scratch()))
+    }
+
     /// Hash of the configs and the access tables. Nodes that have applied the same entries have equal hashes.
     #[must_use]
     pub fn state_hash(&self) -> u64 {

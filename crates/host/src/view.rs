@@ -1,6 +1,7 @@
 //! Store of the views that sessions read without the node's lock. Each view is immutable and replaced as a whole. The
 //! store's own locks are held only briefly: to copy a pointer, or to read one batch of entries during a search.
 
+mod audit;
 mod credentials;
 mod dns_registry;
 mod freshness;
@@ -21,7 +22,7 @@ use node::{ReadStatus, ViewUpdate};
 use past_lists::PastLists;
 use rendered::RenderedBytes;
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, btree_map},
     ops::Bound,
     sync::{
         Arc, Mutex, PoisonError, RwLock,
@@ -191,9 +192,13 @@ impl ViewStore {
             }
             config::ViewUpdate::Removed(key) => {
                 if write(&self.planes.configs).remove(&key).is_some()
-                    && let Some(count) = write(&self.planes.config_counts).get_mut(&key.namespace)
+                    && let btree_map::Entry::Occupied(mut count) =
+                        write(&self.planes.config_counts).entry(key.namespace)
                 {
-                    *count -= 1;
+                    *count.get_mut() -= 1;
+                    if *count.get() == 0 {
+                        count.remove();
+                    }
                 }
             }
             config::ViewUpdate::Grays(grays) if grays.versions.is_empty() => {
@@ -236,8 +241,7 @@ impl ViewStore {
     /// is released in between, so that views can be replaced.
     pub(crate) fn namespaces(&self, len_max: usize) -> BTreeMap<Arc<str>, NamespaceCounts> {
         let mut all: BTreeMap<Arc<str>, NamespaceCounts> = BTreeMap::new();
-        for (namespace, configs) in read(&self.planes.config_counts).iter().filter(|(_, n)| **n > 0)
-        {
+        for (namespace, configs) in read(&self.planes.config_counts).iter() {
             all.entry(namespace.clone()).or_default().configs = *configs;
         }
         let mut from = Bound::Unbounded;
@@ -483,6 +487,12 @@ impl Views for ViewStore {
 
     fn config_count(&self, namespace: &str) -> usize {
         read(&self.planes.config_counts).get(namespace).copied().unwrap_or(0)
+    }
+
+    fn occupied_namespaces(&self) -> BTreeSet<Arc<str>> {
+        let mut occupied: BTreeSet<_> = read(&self.planes.config_counts).keys().cloned().collect();
+        occupied.extend(read(&self.planes.names).keys().map(|(namespace, _)| namespace.clone()));
+        occupied
     }
 
     fn access(&self) -> Arc<AccessView> {

@@ -97,7 +97,7 @@ pub enum Kind {
     BecameHealthy,
     /// The instance missed its beats and was removed.
     Expired,
-    /// The instance lost its owner node. It stays listed for up to 15 s, so that its client can
+    /// The instance lost its owner node. It stays listed for 15 s, or 45 s with a slow SDK, so that its client can
     /// contact another node.
     Orphaned,
     /// This node became the owner of the instance. Either the client reconnected here after losing

@@ -344,14 +344,18 @@ impl Lock {
 
     /// Publishes the current state of a lock to readers.
     pub(crate) fn publish(&mut self, key: &Arc<str>) {
-        let output = match self.leases.get(key) {
-            Some(lease) => Output::Publish(ViewUpdate::Held(Arc::new(View {
-                key: Arc::clone(key),
-                lease: lease.clone(),
-                waiters: self.queues.get(key).map_or(0, BTreeMap::len),
-            }))),
-            None => Output::Publish(ViewUpdate::Free(Arc::clone(key))),
-        };
-        self.outputs.push_back(output);
+        self.outputs.push_back(Output::Publish(self.view_of(key)));
+    }
+
+    /// Views of all held locks, for checkers.
+    #[must_use]
+    pub fn views_from_scratch(&self) -> Vec<ViewUpdate> {
+        self.leases.keys().map(|key| self.view_of(key)).collect()
+    }
+
+    fn view_of(&self, key: &Arc<str>) -> ViewUpdate {
+        let Some(lease) = self.leases.get(key) else { return ViewUpdate::Free(Arc::clone(key)) };
+        let waiters = self.queues.get(key).map_or(0, BTreeMap::len);
+        ViewUpdate::Held(Arc::new(View { key: Arc::clone(key), lease: lease.clone(), waiters }))
     }
 }

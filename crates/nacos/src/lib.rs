@@ -105,6 +105,7 @@ mod server_ops;
 mod service_info;
 mod session;
 mod setup;
+mod slow_sdks;
 mod subscriptions;
 mod surface;
 #[cfg(test)]
@@ -120,6 +121,7 @@ pub use routes::{
     BODY_BYTES_MAX, CONFIG_BODY_BYTES_MAX, accepts_configs, has_side_effects, http_api, serves,
 };
 pub use session::{SETUP_WAIT, Session};
+pub use slow_sdks::is_slow_to_register_again;
 pub use surface::{Input, NacosFacts, Output};
 pub use udp::{
     DATAGRAM_BYTES_MAX, SUBSCRIBERS_MAX, SUBSCRIPTIONS_PER_SUBSCRIBER_MAX, UdpInput, UdpOutput,

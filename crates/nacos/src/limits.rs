@@ -33,6 +33,8 @@ pub struct Limits {
     pub poll_hold_max: Duration,
     /// Maximum size of a request body that contains configs. Larger ones are refused with 413.
     pub config_body_bytes_max: usize,
+    /// Maximum size of a config's content. The config plane enforces it, and consoles read it from the server state.
+    pub config_content_bytes_max: usize,
     /// Maximum size of any other request body. Larger ones are refused with 413.
     pub body_bytes_max: usize,
     /// Minimum length of a new password, in characters. Shorter ones are refused with 400.
@@ -46,6 +48,7 @@ impl Default for Limits {
             listened_keys_max: LISTENED_KEYS_MAX,
             poll_hold_max: POLL_HOLD_MAX,
             config_body_bytes_max: crate::CONFIG_BODY_BYTES_MAX,
+            config_content_bytes_max: config::CONTENT_BYTES_MAX,
             body_bytes_max: crate::BODY_BYTES_MAX,
             password_chars_min: access::PASSWORD_CHARS_MIN,
         }

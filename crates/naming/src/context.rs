@@ -33,6 +33,8 @@ pub(crate) struct ServiceChanges {
     pub(crate) addresses: Vec<Arc<InstanceAddress>>,
     /// Whether registrations changed, not only the replicated state.
     pub(crate) registrations: bool,
+    /// Whether to build the whole list anew.
+    pub(crate) is_whole: bool,
 }
 
 impl Context {

@@ -9,6 +9,7 @@ mod connection;
 mod index;
 pub(crate) mod key;
 mod register;
+pub(crate) mod registration;
 mod shared_text;
 
 pub(crate) use beat::{beat_interval, default_beat_interval};
@@ -23,6 +24,7 @@ use distro::{Change, Distro, Entry, Input, Output, Record, RecordState};
 use index::ClientIndex;
 use journal::Kind;
 use key::RegistrationKey;
+use registration::{Registration, orphan_listed_time};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -31,7 +33,7 @@ use std::{
 /// Registrations of all nodes, and the clients of this node.
 #[derive(Debug)]
 pub(crate) struct Ephemeral {
-    registrations: Distro<RegistrationKey, Arc<Instance>>,
+    registrations: Distro<RegistrationKey, Registration>,
     by_client: ClientIndex,
     connections: BTreeMap<ConnectionId, Connection>,
     closed: ClosedConnections,
@@ -52,8 +54,9 @@ struct ForwardedWrites {
 
 impl Ephemeral {
     pub(crate) fn new(now: Now, node: NodeId, clock: HybridClock) -> Self {
+        let listed_time = |value: &Registration| orphan_listed_time(value.is_slow);
         Self {
-            registrations: Distro::new(now, node, clock),
+            registrations: Distro::new(now, node, clock).with_orphan_listed_time(listed_time),
             by_client: ClientIndex::default(),
             connections: BTreeMap::new(),
             closed: ClosedConnections::default(),
@@ -63,7 +66,7 @@ impl Ephemeral {
     }
 
     /// The registrations of all nodes, for reading.
-    pub(crate) fn registrations(&self) -> &Distro<RegistrationKey, Arc<Instance>> {
+    pub(crate) fn registrations(&self) -> &Distro<RegistrationKey, Registration> {
         &self.registrations
     }
 
@@ -101,7 +104,7 @@ impl Ephemeral {
     pub(crate) fn step(
         &mut self,
         context: &mut Context,
-        input: Input<RegistrationKey, Arc<Instance>>,
+        input: Input<RegistrationKey, Registration>,
     ) {
         let is_one_write = matches!(
             input,
@@ -187,7 +190,7 @@ impl Ephemeral {
         &mut self,
         context: &mut Context,
         from: NodeId,
-        record: Record<RegistrationKey, Arc<Instance>>,
+        record: Record<RegistrationKey, Registration>,
         silent: Duration,
     ) {
         let key = record.key.clone();
@@ -232,7 +235,7 @@ impl Ephemeral {
         &self,
         service: &ServiceRef,
         address: &Arc<InstanceAddress>,
-    ) -> impl Iterator<Item = (&RegistrationKey, &Entry<Arc<Instance>>)> {
+    ) -> impl Iterator<Item = (&RegistrationKey, &Entry<Registration>)> {
         let first = RegistrationKey::first_at(service.clone(), address.clone());
         self.registrations.from(&first).take_while(move |(key, _)| key.is_at(service, address))
     }
@@ -242,7 +245,7 @@ impl Ephemeral {
         &self,
         service: &ServiceRef,
         address: &Arc<InstanceAddress>,
-    ) -> Option<&Entry<Arc<Instance>>> {
+    ) -> Option<&Entry<Registration>> {
         shown(self.at_address(service, address))
     }
 
@@ -256,7 +259,7 @@ impl Ephemeral {
             let address = &key.address;
             let same_address =
                 std::iter::from_fn(|| in_service.next_if(|(key, _)| key.address == *address));
-            listed.extend(shown(same_address).map(|entry| entry.value.clone()));
+            listed.extend(shown(same_address).map(|entry| entry.value.instance.clone()));
         }
         listed
     }
@@ -266,7 +269,7 @@ impl Ephemeral {
     pub(crate) fn find(
         &self,
         key: &RegistrationKey,
-    ) -> Option<(&RegistrationKey, &Entry<Arc<Instance>>)> {
+    ) -> Option<(&RegistrationKey, &Entry<Registration>)> {
         // Returns the stored key, so that its texts are shared.
         let found = self.registrations.from(key).next().filter(|(known, _)| *known == key);
         found.or_else(|| match &*key.client {
@@ -288,8 +291,8 @@ impl Ephemeral {
 /// Selects the registration that is shown at an address: the listed one whose ownership period
 /// ([`distro::Incarnation`]) began last.
 fn shown<'a>(
-    registrations: impl Iterator<Item = (&'a RegistrationKey, &'a Entry<Arc<Instance>>)>,
-) -> Option<&'a Entry<Arc<Instance>>> {
+    registrations: impl Iterator<Item = (&'a RegistrationKey, &'a Entry<Registration>)>,
+) -> Option<&'a Entry<Registration>> {
     registrations
         .map(|(_, entry)| entry)
         .filter(|entry| entry.listed())

@@ -146,6 +146,9 @@ impl Naming {
             Request::UpdateService { service, metadata } => {
                 propose::update_service(views, service, metadata)?.into()
             }
+            Request::PatchService { service, protect_threshold, metadata } => {
+                propose::patch_service(service, protect_threshold, metadata)?.into()
+            }
             Request::RemoveService { service } => propose::remove_service(views, service)?.into(),
             Request::RegisterPersistent { service, instance } => {
                 propose::register(state, views, service, instance)?.into()
@@ -154,7 +157,8 @@ impl Naming {
                 propose::deregister(service, ip, port)?.into()
             }
             Request::EditInstances { service, addresses, edit } => {
-                propose::edit_instances(views, service, addresses, edit)?.into()
+                propose::edit_instances((state, views, &self.ephemeral), service, addresses, edit)?
+                    .into()
             }
             Request::UpdateCluster { service, cluster_name, settings } => {
                 propose::update_cluster(service, cluster_name, settings)?.into()

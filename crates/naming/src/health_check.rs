@@ -26,7 +26,7 @@ use crate::{
     service_ref::ServiceRef,
 };
 use base::{Duration, HybridClock, Instant, NodeId, Now};
-use distro::{Change, Distro, Input, RecordState};
+use distro::{Distro, Input, ORPHAN_KEEP_TIME, RecordState};
 use journal::Kind;
 use schedule::CheckSchedule;
 use serde::{Deserialize, Serialize};
@@ -129,7 +129,10 @@ pub(crate) struct HealthChecks {
 
 impl HealthChecks {
     pub(crate) fn new(now: Now, node: NodeId, clock: HybridClock) -> Self {
-        Self { statuses: Distro::new(now, node, clock), schedule: CheckSchedule::default() }
+        // A status stays valid without the node that ran the check. It must stay listed too, because only listed records
+        // are compared with the peers.
+        let statuses = Distro::new(now, node, clock).with_orphan_listed_time(|_| ORPHAN_KEEP_TIME);
+        Self { statuses, schedule: CheckSchedule::default() }
     }
 
     /// Health statuses, for reading.
@@ -152,13 +155,10 @@ impl HealthChecks {
         self.statuses.step(context.time.activity(), input);
         while let Some(output) = self.statuses.poll() {
             match output {
-                distro::Output::Changed { key, change } => match change {
-                    Change::Written | Change::Deleted | Change::Dropped => {
-                        context.changes_of(key.service).addresses.push(key.address);
-                    }
-                    // The last status stays valid, even if the node that ran the check is gone.
-                    Change::Orphaned | Change::Reclaimed | Change::Hidden => {}
-                },
+                // Any kind of change can bring a new status: one from a node that is not known yet arrives as an orphan.
+                distro::Output::Changed { key, change: _ } => {
+                    context.changes_of(key.service).addresses.push(key.address);
+                }
                 distro::Output::Send { to, message } => {
                     context.send(to, PeerBody::HealthStatuses(message));
                 }
@@ -270,7 +270,7 @@ impl HealthChecks {
             return instance.clone();
         }
         let key = CheckKey { service: service.clone(), address: Arc::new(address.clone()) };
-        let healthy = self.statuses.get(&key).map_or(instance.healthy, |entry| entry.value);
+        let healthy = self.checked(&key).unwrap_or(instance.healthy);
         if healthy == instance.healthy || key.settings(state).checker == Checker::None {
             return instance.clone();
         }
@@ -279,8 +279,12 @@ impl HealthChecks {
 
     /// Current health status, from checks or else from the registration.
     fn status(&self, state: &ReplicatedState, key: &CheckKey) -> Option<bool> {
-        let checked = self.statuses.get(key).map(|entry| entry.value);
-        checked.or_else(|| key.instance(state).map(|instance| instance.healthy))
+        self.checked(key).or_else(|| key.instance(state).map(|instance| instance.healthy))
+    }
+
+    /// Health status that the checks have found, if they ever contradicted the registration.
+    fn checked(&self, key: &CheckKey) -> Option<bool> {
+        self.statuses.get(key).filter(|entry| entry.listed()).map(|entry| entry.value)
     }
 
     /// Deletes the health status of an instance that is no longer checked.

@@ -92,7 +92,9 @@
 //! owner:     nodes agree on the live nodes ∧ the client has sent something since  ⇒  its owner is the responsible node
 //! log:       apply(i, c) depends only on the replicated state, i and c; restore(all rows) = the replicated state
 //! described: a service that was created or edited by an operator is published until it is removed
-//! overrides: an override whose address shows no instance for `OVERRIDE_KEEP_TIME` is proposed for deletion
+//! overrides: an override whose address shows no instance for `OVERRIDE_KEEP_TIME` is proposed for deletion, unless it is
+//!            lasting
+//! compared:  a view shows only records that Distro lists, and so compares with the peers
 //! version:   each view of a service has a greater version than all earlier ones, also after the service was removed
 //! order:     a view precedes the Reply to the request that caused it, and every Push of it (a service that is
 //!            not listed has an empty view, which is pushed to subscribers but not published)
@@ -137,6 +139,7 @@ mod nodes;
 mod peers;
 mod providers;
 mod publish;
+mod rebuild;
 mod refusal;
 mod registry;
 mod replicated;
@@ -155,7 +158,10 @@ mod warm_start;
 pub use clients::ClientName;
 pub use digest::{InstanceDigest, ServiceDigest, differing_addresses};
 pub use distro::ORPHAN_LISTED_TIME;
-pub use ephemeral::key::RegistrationKey;
+pub use ephemeral::{
+    key::RegistrationKey,
+    registration::{Registration, SLOW_ORPHAN_LISTED_TIME},
+};
 pub use health_check::{CHECK_TIMEOUT, CHECKS_PER_STATUS_CHANGE, Check};
 pub use limits::*;
 pub use model::{
@@ -170,8 +176,8 @@ pub use providers::Provider;
 pub use refusal::{ConnectionItem, LimitedText, Refusal};
 pub use registry::Naming;
 pub use replicated::{
-    Applied, BEAT_INTERVAL_MS, Checker, ClusterSettings, Command, Edit, OVERRIDE_KEEP_TIME,
-    Outcome, ServerStatus, Switch, Switches,
+    Applied, BEAT_INTERVAL_MS, Checker, ClusterSettings, Command, Edit, FieldEdit,
+    OVERRIDE_KEEP_TIME, Outcome, ServerStatus, Switch, Switches,
 };
 pub use reply::{Counts, Reply};
 pub use request::{PushTransport, Request, Subscriber};

@@ -229,5 +229,24 @@ pub struct ServiceView {
     pub metadata: Option<Arc<ServiceMetadata>>,
 }
 
+impl ServiceView {
+    pub(crate) fn new(
+        key: ServiceKey,
+        version: u64,
+        instances: Arc<[Arc<Instance>]>,
+        metadata: Option<Arc<ServiceMetadata>>,
+    ) -> Self {
+        let protect_threshold =
+            metadata.as_ref().map_or(0.0, |metadata| metadata.protect_threshold);
+        Self { key, version, instances, protect_threshold, metadata }
+    }
+
+    /// Whether the service has neither instances nor properties. Such a service is listed only for a while.
+    #[must_use]
+    pub fn is_blank(&self) -> bool {
+        self.instances.is_empty() && self.metadata.is_none()
+    }
+}
+
 /// A filter on cluster names; an empty filter selects all.
 pub type ClusterNames = Arc<[Arc<str>]>;

@@ -10,14 +10,13 @@ pub use forwarding::FORWARD_TIMEOUT;
 pub use handoff::LEAVE_TIMEOUT;
 pub use verify::{Difference, VERIFY_TIMEOUT, VerifyReport};
 
-use crate::{Instance, Naming, ephemeral::key::RegistrationKey, health_check::CheckKey};
+use crate::{Naming, Registration, ephemeral::key::RegistrationKey, health_check::CheckKey};
 use base::{ConnectionId, HybridTime, Instant, NodeId};
 use catch_up::CatchUpProgress;
 use distro::Input;
 use forwarding::{ForwardReply, ForwardRequest, Forwarding};
 use handoff::{Handoff, HandoffRecord};
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
 use verify::{Verifications, VerifyReply, VerifyRequest};
 
 /// A message between the registries of two nodes.
@@ -28,7 +27,7 @@ pub struct PeerMessage(pub(crate) PeerBody);
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) enum PeerBody {
     /// Distro message about registrations.
-    Registrations(distro::Message<RegistrationKey, Arc<Instance>>),
+    Registrations(distro::Message<RegistrationKey, Registration>),
     /// Distro message about the health statuses of persistent instances.
     HealthStatuses(distro::Message<CheckKey, bool>),
     /// Forwards a client's request to the responsible node. If lost, the sender executes the request itself.
@@ -46,13 +45,16 @@ pub(crate) enum PeerBody {
     /// Reports a closed connection whose instances stay listed for a short time, so that the receiver does not rely on
     /// them. If lost, the receiver may list only these instances until they end.
     ConnectionClosed(ConnectionId),
+    /// Requests that the receiver builds all its lists anew, as part of a repair. If lost, the operator's next comparison
+    /// still shows the difference.
+    RebuildViews,
 }
 
 impl PeerMessage {
     /// The Distro message about registrations, if this is one.
     pub fn registrations_mut(
         &mut self,
-    ) -> Option<&mut distro::Message<RegistrationKey, Arc<Instance>>> {
+    ) -> Option<&mut distro::Message<RegistrationKey, Registration>> {
         if let PeerBody::Registrations(message) = &mut self.0 { Some(message) } else { None }
     }
 
@@ -67,7 +69,8 @@ impl PeerMessage {
             | PeerBody::HealthStatuses(_)
             | PeerBody::HandoffBatch(_)
             | PeerBody::HandoffAck
-            | PeerBody::ConnectionClosed(_) => false,
+            | PeerBody::ConnectionClosed(_)
+            | PeerBody::RebuildViews => false,
         }
     }
 }
@@ -170,6 +173,7 @@ impl Naming {
             PeerBody::ConnectionClosed(id) => {
                 self.ephemeral.closed_on_peer(&mut self.context, id);
             }
+            PeerBody::RebuildViews => self.begin_rebuild(),
         }
     }
 }

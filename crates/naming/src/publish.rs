@@ -35,8 +35,9 @@ impl Naming {
     /// Updates the timers that depend on whether an address shows an instance.
     fn review_address(&mut self, service: &ServiceRef, address: &Arc<InstanceAddress>) {
         let state = self.replicated.state().get(service);
-        let is_overridden = state.is_some_and(|state| state.overrides.contains_key(&**address));
-        let is_unused = is_overridden && self.instance_at(service, address).is_none();
+        let instance_override = state.and_then(|state| state.overrides.get(&**address));
+        let can_expire = instance_override.is_some_and(|change| !change.is_lasting);
+        let is_unused = can_expire && self.instance_at(service, address).is_none();
         self.health_checks.review(&mut self.context, state, service, address);
         let now = self.context.time.instant();
         self.replicated.set_override_unused(now, service, address, is_unused);
@@ -50,7 +51,7 @@ impl Naming {
         }
         let (former, is_listed) = (service.view.clone(), service.is_listed);
         let changed = &changes.addresses;
-        let instances = if changed.len() <= ADDRESSES_UPDATED_MAX {
+        let instances = if !changes.is_whole && changed.len() <= ADDRESSES_UPDATED_MAX {
             updated_list(&former.instances, changed, |address| self.instance_at(key, address))
         } else {
             Some(self.instances(key)).filter(|list| !is_same_list(list, &former.instances))
@@ -80,7 +81,7 @@ impl Naming {
     ) -> Option<Arc<Instance>> {
         let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
         persistent.instance_at(service, address, || {
-            self.ephemeral.shown_at(service, address).map(|entry| entry.value.clone())
+            self.ephemeral.shown_at(service, address).map(|entry| entry.value.instance.clone())
         })
     }
 

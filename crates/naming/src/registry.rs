@@ -7,6 +7,7 @@ use crate::{
     ephemeral::Ephemeral,
     health_check::HealthChecks,
     peers::Peers,
+    rebuild::Rebuild,
     replicated::Replicated,
     view::Views,
     warm_start::{WarmStart, warm_start_high_water},
@@ -31,6 +32,8 @@ pub struct Naming {
     pub(crate) peers: Peers,
     /// The service lists on disk.
     pub(crate) warm_start: WarmStart,
+    /// Progress of building all lists anew; `None` unless a repair runs.
+    pub(crate) rebuild: Option<Rebuild>,
 }
 
 impl Naming {
@@ -46,6 +49,7 @@ impl Naming {
             views: Views::default(),
             peers: Peers::new(now.instant),
             warm_start: WarmStart::default(),
+            rebuild: None,
         }
     }
 
@@ -76,6 +80,7 @@ impl Naming {
             Input::NodeAlive { node, generation } => self.node_alive(node, generation),
             Input::NodeGone { node, last_seen } => self.node_gone(node, last_seen),
             Input::Moving(id) => self.ephemeral.set_moving(&self.context, id),
+            Input::SlowClient(id) => self.ephemeral.set_slow(id),
             Input::Leave => self.leave(),
             Input::Wake => self.wake(),
         }
@@ -102,6 +107,7 @@ impl Naming {
             push,
             self.peers.deadline(),
             self.warm_start.deadline(context),
+            self.rebuild.is_some().then(|| context.time.instant()),
         ];
         deadlines.into_iter().flatten().min()
     }
@@ -234,6 +240,7 @@ impl Naming {
         self.expire_verifications();
         self.ephemeral.check_beats(&mut self.context);
         self.health_checks.start_due(&mut self.context, self.replicated.state());
+        self.continue_rebuild();
         self.publish_changed();
         self.views.retire_idle(&mut self.context);
         self.replicated.delete_unused_overrides(&mut self.context);

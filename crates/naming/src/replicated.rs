@@ -6,7 +6,7 @@
 mod apply;
 mod cluster_settings;
 mod command;
-mod instance_override;
+pub(crate) mod instance_override;
 mod override_expiry;
 pub(crate) mod propose;
 pub(crate) mod rows;
@@ -15,7 +15,7 @@ mod switches;
 mod validate;
 
 pub use cluster_settings::{Checker, ClusterSettings};
-pub use command::{Applied, Command, Edit, Outcome};
+pub use command::{Applied, Command, Edit, FieldEdit, Outcome};
 pub use override_expiry::OVERRIDE_KEEP_TIME;
 pub use switches::{BEAT_INTERVAL_MS, ServerStatus, Switch, Switches};
 

@@ -75,7 +75,7 @@ impl Reply {
         match self {
             Self::Refused(refusal) | Self::Outcome(Outcome::Refused(refusal)) => refusal.limit(),
             Self::Done
-            | Self::Outcome(Outcome::Done | Outcome::Edited(_))
+            | Self::Outcome(Outcome::Done | Outcome::Edited(_) | Outcome::Unchanged)
             | Self::Beat { .. }
             | Self::Counts(_)
             | Self::Subscribers(_)

@@ -90,6 +90,16 @@ pub enum Request {
         /// The new properties. They replace all earlier ones, except the kind of the service.
         metadata: ServiceMetadata,
     },
+    /// Changes some properties of a service, and creates the service if it does not exist. The other properties are read
+    /// when the command is applied, so concurrent changes of them are kept.
+    PatchService {
+        /// The service to create or change.
+        service: ServiceKey,
+        /// The new protect threshold; `None` keeps the current one.
+        protect_threshold: Option<f64>,
+        /// The new metadata; `None` keeps the current one.
+        metadata: Option<BTreeMap<Arc<str>, Arc<str>>>,
+    },
     /// Registers a persistent instance, which stays until it is deregistered. A service has one persistent instance per
     /// `ip:port`: a registration with another cluster name replaces the earlier one.
     RegisterPersistent {
@@ -242,9 +252,12 @@ impl Request {
             }
             Self::EditInstances { edit, .. } => match edit {
                 Edit::Replace { metadata, .. } | Edit::AddMetadata(metadata) => fits(metadata),
-                Edit::Patch { metadata, .. } => metadata.as_ref().is_none_or(fits),
-                Edit::RemoveMetadata(_) => true,
+                Edit::Patch { metadata, .. } | Edit::Fields { metadata, .. } => {
+                    metadata.as_ref().is_none_or(fits)
+                }
+                Edit::RemoveMetadata(_) | Edit::DisableUntilEnabled => true,
             },
+            Self::PatchService { metadata, .. } => metadata.as_ref().is_none_or(fits),
             Self::Deregister { .. }
             | Self::DeregisterPersistent { .. }
             | Self::Subscribe { .. }

@@ -15,8 +15,11 @@ pub enum Input {
     /// A connection closed. Its instances and subscriptions end.
     Closed(ConnectionId),
     /// The client of this connection was asked to move to another node. After the connection closes, its instances stay
-    /// listed until the client has registered them there, at most for `ORPHAN_LISTED_TIME`.
+    /// listed until the client has registered them there, at most for as long as orphans.
     Moving(ConnectionId),
+    /// The client of this connection needs up to 30 s to register again after it has lost its node. The instances that it
+    /// registers from now on stay listed as orphans for [`SLOW_ORPHAN_LISTED_TIME`](crate::SLOW_ORPHAN_LISTED_TIME).
+    SlowClient(ConnectionId),
     /// Data arrived on the connection (reported at most once a second).
     Activity(ConnectionId),
     /// A subscriber confirmed a view.

@@ -168,13 +168,8 @@ impl Views {
         let version = next_version(context.time.now(), clock, service.view.version);
         let count = instances.len();
         self.instances_count = self.instances_count + count - service.view.instances.len();
-        let view = Arc::new(ServiceView {
-            key: service.view.key.clone(),
-            version,
-            instances,
-            protect_threshold: metadata.as_ref().map_or(0.0, |metadata| metadata.protect_threshold),
-            metadata,
-        });
+        let view =
+            Arc::new(ServiceView::new(service.view.key.clone(), version, instances, metadata));
         let persistent = view.instances.iter().any(|instance| !instance.ephemeral);
         let kind = if persistent { ServiceKind::Persistent } else { ServiceKind::Ephemeral };
         service.kind = if count > 0 { Some(kind) } else { service.kind };

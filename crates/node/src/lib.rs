@@ -220,6 +220,9 @@ impl Node {
             Input::Moving(connection) => {
                 self.planes.naming.step(now, naming::Input::Moving(connection))
             }
+            Input::SlowClient(connection) => {
+                self.planes.naming.step(now, naming::Input::SlowClient(connection))
+            }
             Input::Closed { connection, reason } => self.closed(connection, reason),
             Input::Acknowledged { connection, service, version } => {
                 self.cause = Cause::Connection(connection);

@@ -29,7 +29,7 @@ use journal::{Cause, Kind, Subject};
 use serde::{Deserialize, Serialize};
 
 /// Version of the encoding. It is the first byte of every message.
-const VERSION: u8 = 3;
+const VERSION: u8 = 4;
 
 /// Message between two nodes.
 #[derive(Clone, Debug, PartialEq)]

@@ -118,6 +118,21 @@ pub(crate) fn table_of(on_disk: u8) -> (u8, u8) {
 }
 
 impl Node {
+    /// Builds the views of all planes from their current state, without using any earlier view. While the node is idle and
+    /// [whole](Self::is_whole), the published views must equal them. This is for checkers: its time grows with the data.
+    #[must_use]
+    pub fn views_from_scratch(&self) -> Vec<ViewUpdate> {
+        let Planes { config, access, naming, cluster, lock } = &self.planes;
+        let mut views = vec![
+            ViewUpdate::Access(access.view().clone()),
+            ViewUpdate::Cluster(cluster.view_from_scratch().into()),
+        ];
+        views.extend(naming.views_from_scratch().into_iter().map(ViewUpdate::Naming));
+        views.extend(config.views_from_scratch().into_iter().map(ViewUpdate::Config));
+        views.extend(lock.views_from_scratch().into_iter().map(ViewUpdate::Lock));
+        views
+    }
+
     /// Carries out the pending outputs of all planes. Returns whether there were any.
     pub(crate) fn pump_planes(&mut self) -> bool {
         // The cluster plane goes first, because its effects are inputs of the registry. The registry is next, then the

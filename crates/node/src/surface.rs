@@ -27,6 +27,8 @@ pub enum Input {
     /// The client was asked to connect to another node. So when this connection closes, the client
     /// is assumed to be moving, not gone.
     Moving(ConnectionId),
+    /// The client needs long to register again after it has lost its node, see `naming::Input::SlowClient`.
+    SlowClient(ConnectionId),
     /// A connection closed, whether it was `Opened` or not.
     Closed {
         connection: ConnectionId,

@@ -20,6 +20,7 @@ mod stale;
 #[cfg(test)]
 mod test_history;
 mod versions;
+mod views;
 
 pub(crate) use instances::ORPHAN_TIME;
 
@@ -59,6 +60,7 @@ pub fn check(history: &History) -> Vec<Findings> {
         replicas::check(history),
         stale::check(history),
         minority::check(history),
+        views::check(history),
     ]
 }
 

@@ -9,6 +9,11 @@ pub type History = [(Instant, Event)];
 
 #[derive(Clone, Debug)]
 pub enum Event {
+    /// The published views of a node were compared with views built from scratch.
+    Audited {
+        machine: usize,
+        outdated: Vec<String>,
+    },
     Client {
         client: usize,
         /// Machine of the client's current or last connection.

@@ -116,5 +116,6 @@ pub use history::{
 pub use run::{Report, run, run_cluster, run_drill};
 pub use timeline::timeline;
 pub use world::{
-    Endpoint, HttpReply, NodeStatus, Trace, World, WorldSettings, host_settings, seeded,
+    CLOSED_PORT, Endpoint, HttpReply, NodeStatus, Trace, World, WorldSettings, host_settings,
+    seeded,
 };

@@ -86,6 +86,7 @@ impl Timeline {
             Event::Client { .. }
             | Event::ConnectionLost { .. }
             | Event::Scanned { .. }
+            | Event::Audited { .. }
             | Event::Applied { .. }
             | Event::LinkChanged { .. } => {}
         }

@@ -13,6 +13,7 @@ mod settings;
 mod status;
 mod trace;
 
+pub use host_io::CLOSED_PORT;
 pub use network::Endpoint;
 pub use scan::HttpReply;
 pub use settings::{WorldSettings, host_settings, seeded};
@@ -71,6 +72,7 @@ pub(crate) enum MachineEvent {
     DiskRun { generation: u64, jobs: Vec<QueuedJob>, took: Duration },
     DiskDone { generation: u64, done: Vec<DiskDone>, last: bool },
     WorkDone { generation: u64, work: Work },
+    Checked { generation: u64, id: u64, healthy: bool },
     Arrives { link: LinkId, message: ClientMessage },
     Datagram { from: SocketAddr, bytes: Bytes },
     Peer(PeerLinkEvent),
@@ -118,6 +120,8 @@ pub struct World {
     links_opened: LinkId,
     pub(crate) peer_links: BTreeMap<u64, PeerLink>,
     pub(crate) peer_links_opened: u64,
+    /// Machines whose address leads to another machine, as a name does that resolves to an old IP.
+    pub(crate) misdirected: BTreeMap<usize, usize>,
     pub(crate) trace: Trace,
     pub(crate) history: Vec<(Instant, Event)>,
     /// Violations that the simulator noticed during the run, such as an unexpected halt. The checkers find further
@@ -199,6 +203,7 @@ impl World {
             links_opened: 0,
             peer_links: BTreeMap::new(),
             peer_links_opened: 0,
+            misdirected: BTreeMap::new(),
             trace: Trace::new(keep_trace),
             history: Vec::new(),
             violations: Vec::new(),
@@ -260,6 +265,11 @@ impl World {
     pub fn power_on(&mut self, machine: usize) {
         self.machines[machine].stays_down = false;
         self.queue.push(self.now, QueuedEvent::Machine(machine, MachineEvent::Start));
+    }
+
+    /// From now on, new links to the address of machine `named` reach the machine `reached`.
+    pub fn resolve_to(&mut self, named: usize, reached: usize) {
+        self.misdirected.insert(named, reached);
     }
 
     /// Whether this config client has completed all its requests.
@@ -349,6 +359,9 @@ impl World {
             MachineEvent::WorkDone { generation, work } => {
                 self.work_done(machine, generation, work)
             }
+            MachineEvent::Checked { generation, id, healthy } => {
+                self.checked(machine, generation, id, healthy)
+            }
             MachineEvent::Arrives { link, message } => self.receive(machine, link, message),
             MachineEvent::Datagram { from, bytes } => self.receive_datagram(machine, from, bytes),
             MachineEvent::Peer(event) => self.handle_peer_event(machine, event),
@@ -376,6 +389,7 @@ impl MachineEvent {
             | Self::DiskRun { .. }
             | Self::DiskDone { .. }
             | Self::WorkDone { .. }
+            | Self::Checked { .. }
             | Self::Datagram { .. }
             | Self::Peer(_)
             | Self::Arrives { .. } => true,

@@ -54,6 +54,7 @@ const english: Locale = {
           { text: "Guarantees", link: "/guarantees" },
           { text: "Faults", link: "/faults" },
           { text: "Attacks", link: "/attacks" },
+          { text: "Known issues", link: "/known-issues" },
         ],
       },
     ],

@@ -30,12 +30,16 @@ pub(crate) struct Args {
     /// using it, because SDKs ignore an empty list
     #[arg(long)]
     last: bool,
+    /// Keep the instance disabled until `trine instance enable`; default: the drain also ends 60s
+    /// after the instance has gone
+    #[arg(long)]
+    keep: bool,
 }
 
 pub(crate) async fn run(client: &Client, format: Format, args: &Args) -> Result<(), Failure> {
     let ms = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
     let (settle_ms, timeout_ms) = (args.settle.map(ms), Some(ms(args.timeout)));
-    let options = Drain { settle_ms, timeout_ms, last: args.last };
+    let options = Drain { settle_ms, timeout_ms, last: args.last, keep: args.keep };
     let call = args.instance.call(Method::POST, &["drain"]).json(&options);
     let mut stream = client.events(call).await?;
     let mut callers = BTreeMap::new();

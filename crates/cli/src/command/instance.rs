@@ -206,10 +206,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let written: WriteResult = client.call(instance.call(Method::DELETE, &[])).await?;
             print_write_result(format, &written, "removed", "there was nothing to remove");
         }
-        Verb::Enable(instance) => {
-            let update = InstanceUpdate { enabled: Some(true), ..InstanceUpdate::default() };
-            change(client, format, &instance, &update).await?;
-        }
+        Verb::Enable(instance) => enable(client, format, &instance).await?,
         Verb::Disable(instance) => {
             let update = InstanceUpdate { enabled: Some(false), ..InstanceUpdate::default() };
             change(client, format, &instance, &update).await?;
@@ -243,6 +240,21 @@ async fn change(
 ) -> Result<(), Failure> {
     let changed: Instance = client.call(instance.call(Method::PATCH, &[]).json(update)).await?;
     output::write(format, &changed, || rows(std::slice::from_ref(&changed)));
+    Ok(())
+}
+
+/// Enables an instance. If it is gone, ends its drain, so that it takes traffic when it returns.
+async fn enable(client: &Client, format: Format, instance: &InstanceArgs) -> Result<(), Failure> {
+    let update = InstanceUpdate { enabled: Some(true), ..InstanceUpdate::default() };
+    let missing = match change(client, format, instance, &update).await {
+        Err(failure) if failure.exit == Exit::NotFound => failure,
+        result => return result,
+    };
+    let written: WriteResult = client.call(instance.call(Method::DELETE, &["drain"])).await?;
+    if !written.changed {
+        return Err(missing);
+    }
+    print_write_result(format, &written, "the instance is gone; it is enabled when it returns", "");
     Ok(())
 }
 

@@ -11,6 +11,8 @@ use clap::Subcommand;
 use console::api::{List, Namespace, NamespaceUpdate, WriteResult};
 use http::Method;
 
+const IMPLICIT: &str = "(not created, but has configs or services)";
+
 /// Commands for namespaces.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
@@ -43,10 +45,13 @@ pub(crate) enum Verb {
         #[arg(long, default_value = "", value_name = "TEXT")]
         description: String,
     },
-    /// Delete a namespace; its services and configs stay
+    /// Delete an empty namespace
     Delete {
         /// Id of the namespace
         id: String,
+        /// Delete it even if it has services or configs; they stay, and so it stays listed
+        #[arg(long)]
+        force: bool,
     },
     /// Show all namespaces after each change, until interrupted
     Watch,
@@ -83,8 +88,9 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let written: WriteResult = client.call(call).await?;
             service::print_write_result(format, &written, "saved", "nothing to change");
         }
-        Verb::Delete { id } => {
-            let call = Call::new(Method::DELETE, &["v1", "namespaces", &id]);
+        Verb::Delete { id, force } => {
+            let call = Call::new(Method::DELETE, &["v1", "namespaces", &id])
+                .with("force", force.then_some(true));
             let written: WriteResult = client.call(call).await?;
             service::print_write_result(format, &written, "removed", "there was nothing to remove");
         }
@@ -114,7 +120,7 @@ fn rows(namespaces: &[Namespace]) -> Rows {
         rows.push([
             namespace.id.to_string(),
             namespace.name.to_string(),
-            namespace.description.to_string(),
+            if namespace.implicit { IMPLICIT } else { &*namespace.description }.to_owned(),
         ]);
     }
     rows

@@ -115,6 +115,10 @@ fn small() -> Config {
     config
 }
 
+fn is_equal(a: &Entry, b: &Entry) -> bool {
+    (&a.content, &a.details) == (&b.content, &b.details)
+}
+
 /// Simple reference implementation of `apply`. It searches lists instead of using indexes.
 #[derive(Default)]
 struct Model {
@@ -150,6 +154,9 @@ impl Model {
                 {
                     return Outcome::QuotaExceeded { bytes_max: QUOTA };
                 }
+                if old.as_ref().is_some_and(|old| is_equal(old, &entry)) {
+                    return Outcome::Unchanged;
+                }
                 self.entries.retain(|other| other.key != entry.key);
                 self.entries.push(entry.clone());
                 let operation = if old.is_some() { Operation::Update } else { Operation::Insert };
@@ -177,6 +184,10 @@ impl Model {
                     && gray_weight(&gray) > before
                 {
                     return Outcome::QuotaExceeded { bytes_max: QUOTA };
+                }
+                if old.as_ref().is_some_and(|old| old.rule == rule && is_equal(&old.entry, &entry))
+                {
+                    return Outcome::Unchanged;
                 }
                 self.grays.retain(|other| Some(other) != old.as_ref());
                 self.grays.push(gray);
@@ -210,6 +221,7 @@ impl Model {
                 if after > before && (self.weight() - before + after) as u64 > QUOTA {
                     return Outcome::QuotaExceeded { bytes_max: QUOTA };
                 }
+                let entries_before = self.entries.clone();
                 for (place, change) in changes.into_iter().enumerate() {
                     let crate::StampedChange { key, to, .. } = change;
                     let (author, Some(to)) = (author.clone(), to) else {
@@ -242,8 +254,16 @@ impl Model {
                         }
                     }
                 }
-                Outcome::Published(revision)
+                if self.entries == entries_before {
+                    Outcome::Unchanged
+                } else {
+                    Outcome::Published(revision)
+                }
             }
+            Command::PatchMany { .. }
+            | Command::Describe { .. }
+            | Command::PatchGray { .. }
+            | Command::PromoteGray { .. } => unreachable!("`patches.rs` tests {command:?}"),
             Command::RemoveGray { key, name, author, at_ms } => {
                 let same = |gray: &Gray| gray.entry.key == key && gray.rule.name() == name;
                 let Some(at) = self.grays.iter().position(same) else {

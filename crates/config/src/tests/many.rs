@@ -190,7 +190,9 @@ proptest! {
         };
         let wanted = together.iter().all(meets);
         let applied = many.apply(LogIndex(100), proposed(together.clone()));
-        prop_assert_eq!(applied.outcome == Outcome::Published(Revision(100)), wanted);
+        let is_unchanged = applied.rows.is_empty();
+        let success = if is_unchanged { Outcome::Unchanged } else { Outcome::Published(Revision(100)) };
+        prop_assert_eq!(applied.outcome == success, wanted);
         if !wanted {
             prop_assert_eq!(state(&many), state_before);
             prop_assert_eq!(many.contents_bytes(), bytes_before);

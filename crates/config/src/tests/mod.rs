@@ -3,6 +3,7 @@
 mod formats;
 mod laws;
 mod many;
+mod patches;
 mod refusals;
 mod rollouts;
 mod scripts;

@@ -327,6 +327,8 @@ impl Conversation {
                     format!("CasConflict {}", self.contents[current_md5.as_ref()])
                 }
                 outcome @ (Outcome::Published(_)
+                | Outcome::Unchanged
+                | Outcome::Missing
                 | Outcome::Removed { .. }
                 | Outcome::QuotaExceeded { .. }
                 | Outcome::Conflicts(_)

@@ -15,6 +15,9 @@ pub struct Namespace {
     pub name: Arc<str>,
     /// Description of the namespace.
     pub description: Arc<str>,
+    /// Whether the namespace is listed only because it has configs or services. It was never created, or it was removed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub implicit: bool,
 }
 
 /// Request to create or change a namespace.

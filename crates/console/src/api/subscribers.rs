@@ -82,6 +82,10 @@ pub struct Drain {
     /// empty list, so in that case their callers continue to use the instance.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub last: bool,
+    /// Whether the instance stays disabled until it is enabled again. Otherwise the drain also ends 60 s after the instance
+    /// has gone, so that a later instance at the same address takes traffic.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keep: bool,
 }
 
 /// Event of a drain.

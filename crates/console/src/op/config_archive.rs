@@ -97,7 +97,7 @@ impl Operation for Import {
         match reply {
             None => {
                 let exists = *self.namespace == *PUBLIC_NAMESPACE
-                    || cx.views.access().namespaces.contains_key(&self.namespace);
+                    || cx.views.listed_namespaces().contains_key(&self.namespace);
                 if !exists {
                     return Err(no_namespace(&self.namespace));
                 }

@@ -43,6 +43,8 @@ pub(super) fn remove_result(reply: Option<edge::Reply>) -> Result<bool, Problem>
     match config_outcome(reply)? {
         Outcome::Removed { existed } => Ok(existed),
         other @ (Outcome::Published(_)
+        | Outcome::Unchanged
+        | Outcome::Missing
         | Outcome::CasConflict { .. }
         | Outcome::QuotaExceeded { .. }
         | Outcome::Conflicts(_)

@@ -8,18 +8,18 @@
 use super::{
     config_delete::remove_result,
     config_outcome,
-    config_put::{self, DetailsUpdate, cas_conflict, refuse_conditions, required_md5},
-    config_right, quota_exceeded,
+    config_put::{self, cas_conflict, refuse_conditions, required_md5},
+    config_right,
 };
 use crate::{
     api::{GrayUpdate, GrayVersion, List, WriteResult},
     names,
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan},
     problem::Problem,
 };
 use access::Action;
 use base::Consistency;
-use config::{ConfigKey, Gray, GrayName, GrayRule, Outcome, Request};
+use config::{ConfigKey, Content, GrayName, GrayPatch, GrayRule, Outcome, Request};
 use http::header::{IF_MATCH, IF_NONE_MATCH};
 use std::sync::Arc;
 
@@ -46,10 +46,13 @@ pub(crate) fn put(request: &mut HttpRequest) -> Result<Plan, Problem> {
     }
     let cas_md5 = required_md5(&request.headers)?;
     let right = config_right(Action::Write, &key);
-    // Details such as type and description are copied from the views, so the views must be up to
-    // date.
-    Ok(Plan::new(right, GrayPut { key, name, content, ips, cas_md5 })
-        .with_consistency(Consistency::Linearizable))
+    let rule = match &name {
+        GrayName::Tag(tag) => Some(GrayRule::Tag(Arc::clone(tag))),
+        GrayName::Beta => ips.map(|ips| GrayRule::Beta(ips.join(",").into())),
+        // Only the Nacos API can define a rule for labels.
+        GrayName::Labels(_) | GrayName::Rollout => None,
+    };
+    Ok(Plan::new(right, GrayPut(GrayPatch { key, name, rule, content: content.into(), cas_md5 })))
 }
 
 pub(crate) fn delete(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -62,8 +65,7 @@ pub(crate) fn publish(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (key, name) = parse_version(request)?;
     let cas_md5 = required_md5(&request.headers)?;
     let right = config_right(Action::Write, &key);
-    Ok(Plan::new(right, GrayPublish { key, name, cas_md5, published: None })
-        .with_consistency(Consistency::Linearizable))
+    Ok(Plan::new(right, GrayPublish { key, name, cas_md5 }))
 }
 
 /// Reads the config and the name of its gray version from the path.
@@ -83,10 +85,6 @@ fn invalid_name(name: &str) -> Problem {
         "it must be `beta` for certain addresses, `tag_` and a tag, or the name of an existing version for labels",
         "correct the name",
     )
-}
-
-fn find(cx: &Context<'_>, key: &ConfigKey, name: &GrayName) -> Option<Arc<Gray>> {
-    cx.views.grays(key)?.versions.get(name).cloned()
 }
 
 fn no_version(key: &ConfigKey, name: &GrayName) -> Problem {
@@ -114,79 +112,27 @@ impl Operation for GrayList {
 }
 
 #[derive(Debug)]
-struct GrayPut {
-    key: ConfigKey,
-    name: GrayName,
-    content: Arc<str>,
-    /// Addresses for the version `beta`. `None` keeps the current ones.
-    ips: Option<Vec<Arc<str>>>,
-    cas_md5: Option<Arc<str>>,
-}
-
-impl GrayPut {
-    fn request(&self, cx: &Context<'_>) -> Result<Request, Problem> {
-        let current = find(cx, &self.key, &self.name);
-        if current.is_none() && self.cas_md5.is_some() {
-            // The md5 condition is checked here, because the config plane ignores it if the version does not exist.
-            return Err(cas_conflict(format!("{} has no version {}", self.key, self.name)));
-        }
-        let rule = match (&self.name, &self.ips, &current) {
-            (GrayName::Tag(tag), _, _) => GrayRule::Tag(Arc::clone(tag)),
-            (GrayName::Beta, Some(ips), _) => GrayRule::Beta(ips.join(",").into()),
-            (GrayName::Beta, None, Some(current)) | (GrayName::Labels(_), _, Some(current)) => {
-                current.rule.clone()
-            }
-            // Only the Nacos API can define a rule for labels.
-            (GrayName::Labels(name), _, None) => return Err(invalid_name(name)),
-            (GrayName::Rollout, _, _) => unreachable!("`parse_version` returns no such name"),
-            (GrayName::Beta, None, None) => {
-                return Err(Problem::invalid(
-                    "nothing was published",
-                    "a new version `beta` needs the addresses of its clients",
-                    "add them as `ips`",
-                ));
-            }
-        };
-        let formal = cx.views.config(&self.key);
-        let details = match (&current, &formal) {
-            (Some(gray), _) => Some(&gray.entry.details),
-            (None, formal) => formal.as_ref().map(|entry| &entry.details),
-        };
-        Ok(Request::PublishGray {
-            key: self.key.clone(),
-            rule,
-            content: Arc::clone(&self.content).into(),
-            cas_md5: self.cas_md5.clone(),
-            details: Box::new(DetailsUpdate::default().apply_to(details)),
-            author: cx.author(),
-        })
-    }
-}
+struct GrayPut(GrayPatch<Content>);
 
 impl Operation for GrayPut {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         if reply.is_none() {
-            return Ok(Next::Request(edge::Request::Config(self.request(cx)?)));
+            let (patch, author) = (Box::new(self.0.clone()), cx.author());
+            return Ok(Next::Request(edge::Request::Config(Request::PatchGray { patch, author })));
         }
-        match config_outcome(reply)? {
-            Outcome::Published(revision) => {
-                Ok(HttpResponse::json(&WriteResult { revision: Some(revision.0), changed: true }))
-            }
-            Outcome::CasConflict { current_md5 } => {
-                let Self { key, name, .. } = self;
+        let GrayPatch { key, name, .. } = &self.0;
+        match (config_outcome(reply)?, name) {
+            (Outcome::CasConflict { current_md5 }, _) => {
                 Err(cas_conflict(format!("{key} {name} has changed: its md5 is {current_md5}")))
             }
-            Outcome::QuotaExceeded { bytes_max } => Err(quota_exceeded(bytes_max)),
-            Outcome::TooManyVersions { limit } => Err(Problem::limit(
+            (Outcome::Conflicts(_), _) => Err(cas_conflict(format!("{key} has no version {name}"))),
+            (Outcome::Missing, GrayName::Labels(name)) => Err(invalid_name(name)),
+            (Outcome::Missing, _) => Err(Problem::invalid(
                 "nothing was published",
-                format!("the config has {limit} gray versions already"),
-                "remove one of them",
+                "a new version `beta` needs the addresses of its clients",
+                "add them as `ips`",
             )),
-            other @ (Outcome::Removed { .. }
-            | Outcome::Conflicts(_)
-            | Outcome::RolloutRefused(_)) => {
-                unexpected_reply(&Some(edge::Reply::Config(config::Reply::Outcome(other))))
-            }
+            (outcome, _) => config_put::respond(&[key], outcome),
         }
     }
 }
@@ -197,16 +143,16 @@ struct GrayDelete {
     name: GrayName,
 }
 
-fn remove(cx: &Context<'_>, key: &ConfigKey, name: &GrayName) -> Next {
-    let (key, name, author) = (key.clone(), name.clone(), cx.author());
-    Next::Request(edge::Request::Config(Request::RemoveGray { key, name, author }))
-}
-
 impl Operation for GrayDelete {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         let Self { key, name } = self;
         if reply.is_none() {
-            return Ok(remove(cx, key, name));
+            let (key, name, author) = (key.clone(), name.clone(), cx.author());
+            return Ok(Next::Request(edge::Request::Config(Request::RemoveGray {
+                key,
+                name,
+                author,
+            })));
         }
         if remove_result(reply)? {
             return Ok(HttpResponse::json(&WriteResult { revision: None, changed: true }));
@@ -215,35 +161,26 @@ impl Operation for GrayDelete {
     }
 }
 
-/// Promotes a gray version in two steps: publishes its content as the formal version, then removes
-/// the gray version. If only the first step succeeds, all clients of the two versions already have
-/// the same content. The request can then be repeated, but without `If-Match`, because the md5 of
-/// the formal version has changed.
+/// Publishes a gray version to all clients, and removes it.
 #[derive(Debug)]
 struct GrayPublish {
     key: ConfigKey,
     name: GrayName,
     /// Required md5 of the formal version.
     cas_md5: Option<Arc<str>>,
-    /// Result of the first step.
-    published: Option<WriteResult>,
 }
 
 impl Operation for GrayPublish {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let Self { key, name, cas_md5, published } = self;
+        let Self { key, name, cas_md5 } = self;
         if reply.is_none() {
-            let gray = find(cx, key, name).ok_or_else(|| no_version(key, name))?;
-            let content = (Arc::clone(&gray.entry.content), gray.entry.details.clone());
-            return Ok(config_put::publish(cx, key, content, cas_md5.clone()));
+            let (key, name, cas_md5) = (key.clone(), name.clone(), cas_md5.clone());
+            let request = Request::PromoteGray { key, name, cas_md5, author: cx.author() };
+            return Ok(Next::Request(edge::Request::Config(request)));
         }
-        if let Some(written) = published {
-            // It does not matter whether the gray version still existed: another request may have
-            // removed it in the meantime.
-            remove_result(reply)?;
-            return Ok(HttpResponse::json(written));
+        match config_outcome(reply)? {
+            Outcome::Missing => Err(no_version(key, name)),
+            outcome => config_put::respond(&[key], outcome),
         }
-        *published = Some(config_put::publish_result(key, reply)?);
-        Ok(remove(cx, key, name))
     }
 }

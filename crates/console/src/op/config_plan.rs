@@ -3,8 +3,8 @@
 
 use super::{
     config_listener_counts::ListenerCounter,
-    config_publish::{ParsedChange, parse_changes, refused_changes},
-    config_refusal, config_reply,
+    config_publish::{ParsedChange, keys_of, parse_changes},
+    config_put, config_refusal, config_reply,
 };
 use crate::{
     api::{self, ChangeEffect, ConfigPlan},
@@ -46,8 +46,8 @@ impl Operation for ShowPlan {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         let listeners = match reply {
             None => {
-                let changes = self.changes.iter().map(|change| change.to_publish(cx)).collect();
-                let check = config::Request::CheckMany { changes };
+                let patches = self.changes.iter().map(ParsedChange::patch).collect();
+                let check = config::Request::CheckMany { patches };
                 return Ok(Next::Request(edge::Request::Config(check)));
             }
             Some(reply @ edge::Reply::Config(_)) => {
@@ -78,7 +78,7 @@ impl ShowPlan {
         match config_reply(Some(reply)) {
             Err(problem) => Some(problem),
             Ok(config::Reply::Checked(outcome)) => {
-                outcome.map(|outcome| refused_changes(&self.changes, outcome))
+                outcome.map(|outcome| config_put::refusal(&keys_of(&self.changes), outcome))
             }
             Ok(other) => unexpected_reply(&Some(edge::Reply::Config(other))),
         }

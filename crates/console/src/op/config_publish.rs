@@ -1,29 +1,21 @@
 //! POST /v1/configs: changes several configs atomically. Omitted details, such as type and
 //! description, stay unchanged.
 
-use super::{
-    config_outcome,
-    config_put::{DetailsUpdate, conflict_reason},
-    config_resource, quota_exceeded,
-};
+use super::{config_outcome, config_put, config_resource};
 use crate::{
-    api::{PlannedChange, WriteResult},
+    api::PlannedChange,
     names,
-    operation::{
-        Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
-    },
+    operation::{Context, HttpRequest, Next, Operation, Plan, Right},
     problem::Problem,
 };
 use access::{Action, Resource};
-use base::Consistency;
-use config::{Change, ConfigKey, Conflict, Outcome};
+use config::{ConfigKey, DetailsPatch, Patch, Request};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (changes, resources) = parse_changes(request)?;
     let right = Right::ToAll(Action::Write, resources);
-    // Omitted details are copied from the views, so the views must be up to date.
-    Ok(Plan::new(right, ConfigPublish { changes }).with_consistency(Consistency::Linearizable))
+    Ok(Plan::new(right, ConfigPublish { changes }))
 }
 
 /// Returns the changes in the body, and the resource of each change.
@@ -54,14 +46,14 @@ fn parse_change(planned: PlannedChange) -> Result<ParsedChange, Problem> {
         ));
     }
     let (cas_md5, content) = (cas_md5.as_deref().map(str::to_ascii_lowercase), content.clone());
-    let update = DetailsUpdate {
+    let update = DetailsPatch {
         content_type: planned.content_type,
         app_name: planned.app,
         description: planned.description,
         tags: planned.tags,
         encrypted_data_key: planned.encrypted_data_key,
     };
-    update.check()?;
+    config_put::check_type(&update)?;
     Ok(ParsedChange { key, content, cas_md5: cas_md5.map(Arc::from), update })
 }
 
@@ -72,7 +64,7 @@ pub(super) struct ParsedChange {
     /// New content. `None` removes the config.
     pub(super) content: Option<Arc<str>>,
     cas_md5: Option<Arc<str>>,
-    pub(super) update: DetailsUpdate,
+    pub(super) update: DetailsPatch,
 }
 
 #[derive(Debug)]
@@ -82,59 +74,25 @@ struct ConfigPublish {
 
 impl Operation for ConfigPublish {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_none() {
-            let changes = self.changes.iter().map(|change| change.to_publish(cx)).collect();
-            let author = cx.author();
-            return Ok(Next::Request(edge::Request::Config(config::Request::PublishMany {
-                changes,
-                author,
-            })));
+        if reply.is_some() {
+            return config_put::respond(&keys_of(&self.changes), config_outcome(reply)?);
         }
-        match config_outcome(reply)? {
-            Outcome::Published(revision) => {
-                Ok(HttpResponse::json(&WriteResult { revision: Some(revision.0), changed: true }))
-            }
-            outcome => Err(refused_changes(&self.changes, outcome)),
-        }
+        let patches = self.changes.iter().map(ParsedChange::patch).collect();
+        Ok(Next::Request(edge::Request::Config(Request::PatchMany {
+            patches,
+            author: cx.author(),
+        })))
     }
 }
 
 impl ParsedChange {
-    /// Converts the change for the config plane. Omitted details are copied from the current
-    /// config.
-    pub(super) fn to_publish(&self, cx: &Context<'_>) -> Change {
+    pub(super) fn patch(&self) -> Patch {
         let Self { key, content, cas_md5, update } = self;
-        let current = cx.views.config(key);
-        let details = || update.apply_to(current.as_deref().map(|entry| &entry.details));
-        let to = content.clone().map(|content| (content.into(), details()));
-        Change { key: key.clone(), cas_md5: cas_md5.clone(), to }
+        let to = content.clone().map(|content| (content.into(), update.clone()));
+        Patch { key: key.clone(), cas_md5: cas_md5.clone(), to }
     }
 }
 
-/// Problem for changes that were refused with this outcome.
-pub(super) fn refused_changes(changes: &[ParsedChange], outcome: Outcome) -> Problem {
-    match outcome {
-        Outcome::Conflicts(refused) => conflicts(changes, &refused),
-        Outcome::QuotaExceeded { bytes_max } => quota_exceeded(bytes_max),
-        other @ (Outcome::Published(_)
-        | Outcome::Removed { .. }
-        | Outcome::CasConflict { .. }
-        | Outcome::TooManyVersions { .. }
-        | Outcome::RolloutRefused(_)) => {
-            unexpected_reply(&Some(edge::Reply::Config(config::Reply::Outcome(other))))
-        }
-    }
-}
-
-fn conflicts(changes: &[ParsedChange], conflicts: &[Conflict]) -> Problem {
-    let reasons = conflicts
-        .iter()
-        .filter_map(|conflict| Some(conflict_reason(&changes.get(conflict.at)?.key, conflict)));
-    Problem::new(
-        412,
-        "cas-conflict",
-        "nothing was published",
-        reasons.collect::<Vec<_>>().join("; "),
-        "read the configs again, and publish with their new md5",
-    )
+pub(super) fn keys_of(changes: &[ParsedChange]) -> Vec<&ConfigKey> {
+    changes.iter().map(|change| &change.key).collect()
 }

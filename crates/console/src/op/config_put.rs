@@ -8,8 +8,7 @@ use crate::{
     problem::Problem,
 };
 use access::Action;
-use base::Consistency;
-use config::{CONTENT_TYPES, Change, ConfigKey, Conflict, Details, Outcome, Request};
+use config::{CONTENT_TYPES, ConfigKey, Conflict, DetailsPatch, Outcome, Patch, Request};
 use http::{
     HeaderMap,
     header::{IF_MATCH, IF_NONE_MATCH},
@@ -22,9 +21,9 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let mut text = |name| request.params.take(name).map(Arc::from);
     let (content_type, app_name): (Option<Arc<str>>, _) = (text("type"), text("app"));
     let (description, tags) = (text("description"), text("tags"));
-    let update =
-        DetailsUpdate { content_type, app_name, description, tags, encrypted_data_key: None };
-    update.check()?;
+    let details =
+        DetailsPatch { content_type, app_name, description, tags, encrypted_data_key: None };
+    check_type(&details)?;
     let cas_md5 = required_md5(&request.headers)?;
     let content = std::str::from_utf8(&request.body).map_err(|error| {
         Problem::invalid(
@@ -33,11 +32,9 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
             "convert it, or encode it as text, for example in base64",
         )
     })?;
-    let content = content.into();
     let right = config_right(Action::Write, &key);
-    // Omitted details are copied from the view, so the view must be up to date.
-    Ok(Plan::new(right, ConfigPut { key, content, cas_md5, update })
-        .with_consistency(Consistency::Linearizable))
+    let to = Some((Arc::<str>::from(content).into(), details));
+    Ok(Plan::new(right, ConfigPut(Patch { key, cas_md5, to })))
 }
 
 pub(super) fn required_md5(headers: &HeaderMap) -> Result<Option<Arc<str>>, Problem> {
@@ -72,100 +69,60 @@ pub(super) fn refuse_conditions(
     }
 }
 
+/// Rejects unknown content types, because they are probably misspelt.
+pub(super) fn check_type(details: &DetailsPatch) -> Result<(), Problem> {
+    match details.content_type.as_deref().filter(|name| !CONTENT_TYPES.contains(name)) {
+        None => Ok(()),
+        Some(wrong) => Err(Problem::invalid(
+            format!("parameter `type` is `{wrong}`"),
+            format!("it must be one of {}", CONTENT_TYPES.join(", ")),
+            "correct it or leave it out",
+        )),
+    }
+}
+
 #[derive(Debug)]
-struct ConfigPut {
-    key: ConfigKey,
-    content: Arc<str>,
-    cas_md5: Option<Arc<str>>,
-    update: DetailsUpdate,
-}
-
-/// New details of a config. `None` leaves a detail unchanged.
-#[derive(Debug, Default)]
-pub(super) struct DetailsUpdate {
-    pub(super) content_type: Option<Arc<str>>,
-    pub(super) app_name: Option<Arc<str>>,
-    pub(super) description: Option<Arc<str>>,
-    pub(super) tags: Option<Arc<str>>,
-    /// Encryption key of the new content, itself encrypted by the client. `None` if the content is not encrypted. The
-    /// stored key is not kept, because it belongs to the replaced content.
-    pub(super) encrypted_data_key: Option<Arc<str>>,
-}
-
-impl DetailsUpdate {
-    /// Rejects unknown content types, because they are probably misspelt.
-    pub(super) fn check(&self) -> Result<(), Problem> {
-        match self.content_type.as_deref().filter(|name| !CONTENT_TYPES.contains(name)) {
-            None => Ok(()),
-            Some(wrong) => Err(Problem::invalid(
-                format!("parameter `type` is `{wrong}`"),
-                format!("it must be one of {}", CONTENT_TYPES.join(", ")),
-                "correct it or leave it out",
-            )),
-        }
-    }
-
-    pub(super) fn apply_to(&self, current: Option<&Details>) -> Details {
-        let current = current.cloned().unwrap_or_default();
-        let or = |new: &Option<Arc<str>>, old| new.clone().unwrap_or(old);
-        Details {
-            content_type: or(&self.content_type, current.content_type),
-            app_name: or(&self.app_name, current.app_name),
-            description: or(&self.description, current.description),
-            tags: or(&self.tags, current.tags),
-            encrypted_data_key: self.encrypted_data_key.clone().unwrap_or_default(),
-            usage: current.usage,
-            effect: current.effect,
-            schema: current.schema,
-        }
-    }
-}
+struct ConfigPut(Patch);
 
 impl Operation for ConfigPut {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let Self { key, content, cas_md5, update } = self;
         if reply.is_some() {
-            return publish_result(key, reply).map(|written| HttpResponse::json(&written));
+            return respond(&[&self.0.key], config_outcome(reply)?);
         }
-        let current = cx.views.config(key);
-        let details = update.apply_to(current.as_deref().map(|entry| &entry.details));
-        Ok(publish(cx, key, (Arc::clone(content), details), cas_md5.clone()))
+        let (patches, author) = (vec![self.0.clone()], cx.author());
+        Ok(Next::Request(edge::Request::Config(Request::PatchMany { patches, author })))
     }
 }
 
-/// Request to publish the formal version of a config. With `cas_md5` it uses `PublishMany`, because `Publish` ignores
-/// the required md5 if the config does not exist. `publish_result` handles the reply.
-pub(super) fn publish(
-    cx: &Context<'_>,
-    key: &ConfigKey,
-    (content, details): (Arc<str>, Details),
-    cas_md5: Option<Arc<str>>,
-) -> Next {
-    let (key, content, author) = (key.clone(), content.into(), cx.author());
-    Next::Request(edge::Request::Config(match cas_md5 {
-        None => Request::Publish { key, content, cas_md5, details, author },
-        cas_md5 => {
-            let changes = vec![Change { key, cas_md5, to: Some((content, details)) }];
-            Request::PublishMany { changes, author }
-        }
-    }))
+/// Response to a publish of these configs.
+pub(super) fn respond(keys: &[&ConfigKey], outcome: Outcome) -> Result<Next, Problem> {
+    let revision = match outcome {
+        Outcome::Published(revision) => Some(revision.0),
+        Outcome::Unchanged => None,
+        refused => return Err(refusal(keys, refused)),
+    };
+    Ok(HttpResponse::json(&WriteResult { revision, changed: revision.is_some() }))
 }
 
-pub(super) fn publish_result(
-    key: &ConfigKey,
-    reply: Option<edge::Reply>,
-) -> Result<WriteResult, Problem> {
-    match config_outcome(reply)? {
-        Outcome::Published(revision) => {
-            Ok(WriteResult { revision: Some(revision.0), changed: true })
+/// Problem for a publish of these configs that was refused with this outcome.
+pub(super) fn refusal(keys: &[&ConfigKey], outcome: Outcome) -> Problem {
+    match outcome {
+        Outcome::Conflicts(conflicts) => {
+            let reason =
+                |conflict: &Conflict| Some(conflict_reason(keys.get(conflict.at)?, conflict));
+            cas_conflict(conflicts.iter().filter_map(reason).collect::<Vec<_>>().join("; "))
         }
-        Outcome::Conflicts(conflicts) => Err(cas_conflict(
-            conflicts.iter().map(|conflict| conflict_reason(key, conflict)).collect::<String>(),
-        )),
-        Outcome::QuotaExceeded { bytes_max } => Err(quota_exceeded(bytes_max)),
-        other @ (Outcome::Removed { .. }
+        Outcome::QuotaExceeded { bytes_max } => quota_exceeded(bytes_max),
+        Outcome::TooManyVersions { limit } => Problem::limit(
+            "nothing was published",
+            format!("the config has {limit} gray versions already"),
+            "remove one of them",
+        ),
+        other @ (Outcome::Published(_)
+        | Outcome::Unchanged
+        | Outcome::Missing
+        | Outcome::Removed { .. }
         | Outcome::CasConflict { .. }
-        | Outcome::TooManyVersions { .. }
         | Outcome::RolloutRefused(_)) => {
             unexpected_reply(&Some(edge::Reply::Config(config::Reply::Outcome(other))))
         }
@@ -183,7 +140,7 @@ pub(super) fn cas_conflict(why: String) -> Problem {
     )
 }
 
-pub(super) fn conflict_reason(key: &ConfigKey, conflict: &Conflict) -> String {
+fn conflict_reason(key: &ConfigKey, conflict: &Conflict) -> String {
     match &*conflict.current_md5 {
         "" => format!("{key} does not exist"),
         md5 => format!("{key} has changed: its md5 is {md5}"),

@@ -7,7 +7,7 @@
 use super::{
     config_outcome,
     config_put::{cas_conflict, refuse_conditions, required_md5},
-    config_reply, config_right, no_config, no_service, quota_exceeded, service_right,
+    config_reply, config_right, no_config, no_service, service_right,
 };
 use crate::{
     api::{Rollout, RolloutStart, WriteResult},
@@ -139,22 +139,11 @@ impl Operation for StartRollout {
         }
         let key = &self.key;
         match config_outcome(reply)? {
-            Outcome::Published(revision) => {
-                Ok(HttpResponse::json(&WriteResult { revision: Some(revision.0), changed: true }))
-            }
             Outcome::CasConflict { current_md5 } => {
                 Err(cas_conflict(format!("{key} has changed: its md5 is {current_md5}")))
             }
-            Outcome::QuotaExceeded { bytes_max } => Err(quota_exceeded(bytes_max)),
-            Outcome::TooManyVersions { limit } => Err(Problem::limit(
-                "nothing was published",
-                format!("the config has {limit} gray versions already"),
-                "remove one of them",
-            )),
             Outcome::RolloutRefused(why) => Err(refusal(key, why)),
-            other @ (Outcome::Removed { .. } | Outcome::Conflicts(_)) => {
-                unexpected_reply(&Some(edge::Reply::Config(config::Reply::Outcome(other))))
-            }
+            outcome => super::config_put::respond(&[key], outcome),
         }
     }
 }

@@ -4,15 +4,17 @@
 //! The operation disables the instance, and then polls all nodes until every subscriber has
 //! confirmed the new list or the timeout has passed. The instance stays disabled, whatever the
 //! result.
+//!
+//! DELETE on the same path ends a drain, even if the instance is gone.
 
 use super::{instance_get::InstanceKey, naming_reply, service_right, subscribers::subscribers_uri};
 use crate::{
     all_nodes,
-    api::{Drain, DrainEvent, Settling, Subscribers},
+    api::{Drain, DrainEvent, Settling, Subscribers, WriteResult},
     auth,
     dates::rfc3339,
     drain::Progress,
-    operation::{Context, HttpRequest, Next, Operation, Plan, unexpected_reply},
+    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
     problem::Problem,
     stream::{ServerEvent, Watch},
     task::{Await, RunningTask, Task},
@@ -21,7 +23,7 @@ use access::{Action, Principal};
 use base::{Duration, Instant, NodeId, Now};
 use bytes::BytesMut;
 use edge::{QuotaOwner, Views};
-use naming::Edit;
+use naming::{Edit, FieldEdit, Outcome};
 use std::sync::Arc;
 
 /// Default for the time to wait for confirmations.
@@ -35,13 +37,39 @@ const DELAY_MAX: Duration = Duration::from_secs(1);
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let instance = InstanceKey::parse(request)?;
-    let Drain { settle_ms, timeout_ms, last } =
+    let Drain { settle_ms, timeout_ms, last, keep } =
         if request.body.is_empty() { Drain::default() } else { request.json()? };
     let settle = duration("settle_ms", settle_ms, Duration::ZERO)?;
     let timeout = duration("timeout_ms", timeout_ms, TIMEOUT_DEFAULT)?;
     let uri = subscribers_uri(request, &instance);
     let right = service_right(Action::Write, &instance.service);
-    Ok(Plan::new(right, DrainInstance { instance, uri, settle, timeout, last }))
+    Ok(Plan::new(right, DrainInstance { instance, uri, settle, timeout, last, keep }))
+}
+
+pub(crate) fn parse_end(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let instance = InstanceKey::parse(request)?;
+    Ok(Plan::new(service_right(Action::Write, &instance.service), EndDrain(instance)))
+}
+
+/// Removes the operator's choice whether the instance is enabled.
+#[derive(Debug)]
+struct EndDrain(InstanceKey);
+
+impl Operation for EndDrain {
+    fn resume(&mut self, _cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
+        let changed = match reply {
+            None => {
+                let (enabled, weight) = (FieldEdit::Clear, FieldEdit::Keep);
+                let edit = Edit::Fields { enabled, weight, metadata: None };
+                return Ok(Next::Request(self.0.edit(edit)));
+            }
+            Some(edge::Reply::Naming(naming::Reply::Outcome(Outcome::Edited(addresses)))) => {
+                !addresses.is_empty()
+            }
+            reply => naming_reply(reply).map(|_| true)?,
+        };
+        Ok(HttpResponse::json(&WriteResult { revision: None, changed }))
+    }
 }
 
 fn duration(name: &str, ms: Option<u64>, default: Duration) -> Result<Duration, Problem> {
@@ -64,6 +92,8 @@ struct DrainInstance {
     timeout: Duration,
     /// Whether the last instance that takes traffic may be drained.
     last: bool,
+    /// Whether the drain outlives the instance.
+    keep: bool,
 }
 
 impl DrainInstance {
@@ -96,7 +126,11 @@ impl Operation for DrainInstance {
             let read = service_right(Action::Read, &self.instance.service);
             auth::authorize(cx.views, cx.principal, &read)?;
             self.check(cx.views)?;
-            let edit = Edit::Patch { enabled: Some(false), weight: None, metadata: None };
+            let edit = if self.keep {
+                Edit::DisableUntilEnabled
+            } else {
+                Edit::Patch { enabled: Some(false), weight: None, metadata: None }
+            };
             return Ok(Next::Request(self.instance.edit(edit)));
         }
         match naming_reply(reply)? {

@@ -24,9 +24,10 @@ impl Operation for GetMe {
         let level = |resource| access_level(&access, cx, &resource);
         let namespaces = match level(Resource::Namespaces) {
             AccessLevel::None => Vec::new(),
-            AccessLevel::Read | AccessLevel::Write => {
-                namespace_list::all(&access).map(|one| namespace_access(one, &level)).collect()
-            }
+            AccessLevel::Read | AccessLevel::Write => namespace_list::all(cx.views)
+                .into_iter()
+                .map(|one| namespace_access(one, &level))
+                .collect(),
         };
         let roles = access.roles.get(user).into_iter().flatten();
         let permissions = roles.filter_map(|role| access.permissions.get(role)).flatten();

@@ -6,7 +6,7 @@ use crate::{
     operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right},
     problem::Problem,
 };
-use access::{Action, PUBLIC_NAMESPACE, Resource};
+use access::{Action, Resource};
 use base::Consistency;
 use std::sync::Arc;
 
@@ -24,11 +24,7 @@ struct NamespaceGet {
 
 impl Operation for NamespaceGet {
     fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if &*self.id == PUBLIC_NAMESPACE {
-            return Ok(HttpResponse::json(&namespace_list::public()));
-        }
-        let access = cx.views.access();
-        let found = access.namespaces.get(&self.id).ok_or_else(|| no_namespace(&self.id))?;
-        Ok(HttpResponse::json(&namespace_list::describe(&self.id, found)))
+        let found = namespace_list::all(cx.views).into_iter().find(|listed| listed.id == self.id);
+        Ok(HttpResponse::json(&found.ok_or_else(|| no_namespace(&self.id))?))
     }
 }

@@ -8,6 +8,7 @@ use crate::{
 };
 use access::{Action, PUBLIC_NAMESPACE, Resource};
 use base::Consistency;
+use edge::Views;
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -36,33 +37,33 @@ impl Operation for NamespaceWatch {
 }
 
 /// All namespaces. The default one comes first.
-pub(crate) fn all(access: &access::View) -> impl Iterator<Item = Namespace> {
-    let created = access.namespaces.iter().map(|(id, namespace)| describe(id, namespace));
-    std::iter::once(public()).chain(created)
+pub(crate) fn all(views: &dyn Views) -> Vec<Namespace> {
+    let others = views.listed_namespaces().into_iter().map(|(id, known)| describe(id, known));
+    std::iter::once(public()).chain(others).collect()
 }
 
 /// The default namespace, which always exists.
-pub(super) fn public() -> Namespace {
+fn public() -> Namespace {
     Namespace {
         id: PUBLIC_NAMESPACE.into(),
         name: PUBLIC_NAMESPACE.into(),
         description: "the default namespace".into(),
+        implicit: false,
     }
 }
 
-pub(super) fn describe(id: &Arc<str>, namespace: &access::Namespace) -> Namespace {
-    Namespace {
-        id: Arc::clone(id),
-        name: Arc::clone(&namespace.name),
-        description: Arc::clone(&namespace.description),
-    }
+fn describe(id: Arc<str>, known: Option<access::Namespace>) -> Namespace {
+    let implicit = known.is_none();
+    let (name, description) =
+        known.map_or_else(|| (id.clone(), Arc::default()), |it| (it.name, it.description));
+    Namespace { id, name, description, implicit }
 }
 
 impl Operation for NamespaceList {
     fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let access = cx.views.access();
-        let (offset, limit) = self.page;
-        let items = all(&access).skip(offset).take(limit).collect();
-        Ok(HttpResponse::json(&List { count: access.namespaces.len() + 1, offset, items }))
+        let (all, (offset, limit)) = (all(cx.views), self.page);
+        let count = all.len();
+        let items = all.into_iter().skip(offset).take(limit).collect();
+        Ok(HttpResponse::json(&List { count, offset, items }))
     }
 }

@@ -9,7 +9,7 @@ use crate::{
 };
 use access::Action;
 use edge::Reply;
-use naming::{Outcome, Refusal, ServiceKey, ServiceMetadata};
+use naming::{Outcome, Refusal, Request, ServiceKey, ServiceMetadata};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let name = request.segment(0).to_owned();
@@ -38,42 +38,31 @@ struct ServicePut {
     update: Option<ServiceUpdate>,
 }
 
-impl ServicePut {
-    /// The service's current settings, overwritten with the values from the request.
-    fn metadata(&self, cx: &Context<'_>) -> ServiceMetadata {
-        let view = cx.views.service(&self.key);
-        let current = view.and_then(|view| view.metadata.as_deref().cloned()).unwrap_or_default();
-        let update = self.update.clone().unwrap_or_default();
-        ServiceMetadata {
-            protect_threshold: update.protect_threshold.unwrap_or(current.protect_threshold),
-            metadata: update.metadata.unwrap_or(current.metadata),
-            ..current
-        }
-    }
-}
-
 impl Operation for ServicePut {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<Reply>) -> Result<Next, Problem> {
-        let (service, metadata) = (self.key.clone(), self.metadata(cx));
-        let request = |request| Ok(Next::Request(edge::Request::Naming(request)));
-        match reply {
-            None => request(naming::Request::CreateService { service, metadata }),
-            Some(Reply::Naming(
-                naming::Reply::Refused(Refusal::ServiceExists(_))
-                | naming::Reply::Outcome(Outcome::Refused(Refusal::ServiceExists(_))),
-            )) if self.update.is_some() => {
-                request(naming::Request::UpdateService { service, metadata })
+    fn resume(&mut self, _cx: &Context<'_>, reply: Option<Reply>) -> Result<Next, Problem> {
+        let service = self.key.clone();
+        let changed = match reply {
+            None => {
+                return Ok(Next::Request(edge::Request::Naming(match self.update.take() {
+                    None => {
+                        Request::CreateService { service, metadata: ServiceMetadata::default() }
+                    }
+                    Some(ServiceUpdate { protect_threshold, metadata }) => {
+                        Request::PatchService { service, protect_threshold, metadata }
+                    }
+                })));
             }
             Some(Reply::Naming(
                 naming::Reply::Refused(Refusal::ServiceExists(_))
-                | naming::Reply::Outcome(Outcome::Refused(Refusal::ServiceExists(_))),
-            )) => Ok(HttpResponse::json(&WriteResult { revision: None, changed: false })),
+                | naming::Reply::Outcome(
+                    Outcome::Refused(Refusal::ServiceExists(_)) | Outcome::Unchanged,
+                ),
+            )) => false,
             reply => match naming_reply(reply)? {
-                naming::Reply::Done => {
-                    Ok(HttpResponse::json(&WriteResult { revision: None, changed: true }))
-                }
+                naming::Reply::Done => true,
                 other => unexpected_reply(&Some(Reply::Naming(other))),
             },
-        }
+        };
+        Ok(HttpResponse::json(&WriteResult { revision: None, changed }))
     }
 }

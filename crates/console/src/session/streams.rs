@@ -35,7 +35,7 @@ impl Session {
             }
             return;
         }
-        let head = self.head(views, call.freshness, 200, watch.media_type());
+        let head = self.head(views, self.freshness_of(views, &call), 200, watch.media_type());
         let head = head.body(()).expect("our own headers are well-formed");
         self.outputs.push_back(Output::StreamStart { call: call.id, head });
         let mut stream = Stream {
@@ -146,6 +146,8 @@ impl Session {
     /// Sends the keep-alive comments that are due, continues the tasks whose waiting time is over,
     /// and aborts the downloads whose client has stopped reading.
     pub(crate) fn wake(&mut self, now: Now, views: &dyn Views) {
+        // No notification reports that a namespace got its first content or lost its last.
+        self.access_changed(now, views);
         self.resume_due_tasks(now, views);
         let due: Vec<CallId> = self
             .streams

@@ -387,6 +387,10 @@ impl Views for Fake {
         usize::from(self.config.is_some())
     }
 
+    fn occupied_namespaces(&self) -> BTreeSet<Arc<str>> {
+        self.config.iter().map(|entry| entry.key.namespace.clone()).collect()
+    }
+
     fn service(&self, key: &ServiceKey) -> Option<Arc<ServiceView>> {
         self.service.clone().filter(|view| view.key == *key)
     }

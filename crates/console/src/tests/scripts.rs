@@ -144,6 +144,12 @@ impl Conversation {
             "published" => edge::Reply::Config(config::Reply::Outcome(config::Outcome::Published(
                 Revision(12),
             ))),
+            "equal content" => {
+                edge::Reply::Config(config::Reply::Outcome(config::Outcome::Unchanged))
+            }
+            "no such version" => {
+                edge::Reply::Config(config::Reply::Outcome(config::Outcome::Missing))
+            }
             "conflict" | "conflicts" | "missing" => {
                 let md5 = if text == "missing" { "" } else { "0cc175b9c0f1b6a831c399e269772661" };
                 let at = usize::from(text == "conflicts");

@@ -2,8 +2,8 @@
 //!
 //! The node sets the list of wanted addresses, which are the addresses that it needs links to. A wanted address is dialed
 //! until a node answers there, and again whenever the link is lost. The delay between attempts doubles up to a limit. It
-//! has jitter, so that nodes do not dial at the same moment. If the address leads to this node itself or to a node of
-//! another cluster, the delay is about `REFUSED_WAIT`.
+//! has jitter, so that nodes do not dial at the same moment. If the address leads to a node of another cluster, the
+//! delay is about `REFUSED_WAIT`.
 //!
 //! There is one link per node. If a second address leads to the same node, its link is closed, and the address is
 //! dialed again only when the first link is lost. A link to a restarted node replaces the link to its earlier
@@ -147,10 +147,10 @@ impl Dialer {
                 if let Some(address) = self.links.get(&link).cloned() {
                     self.outputs.push_back(Output::Refused { address, why });
                 }
-                // After `UnknownKey`, the address is dialed again with the normal short backoff, because the other node may
-                // be joining and may soon receive the cluster secret.
-                let is_key_unknown = why == LinkRefusal::UnknownKey;
-                let retry = if is_key_unknown { Retry::AfterBackoff } else { Retry::Late };
+                // These refusals can end soon: a joining node receives the cluster secret, and a member's name stops resolving
+                // to this node. An address that really is this node's own is no longer wanted.
+                let is_temporary = matches!(why, LinkRefusal::UnknownKey | LinkRefusal::Itself);
+                let retry = if is_temporary { Retry::AfterBackoff } else { Retry::Late };
                 self.gone(now, link, format!("refused: {why}"), retry);
             }
             Input::Redial { link } => {
@@ -196,6 +196,11 @@ impl Dialer {
         self.outputs.extend(links.into_keys().map(Output::HangUp));
         self.targets.clear();
         self.peers.clear();
+    }
+
+    /// The address at which a link was dialed.
+    pub(crate) fn address_of(&self, link: LinkId) -> Option<&Address> {
+        self.links.get(&link)
     }
 
     /// The link to a node, if it is up.

@@ -66,8 +66,13 @@ impl Host {
         let Some(view) = self.views.cluster() else {
             return self.link_closed(now, link, "this node is not there yet".to_owned());
         };
+        let dialed = lock(&self.links).dialer.address_of(link).cloned();
+        let is_misdirected = dialed.is_some_and(|dialed| view.is_misdirected(&dialed, &peer));
         let input = match (view.admits(&peer), welcome) {
             (Err(why), _) => dialer::Input::Refused { link, why },
+            (Ok(()), _) if is_misdirected => {
+                dialer::Input::HangUp { link, why: "the address leads to another member" }
+            }
             (Ok(()), Some(secret)) => {
                 lock(&self.links).secret = Some(secret.clone());
                 self.push_input(Input::Welcome(secret));

@@ -70,11 +70,15 @@ impl HostedSession for Session {
                 }
                 Output::Request { id, request } => host.request(slot, id, request),
                 Output::Opened { agent } => {
+                    let is_slow = nacos::is_slow_to_register_again(&agent);
                     let agent = host.counters.add_client(&agent);
                     if let Some(before) = state.metrics.agent.replace(agent) {
                         host.counters.remove_client(&before);
                     }
                     host.announce(slot, state);
+                    if is_slow {
+                        host.push_input(Input::SlowClient(slot.id()));
+                    }
                 }
                 Output::Activity => host.push_input(Input::Activity(slot.id())),
                 Output::Moving => host.push_input(Input::Moving(slot.id())),

@@ -96,10 +96,11 @@ impl Operate for ListNamespaces {
             config_count: context.views.config_count(PUBLIC_NAMESPACE),
             r#type: 0,
         }];
-        all.extend(access.namespaces.iter().map(|(id, namespace)| NamespaceInfo {
+        let listed = context.views.listed_namespaces();
+        all.extend(listed.iter().map(|(id, namespace)| NamespaceInfo {
             namespace: id,
-            namespace_show_name: &namespace.name,
-            namespace_desc: &namespace.description,
+            namespace_show_name: namespace.as_ref().map_or(id, |namespace| &namespace.name),
+            namespace_desc: namespace.as_ref().map_or("", |namespace| &namespace.description),
             quota: QUOTA,
             config_count: context.views.config_count(id),
             r#type: if api.is_v3() { 1 } else { 2 },

@@ -77,7 +77,9 @@ impl Commit {
             });
         }
         match event {
-            Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Published(_)))) => {
+            Event::Reply(edge::Reply::Config(Reply::Outcome(
+                Outcome::Published(_) | Outcome::Unchanged,
+            ))) => {
                 self.is_published = true;
                 Some(self.next())
             }

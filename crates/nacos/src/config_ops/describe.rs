@@ -1,21 +1,17 @@
 //! Replaces the description and the tags of a config: `PUT /v3/admin/cs/config/metadata`.
 //!
-//! The operation publishes the current content again, with a compare-and-set on its md5. So it never reverts a concurrent
-//! change of the content, and never restores a removed config. Listeners are not notified, because the md5 stays the same.
+//! The content stays as it is, so listeners are not notified.
 
 use super::{
     fields::{NOT_FOUND_V3, author, key_of_form, resource},
     publish::outcome_step,
 };
 use crate::{
-    error::{ApiError, ErrorFormat},
+    error::ApiError,
     form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
 };
-use access::Action;
-use base::Consistency;
-use config::{Change, ConfigKey, Details, Outcome, Reply, Request};
-use http::StatusCode;
+use config::{ConfigKey, DetailsPatch, Outcome, Reply, Request};
 use std::sync::Arc;
 
 #[derive(Debug)]
@@ -35,42 +31,21 @@ impl DescribeConfig {
 }
 
 impl Operate for DescribeConfig {
-    /// Requires linearizable views, because the operation reads the current content and details from the views and publishes
-    /// them again.
     fn requirement(&self) -> Requirement {
-        Requirement::Permission {
-            action: Action::Write,
-            resources: vec![resource(&self.key)],
-            consistency: Consistency::Linearizable,
-        }
+        Requirement::write(resource(&self.key))
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let entry = match context.views.config(&self.key) {
-            Some(entry) => entry,
-            None if !context.views.is_caught_up() => return Step::Fail(ApiError::starting()),
-            None => return Step::Fail(ApiError::not_found(NOT_FOUND_V3)),
-        };
-        let current = entry.details.clone();
-        let details = Details {
-            description: self.description.clone().unwrap_or(current.description),
-            tags: self.tags.clone().unwrap_or(current.tags),
-            ..current
-        };
-        let change = Change {
-            key: self.key.clone(),
-            cas_md5: Some(Arc::clone(&entry.md5)),
-            to: Some((Arc::clone(&entry.content).into(), details)),
-        };
-        let (changes, author) = (vec![change], author(context, ""));
-        Step::Request(edge::Request::Config(Request::PublishMany { changes, author }))
+        let (description, tags) = (self.description.clone(), self.tags.clone());
+        let details = Box::new(DetailsPatch { description, tags, ..DetailsPatch::default() });
+        let (key, author) = (self.key.clone(), author(context, ""));
+        Step::Request(edge::Request::Config(Request::Describe { key, details, author }))
     }
 
     fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
         match event {
-            Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Conflicts(_)))) => {
-                let text = "the metadata is unchanged, because the config was changed at the same time: try again";
-                Step::Fail(ApiError::new(ErrorFormat::Plain, StatusCode::CONFLICT, 409, text))
+            Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Missing))) => {
+                Step::Fail(ApiError::not_found(NOT_FOUND_V3))
             }
             event => outcome_step(context.transport, event),
         }

@@ -153,5 +153,5 @@ impl ImportConfigs {
 }
 
 pub(crate) fn namespace_exists(context: &Context<'_>, namespace: &str) -> bool {
-    namespace == PUBLIC_NAMESPACE || context.views.access().namespaces.contains_key(namespace)
+    namespace == PUBLIC_NAMESPACE || context.views.listed_namespaces().contains_key(namespace)
 }

@@ -205,9 +205,9 @@ impl Operate for PublishConfig {
 /// Converts the outcome of a publish request into the final step of the operation.
 pub(crate) fn outcome_step(transport: &Transport, event: Event) -> Step {
     match event {
-        Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Published(_)))) => {
-            Step::Respond(success_response(transport))
-        }
+        Event::Reply(edge::Reply::Config(Reply::Outcome(
+            Outcome::Published(_) | Outcome::Unchanged,
+        ))) => Step::Respond(success_response(transport)),
         Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::CasConflict { .. }))) => {
             let status = StatusCode::INTERNAL_SERVER_ERROR;
             let error = ApiError::new(ErrorFormat::Caused, status, 500, CAS_CONFLICT);

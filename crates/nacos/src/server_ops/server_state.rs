@@ -70,7 +70,7 @@ impl Operate for ServerState {
             auth_admin_request: if needs_administrator { "true" } else { "false" },
             config_retention_days: (config::HISTORY_AGE_MAX.as_secs() / SECONDS_PER_DAY)
                 .to_string(),
-            max_content: crate::CONFIG_BODY_BYTES_MAX.to_string(),
+            max_content: context.facts.limits.config_content_bytes_max.to_string(),
             server_port: context.facts.local.port().to_string(),
         }))
     }

@@ -11,7 +11,6 @@ use crate::{ClientId, Instance, context::Context, limits::BEATS_CHECKED_PER_WAKE
 use base::{Duration, Instant};
 use distro::{Input, RecordState};
 use journal::Kind;
-use std::sync::Arc;
 
 /// Result of checking the beats of an instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,8 +68,8 @@ impl Ephemeral {
         key: &RegistrationKey,
     ) -> Option<Duration> {
         let (key, entry) = self.find(key)?;
-        let (key, instance) = (key.clone(), entry.value.clone());
-        let interval = beat_interval(context, &instance);
+        let (key, instance) = (key.clone(), &entry.value.instance);
+        let interval = beat_interval(context, instance);
         let is_owned = self.registrations.owns(entry);
         let kind = match entry.state {
             RecordState::Orphan | RecordState::Hidden => Some(Kind::Adopted),
@@ -87,7 +86,7 @@ impl Ephemeral {
         if let Some(kind) = kind {
             context.instance_event(kind, &key.service, &key.address);
         }
-        let value = Arc::new(Instance { healthy: true, ..(*instance).clone() });
+        let value = entry.value.with_health(true);
         let input = match &self.forwarded {
             Some(forwarded) => Input::ForwardedWrite { key: key.clone(), value, at: forwarded.at },
             None => Input::Write { key: key.clone(), value },
@@ -130,10 +129,10 @@ impl Ephemeral {
             self.beat_checks.insert((now.after(context.settings.unhealthy_after), key));
             return;
         }
-        let (instance, last_seen) = (entry.value.clone(), entry.last_seen);
-        let unhealthy_after = duration_in(&instance, "preserved.heart.beat.timeout")
+        let (instance, last_seen) = (&entry.value.instance, entry.last_seen);
+        let unhealthy_after = duration_in(instance, "preserved.heart.beat.timeout")
             .unwrap_or(context.settings.unhealthy_after);
-        let removed_after = duration_in(&instance, "preserved.ip.delete.timeout")
+        let removed_after = duration_in(instance, "preserved.ip.delete.timeout")
             .unwrap_or(context.settings.removed_after);
         match check_beats(now, last_seen, instance.healthy, unhealthy_after, removed_after) {
             BeatCheck::Wait(at) => {
@@ -141,7 +140,7 @@ impl Ephemeral {
             }
             BeatCheck::Unhealthy => {
                 context.instance_event(Kind::BecameUnhealthy, &key.service, &key.address);
-                let value = Arc::new(Instance { healthy: false, ..(*instance).clone() });
+                let value = entry.value.with_health(false);
                 self.step(context, Input::Amend { key: key.clone(), value });
                 self.beat_checks.insert((last_seen.after(removed_after), key));
             }

@@ -14,7 +14,7 @@ use super::{
     key::{ClientOrderedKey, RegistrationKey},
 };
 use crate::{
-    ClientId, Instance, InstanceAddress, content::PersistentContent, context::Context,
+    ClientId, InstanceAddress, Registration, content::PersistentContent, context::Context,
     limits::CLOSED_PER_WAKE, peers::PeerBody, service_ref::ServiceRef,
 };
 use base::{ConnectionId, Duration, Instant, NodeId};
@@ -76,7 +76,7 @@ pub(super) enum RemovalScope {
 struct EndedInstance {
     /// Until this time the instance can be listed again.
     until: Instant,
-    instance: Arc<Instance>,
+    value: Registration,
 }
 
 fn cluster_of(service: &ServiceRef, address: &InstanceAddress) -> ClusterKey {
@@ -108,10 +108,10 @@ impl ClosedConnections {
         self.removals.push_back(Removal { id, scope, after: None });
     }
 
-    fn remember_ended(&mut self, until: Instant, key: RegistrationKey, instance: Arc<Instance>) {
+    fn remember_ended(&mut self, until: Instant, key: RegistrationKey, value: Registration) {
         self.ended_until.push_back((until, key.clone()));
         let list = self.ended.entry(cluster_of(&key.service, &key.address)).or_default();
-        list.insert(key, EndedInstance { until, instance });
+        list.insert(key, EndedInstance { until, value });
     }
 
     /// Removes the ended instances at an address that was registered again or deregistered, so they are not listed
@@ -231,8 +231,7 @@ impl Ephemeral {
                 continue;
             }
             if let Some(entry) = self.registrations.get(&key) {
-                let instance = entry.value.clone();
-                self.closed.remember_ended(until, key.clone(), instance);
+                self.closed.remember_ended(until, key.clone(), entry.value.clone());
             }
             self.remove_lost(context, key);
         }
@@ -271,7 +270,8 @@ impl Ephemeral {
         keys.any(|(key, entry)| {
             let is_closed_on_peer =
                 matches!(&*key.client, ClientId::Connection(id) if self.closed.on_peers.contains(id));
-            let registered = || self.shown_at(service, &key.address).map(|entry| entry.value.clone());
+            let shown = || self.shown_at(service, &key.address);
+            let registered = || shown().map(|entry| entry.value.instance.clone());
             key.address.cluster_name == *cluster_name
                 && entry.listed()
                 && entry.version.incarnation.node <= node_max
@@ -287,7 +287,7 @@ impl Ephemeral {
     pub(super) fn is_closed_here(
         &self,
         key: &RegistrationKey,
-        entry: &Entry<Arc<Instance>>,
+        entry: &Entry<Registration>,
     ) -> bool {
         let is_closed = match &*key.client {
             ClientId::Connection(id) => !self.connections.contains_key(id),
@@ -326,12 +326,12 @@ impl Ephemeral {
             if self.has_usable(persistent, &cluster, NodeId(u64::MAX)) {
                 continue;
             }
-            for (key, EndedInstance { until, instance }) in self.closed.take_ended(&cluster) {
+            for (key, EndedInstance { until, value }) in self.closed.take_ended(&cluster) {
                 if let ClientId::Connection(id) = *key.client
                     && now < until
                 {
                     self.keep_listed(context, until, id);
-                    self.step(context, Input::Write { key, value: instance });
+                    self.step(context, Input::Write { key, value });
                 }
             }
         }

@@ -1,6 +1,6 @@
 //! Open connections. Their registrations end when they close.
 
-use super::{Ephemeral, closed::RemovalScope};
+use super::{Ephemeral, closed::RemovalScope, orphan_listed_time};
 use crate::{
     ClientId, ConnectionItem, InstanceAddress, Refusal, content::PersistentContent,
     context::Context, model::share,
@@ -22,6 +22,8 @@ pub(super) struct Connection {
     /// Set when the client was asked to move to another node. If the connection closes before this time, the client has
     /// moved.
     moving_until: Option<Instant>,
+    /// See `Registration::is_slow`.
+    is_slow: bool,
 }
 
 impl Ephemeral {
@@ -31,8 +33,20 @@ impl Ephemeral {
             address: InstanceAddress::first(),
             registrations_count: 0,
             moving_until: None,
+            is_slow: false,
         };
         self.connections.entry(id).or_insert(connection);
+    }
+
+    pub(crate) fn set_slow(&mut self, id: ConnectionId) {
+        if let Some(connection) = self.connections.get_mut(&id) {
+            connection.is_slow = true;
+        }
+    }
+
+    pub(super) fn is_slow(&self, client: &ClientId) -> bool {
+        let ClientId::Connection(id) = client else { return false };
+        self.connections.get(id).is_some_and(|connection| connection.is_slow)
     }
 
     /// Marks a client that is moving to another node. Its instances stay listed until it has registered there.
@@ -52,7 +66,7 @@ impl Ephemeral {
         let Some(connection) = self.connections.remove(&id) else { return };
         let now = context.time.activity().instant;
         let scope = if connection.moving_until.is_some_and(|until| now <= until) {
-            self.closed.keep_listed(now.after(ORPHAN_LISTED_TIME), id);
+            self.closed.keep_listed(now.after(orphan_listed_time(connection.is_slow)), id);
             RemovalScope::Superseded
         } else {
             RemovalScope::AllButLast

@@ -2,7 +2,8 @@
 
 use super::{Ephemeral, key::RegistrationKey};
 use crate::{
-    ClientId, Instance, InstanceAddress, Refusal, context::Context, service_ref::ServiceRef,
+    ClientId, Instance, InstanceAddress, Refusal, Registration, context::Context,
+    service_ref::ServiceRef,
 };
 use distro::{Input, RecordState};
 use journal::Kind;
@@ -107,11 +108,14 @@ impl Ephemeral {
             Some(RecordState::Orphan | RecordState::Hidden) => Kind::Adopted,
             Some(RecordState::Living) | None => Kind::Registered,
         };
-        if former.is_some_and(|entry| is_owned && !is_covered && *entry.value == instance) {
+        if former.is_some_and(|entry| is_owned && !is_covered && *entry.value.instance == instance)
+        {
             self.step(context, Input::Activity { key: key.clone() });
         } else {
             context.instance_event(kind, &key.service, &key.address);
-            let (key, value) = (key.clone(), Arc::new(instance));
+            let is_slow = self.is_slow(&key.client);
+            let (key, value) =
+                (key.clone(), Registration { instance: Arc::new(instance), is_slow });
             // The view must show this instance before the reply, even if another client has registered the same
             // address.
             let input = match &self.forwarded {

@@ -5,7 +5,7 @@
 //! use twice the memory of a local one, and comparing keys would require comparing texts.
 
 use super::{Ephemeral, key::RegistrationKey};
-use crate::{Instance, InstanceAddress, context::Context, model::share, view::Views};
+use crate::{InstanceAddress, Registration, context::Context, model::share, view::Views};
 use distro::{Message, Record};
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ impl Ephemeral {
         &mut self,
         context: &mut Context,
         views: &mut Views,
-        message: &mut Message<RegistrationKey, Arc<Instance>>,
+        message: &mut Message<RegistrationKey, Registration>,
     ) {
         match message {
             Message::Delta { records, .. } => self.share_record_texts(context, views, records),
@@ -35,7 +35,7 @@ impl Ephemeral {
         &mut self,
         context: &mut Context,
         views: &mut Views,
-        records: &mut [Record<RegistrationKey, Arc<Instance>>],
+        records: &mut [Record<RegistrationKey, Registration>],
     ) {
         let mut last = None;
         for Record { key, value, .. } in records {
@@ -49,7 +49,9 @@ impl Ephemeral {
                 None => key.service = views.shared_key(&key.service),
             }
             self.share_key(context, key, last.as_ref());
-            if let Some(instance) = value.as_mut().and_then(Arc::get_mut) {
+            if let Some(instance) =
+                value.as_mut().and_then(|value| Arc::get_mut(&mut value.instance))
+            {
                 share(&mut instance.ip, &key.address.ip);
                 share(&mut instance.cluster_name, &key.address.cluster_name);
             }

@@ -6,6 +6,7 @@
 //! `CATCH_UP_TIMEOUT`, which is reported. A node without peers is ready at once if it knows no other members, otherwise
 //! after this timeout. A node that is ready stays ready.
 
+use super::PeerBody;
 use crate::{Naming, Refusal, Reply};
 use base::{Duration, Instant, NodeId};
 use distro::Input;
@@ -123,13 +124,16 @@ impl Naming {
         progress.is_final = is_late || progress.state == CatchUp::Complete;
     }
 
-    /// Starts a full comparison of all records with a peer.
+    /// Starts a full comparison of all records with a peer. Both nodes also build their lists anew, so that equal records
+    /// mean equal lists.
     pub(crate) fn repair(&mut self, peer: NodeId) -> Result<Reply, Refusal> {
         if !self.context.nodes.linked.contains(&peer) {
             return Err(Refusal::NoLink(peer));
         }
         self.ephemeral.step(&mut self.context, Input::Repair { peer });
         self.health_checks.step(&mut self.context, Input::Repair { peer });
+        self.context.send(peer, PeerBody::RebuildViews);
+        self.begin_rebuild();
         Ok(Reply::Done)
     }
 

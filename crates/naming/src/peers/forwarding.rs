@@ -31,7 +31,7 @@
 
 use super::PeerBody;
 use crate::{
-    ClientId, Instance, InstanceAddress, Naming, Reply, Request, ServiceKey,
+    ClientId, Instance, InstanceAddress, Naming, Registration, Reply, Request, ServiceKey,
     context::Context,
     ephemeral::{Ephemeral, key::RegistrationKey},
     limits::{FORWARDS_EXPIRED_PER_WAKE, FORWARDS_PENDING_MAX},
@@ -82,7 +82,7 @@ pub(crate) struct ForwardReply {
     /// request with an earlier time would be refused.
     clock: HybridTime,
     /// Records that the sender of the request may not have yet.
-    records: Vec<Record<RegistrationKey, Arc<Instance>>>,
+    records: Vec<Record<RegistrationKey, Registration>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -305,7 +305,7 @@ impl Naming {
         let of_client = self.ephemeral.by_client().registrations_in(&key.client, &key.service);
         let entry = of_client.first().and_then(|key| registrations.get(key));
         let is_healthy =
-            entry.is_some_and(|entry| registrations.owns(entry) && entry.value.healthy);
+            entry.is_some_and(|entry| registrations.owns(entry) && entry.value.instance.healthy);
         if is_healthy && matches!(op, ForwardOp::Beat(_)) {
             return false; // it changes nothing
         }

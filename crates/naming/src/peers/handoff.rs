@@ -15,7 +15,7 @@
 
 use super::PeerBody;
 use crate::{
-    Effect, Instance, Naming,
+    Effect, Naming, Registration,
     context::Context,
     ephemeral::{Ephemeral, key::RegistrationKey},
     limits::HANDOFF_RECORDS_PER_WAKE,
@@ -23,7 +23,7 @@ use crate::{
 use base::{Duration, Instant, NodeId};
 use distro::Record;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
 /// Time limit of an orderly stop. After it the node stops anyway.
 pub const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -37,7 +37,7 @@ const HANDOFF_INTERVAL: Duration = Duration::from_millis(10);
 /// A record that is handed off to a new owner.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct HandoffRecord {
-    record: Record<RegistrationKey, Arc<Instance>>,
+    record: Record<RegistrationKey, Registration>,
     /// Time since the last sign of life of the client.
     silent_ms: u64,
 }

@@ -17,7 +17,7 @@ use crate::{
 };
 use base::{LogIndex, Revision};
 use journal::{Kind, Subject};
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// Result of deciding a command: its state changes and its outcome, or the reason for its refusal. There are no changes
 /// if the state is already as requested.
@@ -105,6 +105,9 @@ impl ReplicatedState {
             }
             Command::CreateService { service, metadata } => self.decide_create(service, metadata),
             Command::UpdateService { service, metadata } => self.decide_update(service, metadata),
+            Command::PatchService { service, protect_threshold, metadata } => {
+                self.decide_patch(service, protect_threshold, metadata)
+            }
             Command::RemoveService { service } => self.decide_remove(&service),
             Command::EditInstances { service, addresses, edit } => {
                 self.decide_edit(&service, addresses, &edit, index.into())
@@ -173,6 +176,24 @@ impl ReplicatedState {
             return Ok((Vec::new(), Outcome::Done));
         }
         Ok((vec![StateChange::PutMetadata(service, Arc::new(metadata))], Outcome::Done))
+    }
+
+    fn decide_patch(
+        &self,
+        service: ServiceKey,
+        protect_threshold: Option<f64>,
+        metadata: Option<BTreeMap<Arc<str>, Arc<str>>>,
+    ) -> Decision {
+        let current = self.get(&service).and_then(|state| state.metadata.as_deref());
+        let current = current.cloned().unwrap_or_default();
+        let patched = ServiceMetadata {
+            protect_threshold: protect_threshold.unwrap_or(current.protect_threshold),
+            metadata: metadata.unwrap_or(current.metadata),
+            ..current
+        };
+        let (changes, done) = self.decide_update(service, patched)?;
+        let outcome = if changes.is_empty() { Outcome::Unchanged } else { done };
+        Ok((changes, outcome))
     }
 
     fn decide_remove(&self, service: &ServiceKey) -> Decision {
@@ -246,7 +267,7 @@ impl ReplicatedState {
         revision: Revision,
     ) -> Decision {
         let (mut changes, mut edited, mut added) = (Vec::new(), Vec::new(), 0);
-        let state = self.get(service);
+        let (state, none) = (self.get(service), InstanceOverride::default());
         for address in addresses {
             let former = state.and_then(|state| state.overrides.get(&address));
             if former.is_none() && matches!(edit, Edit::RemoveMetadata(_)) {
@@ -259,22 +280,19 @@ impl ReplicatedState {
                     limit: METADATA_CHARS_MAX,
                 });
             }
-            edited.push(address.clone());
-            match former {
-                Some(_) if instance_override.is_empty() => {
-                    changes.push(StateChange::DropOverride(service.clone(), address));
-                }
-                None if instance_override.is_empty() => {}
-                Some(former) if former.is_equivalent(&instance_override) => {}
-                Some(_) | None => {
-                    added += usize::from(former.is_none());
-                    changes.push(StateChange::PutOverride(
-                        service.clone(),
-                        address,
-                        instance_override,
-                    ));
-                }
+            let is_same = instance_override.is_equivalent(former.unwrap_or(&none));
+            if !(is_same && matches!(edit, Edit::Fields { .. })) {
+                edited.push(address.clone());
             }
+            if is_same {
+                continue;
+            }
+            added += usize::from(former.is_none());
+            changes.push(if instance_override.is_empty() {
+                StateChange::DropOverride(service.clone(), address)
+            } else {
+                StateChange::PutOverride(service.clone(), address, instance_override)
+            });
         }
         if added > 0 {
             room(self.overrides_count, added, "edited instances", OVERRIDES_MAX)?;

@@ -83,6 +83,15 @@ pub enum Command {
     },
     /// See `Request::Switch`.
     Switch(Switch),
+    /// See `Request::PatchService`.
+    PatchService {
+        /// The service to create or change.
+        service: ServiceKey,
+        /// The new protect threshold; `None` keeps the current one.
+        protect_threshold: Option<f64>,
+        /// The new metadata; `None` keeps the current one.
+        metadata: Option<BTreeMap<Arc<str>, Arc<str>>>,
+    },
 }
 
 /// An operator's change to an instance. It changes the override and not the instance that the client registered.
@@ -110,6 +119,30 @@ pub enum Edit {
     AddMetadata(BTreeMap<Arc<str>, Arc<str>>),
     /// Removes these keys from the override. Metadata registered by the client stays.
     RemoveMetadata(Vec<Arc<str>>),
+    /// Changes the override field by field. `Replace` and `Patch` of a known instance enter the log in this form, without the
+    /// values that its client has registered anyway.
+    Fields {
+        /// Whether callers see the instance.
+        enabled: FieldEdit<bool>,
+        /// Share of the traffic, 0 to 10 000.
+        weight: FieldEdit<f64>,
+        /// New metadata of the override. It replaces all earlier metadata in the override.
+        metadata: Option<BTreeMap<Arc<str>, Arc<str>>>,
+    },
+    /// Hides the instance from callers until it is enabled again, even if it is gone for longer than
+    /// [`OVERRIDE_KEEP_TIME`](crate::OVERRIDE_KEEP_TIME).
+    DisableUntilEnabled,
+}
+
+/// Change of one field of an override.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub enum FieldEdit<T> {
+    /// The field stays as it is.
+    Keep,
+    /// The registered value applies again.
+    Clear,
+    /// This value replaces the registered one.
+    Set(T),
 }
 
 /// Result of applying a command, equal on every node.
@@ -117,8 +150,10 @@ pub enum Edit {
 pub enum Outcome {
     /// Success. The view with the change was published before.
     Done,
-    /// Outcome of `EditInstances`: the addresses to which the edit applies.
+    /// Outcome of `EditInstances`: the addresses to which the edit applies. For `Edit::Fields`, those whose override changed.
     Edited(Vec<InstanceAddress>),
+    /// Outcome of a `PatchService` whose values the service already has.
+    Unchanged,
     /// The command was refused and changed nothing.
     Refused(Refusal),
 }

@@ -3,8 +3,11 @@
 //! An override outlives its instance, so a restart of the application does not undo it. If the instance does not
 //! return, a command deletes the override. The command contains the address and the revision of each override, so every
 //! node deletes the same ones, whatever instances it knows.
+//!
+//! An override holds only values that differ from the registered ones. Consoles send the whole instance with each
+//! change, and would otherwise freeze all of it.
 
-use crate::{Edit, Instance, limits::METADATA_CHARS_MAX};
+use crate::{Edit, FieldEdit, Instance, limits::METADATA_CHARS_MAX};
 use base::Revision;
 use journal::Kind;
 use serde::{Deserialize, Serialize};
@@ -18,6 +21,53 @@ pub(crate) struct InstanceOverride {
     pub(crate) metadata: BTreeMap<Arc<str>, Arc<str>>,
     /// Revision of the last edit.
     pub(crate) revision: Revision,
+    /// Whether the override never expires. The module `rows` encodes this field.
+    #[serde(skip)]
+    pub(crate) is_lasting: bool,
+}
+
+impl Edit {
+    /// Leaves out the values that the client has registered, so that the override does not hide their later changes.
+    pub(crate) fn beyond(self, registered: &Instance) -> Self {
+        let (enabled, weight, mut metadata) = match self {
+            Self::Replace { enabled, weight, metadata } => {
+                (FieldEdit::beyond(Some(enabled), registered.enabled), Some(weight), Some(metadata))
+            }
+            // An explicit request to disable the instance must also hold when its client enables it later.
+            Self::Patch { enabled: Some(false), weight, metadata } => {
+                (FieldEdit::Set(false), weight, metadata)
+            }
+            Self::Patch { enabled, weight, metadata } => {
+                (FieldEdit::beyond(enabled, registered.enabled), weight, metadata)
+            }
+            Self::AddMetadata(_)
+            | Self::RemoveMetadata(_)
+            | Self::Fields { .. }
+            | Self::DisableUntilEnabled => return self,
+        };
+        if let Some(metadata) = &mut metadata {
+            metadata.retain(|key, value| registered.metadata.get(key) != Some(value));
+        }
+        Self::Fields { enabled, weight: FieldEdit::beyond(weight, registered.weight), metadata }
+    }
+}
+
+impl<T: Copy + PartialEq> FieldEdit<T> {
+    fn beyond(wanted: Option<T>, registered: T) -> Self {
+        match wanted {
+            None => Self::Keep,
+            Some(value) if value == registered => Self::Clear,
+            Some(value) => Self::Set(value),
+        }
+    }
+
+    fn applied_to(self, current: Option<T>) -> Option<T> {
+        match self {
+            Self::Keep => current,
+            Self::Clear => None,
+            Self::Set(value) => Some(value),
+        }
+    }
 }
 
 impl InstanceOverride {
@@ -49,7 +99,14 @@ impl InstanceOverride {
             Edit::RemoveMetadata(keys) => keys.iter().for_each(|key| {
                 self.metadata.remove(key);
             }),
+            Edit::Fields { enabled, weight, metadata } => {
+                self.enabled = enabled.applied_to(self.enabled);
+                self.weight = weight.applied_to(self.weight);
+                self.metadata = metadata.clone().unwrap_or(self.metadata);
+            }
+            Edit::DisableUntilEnabled => (self.enabled, self.is_lasting) = (Some(false), true),
         }
+        self.is_lasting &= self.enabled == Some(false);
         self
     }
 
@@ -74,8 +131,9 @@ impl InstanceOverride {
 
     /// Whether both overrides have the same effect.
     pub(crate) fn is_equivalent(&self, other: &Self) -> bool {
-        let Self { enabled, weight, metadata, revision: _ } = self;
-        *enabled == other.enabled && *weight == other.weight && *metadata == other.metadata
+        let Self { enabled, weight, metadata, revision: _, is_lasting } = self;
+        (*enabled, *weight, *is_lasting) == (other.enabled, other.weight, other.is_lasting)
+            && *metadata == other.metadata
     }
 
     pub(crate) fn fits(&self) -> bool {

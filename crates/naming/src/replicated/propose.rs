@@ -5,9 +5,10 @@ use super::{cluster_settings, state::ReplicatedState, switches, validate};
 use crate::{
     ClusterSettings, Command, Edit, Instance, InstanceAddress, Refusal, ServiceKey, ServiceKind,
     ServiceMetadata, Switch,
+    ephemeral::Ephemeral,
     view::{Service, Views},
 };
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 pub(crate) fn register(
     state: &ReplicatedState,
@@ -52,6 +53,17 @@ pub(crate) fn update_service(
     Ok(Command::UpdateService { service, metadata })
 }
 
+pub(crate) fn patch_service(
+    service: ServiceKey,
+    protect_threshold: Option<f64>,
+    metadata: Option<BTreeMap<Arc<str>, Arc<str>>>,
+) -> Result<Command, Refusal> {
+    validate::service(&service)?;
+    protect_threshold.map_or(Ok(()), validate::protect_threshold)?;
+    metadata.as_ref().map_or(Ok(()), validate::metadata)?;
+    Ok(Command::PatchService { service, protect_threshold, metadata })
+}
+
 pub(crate) fn remove_service(views: &Views, service: ServiceKey) -> Result<Command, Refusal> {
     match views.get(&service).filter(|known| known.is_listed) {
         None => Err(Refusal::ServiceUnknown(service.grouped_name())),
@@ -63,15 +75,26 @@ pub(crate) fn remove_service(views: &Views, service: ServiceKey) -> Result<Comma
 }
 
 pub(crate) fn edit_instances(
-    views: &Views,
+    (state, views, ephemeral): (&ReplicatedState, &Views, &Ephemeral),
     service: ServiceKey,
     addresses: Vec<InstanceAddress>,
     edit: Edit,
 ) -> Result<Command, Refusal> {
     validate::edit(&addresses, &edit)?;
-    if !views.is_listed(&service) {
+    let replicated = state.get(&service);
+    // A lasting override can outlive the listing of its service.
+    if !views.is_listed(&service) && replicated.is_none() {
         return Err(Refusal::NoSuchService(service));
     }
+    let registered = |address: &InstanceAddress| {
+        let persistent = replicated.and_then(|replicated| replicated.instances.get(address));
+        let shown = || ephemeral.shown_at(&views.shared_key(&service), &Arc::new(address.clone()));
+        persistent.or_else(|| shown().map(|entry| &entry.value.instance))
+    };
+    let edit = match addresses.first().filter(|_| addresses.len() == 1).and_then(registered) {
+        Some(instance) => edit.beyond(instance),
+        None => edit,
+    };
     Ok(Command::EditInstances { service, addresses, edit })
 }
 

@@ -7,8 +7,10 @@
 //! | 2 | as 1 | the key, address, `InstanceOverride` |
 //! | 3 | nothing | `Switches` |
 //! | 4 | as 0, cluster name | the key, cluster name, `ClusterSettings` |
+//!
+//! A lasting override differs only in its version byte.
 
-use super::state::StateChange;
+use super::{instance_override::InstanceOverride, state::StateChange};
 use crate::{Instance, InstanceAddress, ServiceKey};
 use base::{Row, push_part};
 use serde::{Serialize, de::DeserializeOwned};
@@ -22,6 +24,8 @@ const CLUSTERS: u8 = 4;
 
 /// Version of all value formats.
 const VERSION: u8 = 1;
+/// Version byte of a lasting override.
+const LASTING: u8 = 2;
 
 /// Encodes a change as a row.
 pub(crate) fn row(change: &StateChange) -> Row {
@@ -41,8 +45,11 @@ pub(crate) fn row(change: &StateChange) -> Row {
             Row { table: INSTANCES, key: address_key(service, address), value: None }
         }
         StateChange::PutOverride(service, address, instance_override) => {
-            let value = Some(encoded(&(service, address, instance_override)));
-            Row { table: OVERRIDES, key: address_key(service, address), value }
+            let mut value = encoded(&(service, address, instance_override));
+            if instance_override.is_lasting {
+                value[0] = LASTING;
+            }
+            Row { table: OVERRIDES, key: address_key(service, address), value: Some(value) }
         }
         StateChange::DropOverride(service, address) => {
             Row { table: OVERRIDES, key: address_key(service, address), value: None }
@@ -76,9 +83,7 @@ pub(crate) fn read(row: &Row) -> Result<StateChange, String> {
         }
         INSTANCES => decoded::<(ServiceKey, Arc<Instance>)>(value)
             .map(|(service, instance)| StateChange::PutInstance(service, instance)),
-        OVERRIDES => decoded(value).map(|(service, address, instance_override)| {
-            StateChange::PutOverride(service, address, instance_override)
-        }),
+        OVERRIDES => read_override(value),
         SWITCHES => decoded(value).map(StateChange::PutSwitches),
         CLUSTERS => decoded(value)
             .map(|(service, name, settings)| StateChange::PutCluster(service, name, settings)),
@@ -93,6 +98,13 @@ pub(crate) fn read(row: &Row) -> Result<StateChange, String> {
         return Err(unreadable("it holds another key"));
     }
     Ok(change)
+}
+
+fn read_override(value: &[u8]) -> Result<StateChange, String> {
+    let lasting = value.strip_prefix(&[LASTING]);
+    let (service, address, stored) = lasting.map_or_else(|| decoded(value), decoded_body)?;
+    let is_lasting = lasting.is_some();
+    Ok(StateChange::PutOverride(service, address, InstanceOverride { is_lasting, ..stored }))
 }
 
 fn service_key(service: &ServiceKey) -> Vec<u8> {
@@ -129,6 +141,10 @@ fn decoded<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     if version != VERSION {
         return Err(format!("its format is version {version}, this program reads {VERSION}"));
     }
+    decoded_body(bytes)
+}
+
+fn decoded_body<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     match postcard::take_from_bytes(bytes) {
         Ok((value, [])) => Ok(value),
         Ok((_, rest)) => Err(format!("{} bytes follow the value", rest.len())),

@@ -1,7 +1,7 @@
 //! Checks of names, texts and numbers before they enter the Raft log. They do not depend on the state.
 
 use crate::{
-    Edit, Instance, InstanceAddress, LimitedText, Refusal, ServiceKey, ServiceMetadata,
+    Edit, FieldEdit, Instance, InstanceAddress, LimitedText, Refusal, ServiceKey, ServiceMetadata,
     limits::{INSTANCES_EDITED_MAX, METADATA_CHARS_MAX},
 };
 use std::{collections::BTreeMap, sync::Arc};
@@ -30,9 +30,7 @@ pub(super) fn instance(instance: &Instance) -> Result<(), Refusal> {
 }
 
 pub(super) fn service_metadata(given: &ServiceMetadata) -> Result<(), Refusal> {
-    if !(0.0..=1.0).contains(&given.protect_threshold) {
-        return Err(Refusal::OutOfRange { what: "protectThreshold", min: 0, max: 1 });
-    }
+    protect_threshold(given.protect_threshold)?;
     metadata(&given.metadata)?;
     within(LimitedText::SelectorType, &given.selector.kind, NAME_CHARS_MAX)?;
     within(
@@ -40,6 +38,13 @@ pub(super) fn service_metadata(given: &ServiceMetadata) -> Result<(), Refusal> {
         given.selector.expression.as_deref().unwrap_or_default(),
         SELECTOR_CHARS_MAX,
     )
+}
+
+pub(super) fn protect_threshold(share: f64) -> Result<(), Refusal> {
+    if (0.0..=1.0).contains(&share) {
+        return Ok(());
+    }
+    Err(Refusal::OutOfRange { what: "protectThreshold", min: 0, max: 1 })
 }
 
 pub(super) fn edit(addresses: &[InstanceAddress], edit: &Edit) -> Result<(), Refusal> {
@@ -55,6 +60,13 @@ pub(super) fn edit(addresses: &[InstanceAddress], edit: &Edit) -> Result<(), Ref
             weight.map_or(Ok(()), self::weight)?;
             metadata.as_ref().map_or(Ok(()), self::metadata)
         }
+        Edit::Fields { enabled: _, weight, metadata } => {
+            if let FieldEdit::Set(weight) = weight {
+                self::weight(*weight)?;
+            }
+            metadata.as_ref().map_or(Ok(()), self::metadata)
+        }
+        Edit::DisableUntilEnabled => Ok(()),
         Edit::AddMetadata(metadata) => self::metadata(metadata),
         Edit::RemoveMetadata(keys) => metadata_fits(keys.iter().map(|key| key.chars().count())),
     }

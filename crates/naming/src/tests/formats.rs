@@ -1,6 +1,6 @@
 //! Recorded rows of the state tables.
 
-use crate::replicated::{rows, state::StateChange as Change};
+use crate::replicated::{instance_override::InstanceOverride, rows, state::StateChange as Change};
 use testkit::{Format, decode_row, encode_row, samples};
 
 #[test]
@@ -23,5 +23,11 @@ fn rows_keep_their_encoding() {
         samples().into_iter().map(|(service, name, data)| Change::PutCluster(service, name, data)),
     );
     all.extend(samples().into_iter().map(Change::PutSwitches));
+    let (service, address, stored) = samples().remove(0);
+    all.push(Change::PutOverride(
+        service,
+        address,
+        InstanceOverride { is_lasting: true, ..stored },
+    ));
     format.check(env!("CARGO_MANIFEST_DIR"), &all);
 }

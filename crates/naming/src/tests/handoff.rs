@@ -227,6 +227,25 @@ fn moving_client_that_never_arrives_expires_like_orphan() {
 }
 
 #[test]
+fn orphan_of_slow_client_stays_listed_for_45_seconds() {
+    let mut net = three();
+    let (slow, fast) = (connection(0, 1), connection(0, 2));
+    net.step(0, Input::Opened(slow));
+    net.step(0, Input::SlowClient(slow));
+    register_on(&mut net, 0, slow, &client(1));
+    register_on(&mut net, 0, fast, &client(2));
+    net.wait(Duration::from_secs(1));
+    for other in [1, 2] {
+        net.cut(0, other);
+        net.mark_gone(other, 0);
+    }
+    for (seconds, shown) in [(14, &["1", "2"][..]), (2, &["1"]), (28, &["1"]), (2, &[])] {
+        net.wait(Duration::from_secs(seconds));
+        assert!((1..3).all(|index| net.shown(index) == shown), "{shown:?}");
+    }
+}
+
+#[test]
 fn client_of_stopped_node_stays_listed_until_it_registers() {
     let mut net = three();
     let (here, one) = moved(&mut net);

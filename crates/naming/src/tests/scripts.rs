@@ -60,7 +60,7 @@ fn described(words: &[&str]) -> ServiceMetadata {
     }
 }
 
-/// Parses `replace`, `patch`, `add` or `remove`, followed by the values.
+/// Parses `replace`, `patch`, `keep-disabled`, `add` or `remove`, followed by the values.
 fn edit(words: &[&str]) -> Edit {
     let enabled = value(words, "enabled").map(|text| text == "true");
     let weight = value(words, "weight").map(|text| text.parse().expect("a weight"));
@@ -75,13 +75,14 @@ fn edit(words: &[&str]) -> Edit {
             let metadata = Some(metadata).filter(|metadata| !metadata.is_empty());
             Edit::Patch { enabled, weight, metadata }
         }
+        "keep-disabled" => Edit::DisableUntilEnabled,
         "add" => Edit::AddMetadata(metadata),
         "remove" => Edit::RemoveMetadata(words[1..].iter().map(|key| (*key).into()).collect()),
         other => panic!("unknown edit {other}"),
     }
 }
 
-/// Parses `ip:port` or `ip:port/cluster`, followed by `key=value` for metadata, `weight=` or `persistent`.
+/// Parses `ip:port` or `ip:port/cluster`, followed by `key=value` for metadata, `weight=`, `enabled=` or `persistent`.
 pub(super) fn instance(words: &[&str]) -> Instance {
     let (address, cluster) = words[0].split_once('/').unwrap_or((words[0], "DEFAULT"));
     let (ip, port) = address.rsplit_once(':').expect("ip:port");
@@ -99,6 +100,7 @@ pub(super) fn instance(words: &[&str]) -> Instance {
     for word in &words[1..] {
         match word.split_once('=') {
             Some(("weight", weight)) => instance.weight = weight.parse().expect("a weight"),
+            Some(("enabled", enabled)) => instance.enabled = enabled == "true",
             Some((key, value)) => drop(instance.metadata.insert(key.into(), value.into())),
             None => instance.ephemeral = *word != "persistent",
         }
@@ -443,6 +445,7 @@ impl Conversation {
                 text += &format!("edited{}\n", addresses.collect::<String>());
             }
             Outcome::Done => text += "applied\n",
+            Outcome::Unchanged => text += "unchanged\n",
             Outcome::Refused(refusal) => text += &format!("refused: {refusal}\n"),
         }
         text
@@ -652,6 +655,8 @@ testkit::scripts! {
         concurrent_registrations_mix_both_kinds
         overrides_take_precedence_over_registrations
         overrides_end_with_their_instance
+        overrides_hold_only_changed_fields
+        lasting_override_ends_when_enabled
         services_with_metadata
         snapshot_replaces_replicated_state
         unreadable_rows_halt_node

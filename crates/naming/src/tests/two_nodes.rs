@@ -201,7 +201,10 @@ fn received_records_share_texts() {
         assert!(Arc::ptr_eq(&key.client, &first.client), "{key:?}");
         assert!(Arc::ptr_eq(&key.address.ip, &first.address.ip), "{key:?}");
         assert!(Arc::ptr_eq(&key.address.cluster_name, default_cluster), "{key:?}");
-        assert!(Arc::ptr_eq(&entry.value.ip, &key.address.ip), "{key:?}");
-        assert!(Arc::ptr_eq(&entry.value.cluster_name, &key.address.cluster_name), "{key:?}");
+        assert!(Arc::ptr_eq(&entry.value.instance.ip, &key.address.ip), "{key:?}");
+        assert!(
+            Arc::ptr_eq(&entry.value.instance.cluster_name, &key.address.cluster_name),
+            "{key:?}"
+        );
     }
 }

@@ -10,8 +10,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 impl Service {
     fn is_idle(&self) -> bool {
-        let has_metadata = self.view.metadata.is_some();
-        self.view.instances.is_empty() && !has_metadata && self.subscribers.is_empty()
+        self.view.is_blank() && self.subscribers.is_empty()
     }
 
     /// Starts or stops the timer that removes an idle service from the lists. A service is idle if it has no instances,

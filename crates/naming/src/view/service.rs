@@ -32,13 +32,7 @@ pub(crate) struct Service {
 impl Service {
     /// A service without instances that is not listed yet.
     pub(super) fn new(key: &ServiceKey, version: u64) -> Self {
-        let view = ServiceView {
-            key: key.clone(),
-            version,
-            instances: Arc::new([]),
-            protect_threshold: 0.0,
-            metadata: None,
-        };
+        let view = ServiceView::new(key.clone(), version, Arc::new([]), None);
         Self {
             view: Arc::new(view),
             is_listed: false,

@@ -1,7 +1,7 @@
 //! Format of one piece of the warm-start snapshot.
 
 use crate::{
-    ClientId, Instance, ServiceKey, ephemeral::key::RegistrationKey, limits,
+    ClientId, Instance, Registration, ServiceKey, ephemeral::key::RegistrationKey, limits,
     service_ref::ServiceRef,
 };
 use base::HybridTime;
@@ -12,7 +12,9 @@ use std::sync::Arc;
 /// Maximum number of services that one `Wake` writes to a snapshot.
 const SERVICES_PER_WAKE: usize = 1000;
 
-const MAGIC: &[u8; 4] = b"TRH2";
+const MAGIC: &[u8; 4] = b"TRH3";
+/// Start of a piece whose registrations lack `is_slow`.
+const MAGIC_2: &[u8; 4] = b"TRH2";
 const HEADER_BYTES: usize = MAGIC.len() + 8;
 const LENGTH_BYTES: usize = 4;
 
@@ -21,6 +23,18 @@ struct StoredRegistration<C, I> {
     client: C,
     version: Version,
     instance: I,
+    /// Follows the other fields, except in version 2.
+    #[serde(skip_deserializing)]
+    is_slow: bool,
+}
+
+impl StoredRegistration<ClientId, Instance> {
+    /// Reads the registration at this position of a piece.
+    fn read(piece: &[u8], at: &mut usize) -> Option<Self> {
+        let stored = read(piece, at)?;
+        let is_slow = !piece.starts_with(MAGIC_2) && read(piece, at)?;
+        Some(Self { is_slow, ..stored })
+    }
 }
 
 /// A piece that is being written.
@@ -71,7 +85,7 @@ impl PieceBuilder {
     /// With `only_listed`, a service without listed registrations is left out.
     pub(super) fn write_service(
         &mut self,
-        registrations: &Distro<RegistrationKey, Arc<Instance>>,
+        registrations: &Distro<RegistrationKey, Registration>,
         service: &ServiceRef,
         rest: Option<RegistrationKey>,
         only_listed: bool,
@@ -93,8 +107,9 @@ impl PieceBuilder {
             self.registrations_count += 1;
             last = Some(key);
             if entry.listed() {
-                let (client, instance) = (&*key.client, &*entry.value);
-                self.put(&StoredRegistration { client, version: entry.version, instance });
+                let (client, version) = (&*key.client, entry.version);
+                let (instance, is_slow) = (&*entry.value.instance, entry.value.is_slow);
+                self.put(&StoredRegistration { client, version, instance, is_slow });
             }
         }
         let rest = last.filter(|_| self.is_full() && in_service.next().is_some()).cloned();
@@ -125,10 +140,11 @@ impl Section {
     pub(super) fn read_next(
         &mut self,
         pieces: &[Vec<u8>],
-    ) -> Option<(ClientId, Version, Instance)> {
+    ) -> Option<(ClientId, Version, Registration)> {
         let bytes = &pieces[self.piece][..self.until];
-        let StoredRegistration { client, version, instance } = read(bytes, &mut self.from)?;
-        Some((client, version, instance))
+        let StoredRegistration { client, version, instance, is_slow } =
+            StoredRegistration::read(bytes, &mut self.from)?;
+        Some((client, version, Registration { instance: Arc::new(instance), is_slow }))
     }
 }
 
@@ -180,7 +196,7 @@ fn checksum(bytes: &[u8]) -> u64 {
 fn open(bytes: &[u8]) -> Option<(HybridTime, usize)> {
     let (magic, rest) = bytes.split_first_chunk::<4>()?;
     let (sum, body) = rest.split_first_chunk::<8>()?;
-    if magic != MAGIC || u64::from_le_bytes(*sum) != checksum(body) {
+    if ![MAGIC, MAGIC_2].contains(&magic) || u64::from_le_bytes(*sum) != checksum(body) {
         return None;
     }
     let (high_water, rest) = postcard::take_from_bytes(body).ok()?;
@@ -208,8 +224,12 @@ mod tests {
             name: "warm-start",
             version_at: MAGIC.len() - 1,
             encode: |stored| postcard::to_extend(stored, MAGIC.to_vec()).expect("plain data"),
-            decode: |bytes| read(bytes, &mut MAGIC.len()).ok_or_else(|| "unreadable".to_owned()),
+            decode: |bytes| {
+                Stored::read(bytes, &mut MAGIC.len()).ok_or_else(|| "unreadable".to_owned())
+            },
         };
-        format.check(env!("CARGO_MANIFEST_DIR"), &samples());
+        let mut all: Vec<Stored> = samples();
+        all.push(Stored { is_slow: true, ..samples().remove(0) });
+        format.check(env!("CARGO_MANIFEST_DIR"), &all);
     }
 }

@@ -80,20 +80,20 @@ impl WarmStart {
                 restore.service = None;
                 continue;
             };
-            let Some((client, version, mut instance)) = section.read_next(&restore.pieces) else {
+            let Some((client, version, mut value)) = section.read_next(&restore.pieces) else {
                 sections.pop_front();
                 continue;
             };
+            let instance = Arc::make_mut(&mut value.instance);
             share(&mut instance.cluster_name, &context.default_cluster);
             let client = match &restore.client {
                 Some(last) if **last == client => last.clone(),
                 Some(_) | None => Arc::new(client),
             };
             restore.client = Some(client.clone());
-            let address = Arc::new(InstanceAddress::of(&instance));
+            let address = Arc::new(InstanceAddress::of(instance));
             let key = RegistrationKey { service: service.clone(), address, client };
-            let value = Some(Arc::new(instance));
-            ephemeral.step(context, Input::Restore(Record { key, version, value }));
+            ephemeral.step(context, Input::Restore(Record { key, version, value: Some(value) }));
         }
         self.restore = Some(restore);
     }

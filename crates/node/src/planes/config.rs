@@ -16,6 +16,10 @@ impl Plane for Config {
     fn command_protocol(command: &Command) -> u16 {
         match command {
             Command::PublishWithMessage { .. }
+            | Command::PatchMany { .. }
+            | Command::Describe { .. }
+            | Command::PatchGray { .. }
+            | Command::PromoteGray { .. }
             | Command::PublishGray { rule: config::GrayRule::Labels(_), .. }
             | Command::RemoveGray { name: config::GrayName::Labels(_), .. } => 2,
             Command::Publish { .. }

@@ -26,6 +26,7 @@ impl Plane for Naming {
             | Command::UpdateCluster { .. }
             | Command::SetHealth { .. }
             | Command::Switch(_) => 1,
+            Command::PatchService { .. } => 2,
         }
     }
 

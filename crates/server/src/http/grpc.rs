@@ -146,7 +146,9 @@ fn stream(connection: Arc<HttpConnection>, incoming: Incoming) -> Response<Respo
         clock: connection.shared.clock,
         connection: connection.id,
         id: StreamId::Grpc,
-        trailers: Some(trailers(Status::Ok, "")),
+        // Only the client ends a stream with `Ok`. The Python SDK would take that status from the server for a healthy
+        // connection, and never reconnect.
+        trailers: Some(trailers(Status::Unavailable, "the server ended the stream: connect again")),
         number: Some((number, connection.grpc_streams.clone())),
         request_end: Some(request_end),
         rest: Bytes::new(),
@@ -161,7 +163,7 @@ fn stream(connection: Arc<HttpConnection>, incoming: Incoming) -> Response<Respo
         let end = loop {
             match reader.next().await {
                 Ok(Some(payload)) => connection.deliver(Arrival::StreamPayload(payload)),
-                Ok(None) => break trailers(Status::Ok, ""),
+                Ok(None) => break success(),
                 Err(CallError(status, message)) => break trailers(status, message),
             }
         };
@@ -185,6 +187,11 @@ fn reject(status: Status, message: &'static str) -> Response<ResponseBody> {
     let mut response = respond(ResponseBody::Full(None));
     response.headers_mut().extend(trailers(status, message));
     response
+}
+
+/// Trailers of a stream that ends at the client's request.
+pub(super) fn success() -> HeaderMap {
+    trailers(Status::Ok, "")
 }
 
 fn trailers(status: Status, message: &'static str) -> HeaderMap {

@@ -149,7 +149,8 @@ impl StreamBody {
         let replaced =
             |(own, newest): &(u64, Arc<AtomicU64>)| *own != newest.load(Ordering::Acquire);
         if self.number.as_ref().is_some_and(replaced) {
-            return Poll::Ready(self.trailers.take().map(Frame::trailers).map(Ok));
+            let trailers = self.trailers.take().map(|_| grpc::success());
+            return Poll::Ready(trailers.map(Frame::trailers).map(Ok));
         }
         let request_end = self.request_end.as_mut().map(|end| Pin::new(end).poll(context));
         if let Some(Poll::Ready(trailers)) = request_end {

@@ -199,6 +199,7 @@ impl Limits {
             listened_keys_max: self.listeners_max,
             poll_hold_max: self.long_poll_timeout,
             config_body_bytes_max: self.config_body_bytes_max,
+            config_content_bytes_max: self.config_content_bytes_max,
             body_bytes_max: self.request_body_bytes_max,
             password_chars_min: self.password_chars_min,
         }

@@ -111,6 +111,7 @@ impl FaultPeriods {
                 | Event::Scanned { .. }
                 | Event::WarmStartDamaged { .. }
                 | Event::DiskReplaced { .. }
+                | Event::Audited { .. }
                 | Event::Applied { .. }
                 | Event::Halted { .. } => {}
             }

@@ -159,6 +159,7 @@ impl InstanceHistory {
                 | Event::LinkChanged { .. }
                 | Event::LatencyChanged { .. }
                 | Event::StatusChanged { .. }
+                | Event::Audited { .. }
                 | Event::Applied { .. } => {}
             }
         }

@@ -107,6 +107,7 @@ impl Listeners {
                 | Event::WarmStartDamaged { .. }
                 | Event::DiskReplaced { .. }
                 | Event::StatusChanged { .. }
+                | Event::Audited { .. }
                 | Event::Applied { .. }
                 | Event::Halted { .. } => {}
             }

@@ -12,6 +12,7 @@ use crate::{
 use base::{Duration, Instant};
 use edge::Login;
 use host::{Arrival, Chunk, DiskDone, Host, QueuedJob, Sending, StartError, StreamId, Work};
+use naming::Check;
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
     sync::Arc,
@@ -20,6 +21,11 @@ use std::{
 
 /// Delay of timers on a real machine, minimum and maximum.
 const TIMER_LATE: (Duration, Duration) = (Duration::ZERO, Duration::from_micros(1_000));
+
+/// Time for the health check of a persistent instance.
+const CHECK_TIME: Duration = Duration::from_millis(1);
+/// Health checks of instances with this port fail. All others succeed.
+pub const CLOSED_PORT: u16 = 9_001;
 
 impl World {
     pub(crate) fn start(&mut self, machine: usize) {
@@ -198,6 +204,7 @@ impl World {
             return self.handle_halt(machine, halt.reason);
         }
         self.observe(machine, &host);
+        self.audit_views(machine, &host);
         self.record_ready(machine, &host);
         self.deliver_replies(machine, &host);
         self.transmit_datagrams(machine, &host);
@@ -211,7 +218,18 @@ impl World {
                 QueuedEvent::Machine(machine, MachineEvent::WorkDone { generation, work }),
             );
         }
+        for Check { id, port, .. } in host.take_checks() {
+            let (generation, healthy) = (self.machines[machine].generation, port != CLOSED_PORT);
+            let checked = MachineEvent::Checked { generation, id, healthy };
+            self.queue.push(self.now.after(CHECK_TIME), QueuedEvent::Machine(machine, checked));
+        }
         self.schedule_wake(machine, &host);
+    }
+
+    pub(crate) fn checked(&mut self, machine: usize, generation: u64, id: u64, healthy: bool) {
+        if let Some(host) = self.running_host(machine, generation) {
+            host.checked(self.machines[machine].now(self.now), id, healthy);
+        }
     }
 
     fn record_ready(&mut self, machine: usize, host: &Arc<Host>) {

@@ -143,7 +143,8 @@ impl World {
     fn dial(&mut self, machine: usize, host: &Arc<Host>, dial: Dial) {
         let Dial { link, address: wanted, key } = dial;
         let to = (0..self.machines.len())
-            .find(|machine| wanted.as_str() == machine_address(*machine, PEER_PORT).to_string());
+            .find(|machine| wanted.as_str() == machine_address(*machine, PEER_PORT).to_string())
+            .map(|named| self.misdirected.get(&named).copied().unwrap_or(named));
         let now = self.machines[machine].now(self.now);
         let (Some(to), Some(introduction)) = (to, host.introduction()) else {
             return host.link_closed(now, link, "no such host".to_owned());

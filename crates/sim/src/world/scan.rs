@@ -24,6 +24,8 @@ pub struct HttpReply {
     pub status: StatusCode,
     pub text: String,
     pub stale: bool,
+    /// Log index that the response reports.
+    pub index: Option<u64>,
 }
 
 impl World {
@@ -143,7 +145,9 @@ impl World {
                 let text = String::from_utf8_lossy(response.body()).into_owned();
                 let level = response.headers().get("x-trine-consistency");
                 let stale = level.is_some_and(|level| level == "stale");
-                Some(HttpReply { status: response.status(), text, stale })
+                let index = response.headers().get(edge::INDEX_HEADER);
+                let index = index.and_then(|index| index.to_str().ok()?.parse().ok());
+                Some(HttpReply { status: response.status(), text, stale, index })
             }
             Sending::Unary { .. }
             | Sending::Events { .. }
@@ -178,7 +182,7 @@ impl World {
                 for key in self.keys.clone() {
                     let reply = self.read_config(machine, &key, Duration::from_secs(5));
                     let content = match reply {
-                        Some(HttpReply { status: StatusCode::OK, text, stale: false }) => {
+                        Some(HttpReply { status: StatusCode::OK, text, stale: false, .. }) => {
                             Some(text)
                         }
                         Some(HttpReply { status: StatusCode::NOT_FOUND, stale: false, .. }) => None,

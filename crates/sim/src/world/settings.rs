@@ -48,7 +48,10 @@ pub fn host_settings() -> Settings {
         listen: Vec::new(),
         version: "simulated",
         cluster: host::ClusterSettings::alone(),
-        naming: naming::Settings::default(),
+        naming: naming::Settings {
+            checks_at_once_max: naming::CHECKS_AT_ONCE_MAX,
+            ..naming::Settings::default()
+        },
         // Small enough for several checkpoints in a run with large configs.
         limits: host::Limits { log_bytes_max: 512 * 1024, ..host::Limits::default() },
     }

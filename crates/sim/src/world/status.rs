@@ -1,8 +1,12 @@
 //! Status of the nodes, read from outside after each event: leader, term, applied log index.
 
 use crate::{history::Event, world::World};
+use base::{Duration, Instant};
 use host::Host;
 use std::{fmt, sync::Arc};
+
+/// Minimum time between two comparisons of a node's views. Comparing after every event would slow down all runs.
+const AUDIT_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeStatus {
@@ -21,9 +25,26 @@ pub struct NodeStatus {
 pub(crate) struct LastStatus {
     status: Option<NodeStatus>,
     applied: Option<u64>,
+    /// Time of the next comparison of the views.
+    audit_at: Instant,
+    was_audited: bool,
 }
 
 impl World {
+    /// Compares the published views of a host that has processed all its inputs with views built from scratch.
+    pub(crate) fn audit_views(&mut self, machine: usize, host: &Arc<Host>) {
+        let last = &mut self.machines[machine].last_status;
+        if self.now < last.audit_at {
+            return;
+        }
+        let Some(outdated) = host.outdated_views() else { return };
+        last.audit_at = self.now.after(AUDIT_INTERVAL);
+        // The history would grow too long with every successful comparison.
+        if !outdated.is_empty() || !std::mem::replace(&mut last.was_audited, true) {
+            self.record(Event::Audited { machine, outdated });
+        }
+    }
+
     /// Reads the status of a machine's host, and records changes. Does nothing with a single
     /// machine.
     pub(crate) fn observe(&mut self, machine: usize, host: &Arc<Host>) {

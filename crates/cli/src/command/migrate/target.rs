@@ -26,8 +26,9 @@ pub(super) async fn read(
 ) -> Result<Inventory, Failure> {
     let mut inventory = Inventory::default();
     for namespace in pages::<api::Namespace>(client, &["v1", "namespaces"], &[]).await? {
-        let api::Namespace { id, name, description } = namespace;
-        inventory.namespaces.insert(id, access::Namespace { name, description });
+        if let api::Namespace { id, name, description, implicit: false } = namespace {
+            inventory.namespaces.insert(id, access::Namespace { name, description });
+        }
     }
     inventory.configs = configs(client, source, progress).await?;
     let keys = source.services.iter().filter(|(_, service)| service.is_durable());

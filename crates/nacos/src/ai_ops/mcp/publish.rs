@@ -233,11 +233,13 @@ impl PublishMcpServer {
             Mode::Update { is_latest, .. } => is_latest,
             Mode::Create | Mode::Release => requested.unwrap_or(true),
         };
-        let (version, release_date) = (self.version.clone(), Some(dates::iso(unix_ms)));
-        let detail = Version { version, release_date, is_latest: None };
+        let former = index.version(Some(&self.version)).and_then(|it| it.release_date.as_ref());
+        let is_repeated = former == Some(&dates::iso(unix_ms));
+        let release_date = Some(dates::iso(unix_ms + u64::from(is_repeated)));
+        let detail = Version { version: self.version.clone(), release_date, is_latest: None };
         // Two concurrent changes of the same version must conflict. The compare-and-set only
         // detects this if each change alters the index. The new release date alters it, even if the
-        // version is already listed.
+        // version is already listed, and even within one millisecond.
         match index.version_details.iter_mut().find(|known| known.version == self.version) {
             Some(known) => known.clone_from(&detail),
             None => index.version_details.push(detail.clone()),

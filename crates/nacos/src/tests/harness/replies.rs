@@ -201,6 +201,8 @@ fn of_configs(word: &str, rest: &str) -> Option<edge::Reply> {
         "published" => edge::Reply::Config(config::Reply::Outcome(config::Outcome::Published(
             base::Revision(9),
         ))),
+        "no-config" => edge::Reply::Config(config::Reply::Outcome(config::Outcome::Missing)),
+        "same-content" => edge::Reply::Config(config::Reply::Outcome(config::Outcome::Unchanged)),
         "removed" => {
             edge::Reply::Config(config::Reply::Outcome(config::Outcome::Removed { existed: true }))
         }

@@ -145,6 +145,10 @@ impl Views for TestViews {
     fn config_count(&self, namespace: &str) -> usize {
         self.configs.keys().filter(|key| *key.namespace == *namespace).count()
     }
+    fn occupied_namespaces(&self) -> std::collections::BTreeSet<Arc<str>> {
+        let services = self.services.keys().map(|key| key.namespace.clone());
+        services.chain(self.configs.keys().map(|key| key.namespace.clone())).collect()
+    }
     fn access(&self) -> Arc<View> {
         Arc::new(self.access.clone())
     }

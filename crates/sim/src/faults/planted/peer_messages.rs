@@ -3,13 +3,12 @@
 use super::{PlantedBug, node_bug::NodeBug};
 use base::HybridTime;
 use distro::Record;
-use naming::{Instance, RegistrationKey};
+use naming::RegistrationKey;
 use node::{PeerMessage, PeerPayload, consensus::MessageKind};
-use std::sync::Arc;
 
-pub(super) type Registration = Record<RegistrationKey, Arc<Instance>>;
+pub(super) type Registration = Record<RegistrationKey, naming::Registration>;
 
-type DistroMessage = distro::Message<RegistrationKey, Arc<Instance>>;
+type DistroMessage = distro::Message<RegistrationKey, naming::Registration>;
 
 impl NodeBug {
     /// Messages that the node receives instead of this one.

@@ -1,0 +1,139 @@
+//! Partial updates, and writes that change nothing.
+
+use super::scripts::key;
+use crate::{
+    Author, Command, Config, Details, DetailsPatch, GrayName, GrayPatch, GrayRule, Input, Outcome,
+    Output, Patch, Request, Settings, md5_hex,
+};
+use base::{ConnectionId, HybridTime, LogIndex, NodeId, Now, RequestId};
+
+/// The plane with its log.
+struct Node(Config, LogIndex);
+
+impl Node {
+    fn new() -> Self {
+        Self(Config::new(Settings::default()), LogIndex(0))
+    }
+
+    fn propose(&mut self, request: Request) -> Command {
+        while self.0.poll().is_some() {}
+        let from = ConnectionId { node: NodeId(1), boot: HybridTime(1), counter: 1 };
+        self.0.step(Now::START, Input::Request { from, id: RequestId(1), request });
+        match self.0.poll() {
+            Some(Output::Propose { command, .. }) => command,
+            other => panic!("no proposal: {other:?}"),
+        }
+    }
+
+    fn apply(&mut self, command: Command) -> Outcome {
+        self.1 = self.1.next();
+        let applied = self.0.apply(self.1, command);
+        if !matches!(applied.outcome, Outcome::Published(_)) {
+            assert_eq!((applied.rows, self.0.poll()), (Vec::new(), None));
+        }
+        applied.outcome
+    }
+
+    fn run(&mut self, request: Request) -> Outcome {
+        let command = self.propose(request);
+        self.apply(command)
+    }
+
+    fn details(&self) -> &Details {
+        &self.0.entry(&key("app")).expect("it was published").details
+    }
+}
+
+fn patch(content: &str, details: DetailsPatch) -> Request {
+    let patch = Patch { key: key("app"), cas_md5: None, to: Some((content.into(), details)) };
+    Request::PatchMany { patches: vec![patch], author: Author::default() }
+}
+
+fn describe(details: DetailsPatch) -> Request {
+    Request::Describe { key: key("app"), details: Box::new(details), author: Author::default() }
+}
+
+fn beta(content: &str, ips: Option<&str>) -> Request {
+    let (name, rule) = (GrayName::Beta, ips.map(|ips| GrayRule::Beta(ips.into())));
+    let patch = GrayPatch { key: key("app"), name, rule, content: content.into(), cas_md5: None };
+    Request::PatchGray { patch: Box::new(patch), author: Author::default() }
+}
+
+fn promote() -> Request {
+    let (name, author) = (GrayName::Beta, Author::default());
+    Request::PromoteGray { key: key("app"), name, cas_md5: None, author }
+}
+
+fn tags(text: &str) -> DetailsPatch {
+    DetailsPatch { tags: Some(text.into()), ..DetailsPatch::default() }
+}
+
+#[test]
+fn concurrent_patches_keep_each_others_details() {
+    let mut node = Node::new();
+    node.run(patch("one", DetailsPatch::default()));
+    let typed = DetailsPatch { content_type: Some("yaml".into()), ..DetailsPatch::default() };
+    let described = DetailsPatch { description: Some("why".into()), ..DetailsPatch::default() };
+    let requests = [patch("two", typed), patch("three", tags("a")), describe(described)];
+    for command in requests.map(|request| node.propose(request)) {
+        assert!(matches!(node.apply(command), Outcome::Published(_)));
+    }
+    let Details { content_type, tags, description, .. } = node.details();
+    assert_eq!([&**content_type, tags, description], ["yaml", "a", "why"]);
+    assert_eq!(*node.0.formal_md5(&key("app")), md5_hex("three"));
+}
+
+#[test]
+fn encryption_key_stays_only_with_its_content() {
+    let mut node = Node::new();
+    let key = DetailsPatch { encrypted_data_key: Some("k".into()), ..DetailsPatch::default() };
+    node.run(patch("secret", key));
+    node.run(patch("secret", tags("a")));
+    node.run(describe(tags("b")));
+    assert_eq!(&*node.details().encrypted_data_key, "k");
+    node.run(patch("plain", DetailsPatch::default()));
+    assert_eq!(&*node.details().encrypted_data_key, "");
+}
+
+#[test]
+fn equal_publishes_leave_history_and_revision() {
+    let mut node = Node::new();
+    let publish = |content: &str| Request::Publish {
+        key: key("app"),
+        content: content.into(),
+        cas_md5: None,
+        details: Details::default(),
+        author: Author::default(),
+    };
+    for request in [publish("one"), publish("two"), beta("three", Some("10.0.0.1"))] {
+        node.run(request);
+    }
+    for _ in 0..120 {
+        let none = DetailsPatch::default;
+        for request in [publish("two"), patch("two", none()), describe(none()), beta("three", None)]
+        {
+            assert_eq!(node.run(request), Outcome::Unchanged);
+        }
+    }
+    assert_eq!(node.0.history.count(&key("app")), 3);
+    assert_eq!(node.0.entry(&key("app")).map(|entry| entry.revision.0), Some(2));
+}
+
+#[test]
+fn promotion_publishes_the_newest_gray_content() {
+    let mut node = Node::new();
+    for request in [promote(), beta("one", None), describe(tags("a"))] {
+        assert_eq!(node.run(request), Outcome::Missing);
+    }
+    node.run(patch("formal", tags("a")));
+    node.run(beta("one", Some("10.0.0.1")));
+    for command in [beta("two", None), promote()].map(|request| node.propose(request)) {
+        node.apply(command);
+    }
+    assert_eq!(*node.0.formal_md5(&key("app")), md5_hex("two"));
+    assert_eq!((&*node.details().tags, node.0.grays.len()), ("a", 0));
+    // A version with the formal content is removed, too.
+    node.run(beta("two", Some("10.0.0.1")));
+    assert!(matches!(node.run(promote()), Outcome::Published(_)));
+    assert!(node.0.grays.is_empty());
+}

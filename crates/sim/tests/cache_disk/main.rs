@@ -330,6 +330,7 @@ fn dump_without_log_is_loaded() {
 fn import_of_incomplete_log_leaves_the_original() {
     let log = b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n*3\r\n$3\r\nSET\r\n$1\r\nb";
     let directory = SimDirectory::new(2);
+    aof::Directory::create(&directory, "appendonly.aof").expect("a file");
     directory.write("appendonly.aof", log);
     for _ in 0..2 {
         let mut store = Store::new(machine_with_log().now, rng(1));

@@ -569,6 +569,13 @@ fn instance_changes_outlast_its_registration() {
     }
     server.fails(3, "instance disable web 10.0.0.8:80");
     server.fails(2, "instance weight web 10.0.0.7:80 10001");
+    // A drain that is kept can be ended while the instance is gone.
+    server.run("drain web 10.0.0.7:80 --last --keep");
+    server.run("instance delete web 10.0.0.7:80");
+    server.run("instance enable web 10.0.0.7:80");
+    server.fails(3, "instance enable web 10.0.0.7:80");
+    server.run("instance put web 10.0.0.7:80 --once");
+    assert!(server.run("instance list web").contains("\thealthy\t"));
 }
 
 #[test]

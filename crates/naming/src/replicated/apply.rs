@@ -36,6 +36,7 @@ impl Replicated {
         } else {
             None
         };
+        let is_edit = matches!(command, Command::EditInstances { .. });
         let (changes, outcome) = match self.state.decide(index, command) {
             Ok(decided) => decided,
             Err(refusal) => {
@@ -48,14 +49,14 @@ impl Replicated {
         };
         let rows = changes.iter().map(rows::row).collect();
         for change in changes {
-            self.report(context, &change);
+            self.report(context, &change, is_edit);
             self.change(context, change);
         }
         Applied { outcome, rows }
     }
 
-    /// Adds a change to the journal.
-    fn report(&self, context: &mut Context, change: &StateChange) {
+    /// Adds a change to the journal. `is_edit` tells whether an operator's edit of instances has caused it.
+    fn report(&self, context: &mut Context, change: &StateChange, is_edit: bool) {
         match change {
             StateChange::PutMetadata(service, _)
             | StateChange::DropMetadata(service)
@@ -83,7 +84,13 @@ impl Replicated {
                 context.instance_event(new.difference(former), service, address);
             }
             StateChange::DropOverride(service, address) => {
-                context.instance_event(Kind::Edited, service, address);
+                let former = self.state.get(service).and_then(|state| state.overrides.get(address));
+                let kind = if is_edit {
+                    InstanceOverride::default().difference(former)
+                } else {
+                    Kind::Edited
+                };
+                context.instance_event(kind, service, address);
             }
             StateChange::PutSwitches(_) => {
                 context.output(Output::Event(Kind::Edited, Subject::Node));

@@ -114,12 +114,12 @@ impl InstanceOverride {
     pub(crate) fn difference(&self, former: Option<&Self>) -> Kind {
         let none = Self::default();
         let former = former.unwrap_or(&none);
+        // A value that is no longer overridden is the registered one again. For `enabled`, that is the opposite.
+        let enabled = self.enabled.or(former.enabled.map(|enabled| !enabled));
+        let weight = || self.weight.map_or("as registered".into(), |it| it.to_string().into());
         Kind::InstanceEdited {
-            enabled: self.enabled.filter(|_| self.enabled != former.enabled),
-            weight: self
-                .weight
-                .filter(|_| self.weight != former.weight)
-                .map(|weight| weight.to_string().into()),
+            enabled: enabled.filter(|_| self.enabled != former.enabled),
+            weight: (self.weight != former.weight).then(weight),
             metadata: self.metadata != former.metadata,
         }
     }

@@ -431,6 +431,7 @@ fn server_without_free_descriptors_accepts_again_later() {
 
 /// Ten thousand waiting long polls stay within a memory limit, and do not slow down other clients.
 #[test]
+#[ignore = "full run"]
 fn ten_thousand_long_polls_use_bounded_memory() {
     const POLLS: usize = 10_000;
     /// Maximum memory of one waiting poll: connection, request and state of the planes.

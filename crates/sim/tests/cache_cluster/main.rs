@@ -125,6 +125,7 @@ fn planted_log_written_late_is_found() {
 }
 
 #[test]
+#[ignore = "full run"]
 fn planted_files_not_replaced_is_found() {
     find(PlantedBug::FilesNotReplaced, 12);
 }

@@ -207,6 +207,7 @@ fn simultaneous_candidates_share_no_voter() {
 /// Replacing eight primaries takes hardly longer than replacing one. Redis needs about 9 s more for
 /// several shards, because their candidates split the votes.
 #[test]
+#[ignore = "full run"]
 fn many_lost_primaries_are_replaced_in_order() {
     for seed in testkit::seeds(0..2) {
         let time = |lost: usize| {

@@ -1,7 +1,20 @@
 //! Converts the arguments that scripts pass to commands.
 
+use crate::budget::Budget;
 use cache::{OwnedArguments, format_general};
 use mlua::{Lua, MultiValue, Value};
+
+/// Memory of an argument besides its text. Also enough for the digits of a number.
+const ARGUMENT_BYTES: usize = 40;
+
+/// # Errors
+/// If the budget has no room for a copy of `values`.
+pub(crate) fn check_size(lua: &Lua, values: &MultiValue) -> mlua::Result<()> {
+    let len = |value: &Value| value.as_string().map_or(0, |text| text.as_bytes().len());
+    let budget = Budget::of(lua);
+    budget.check_room(values.iter().map(|value| ARGUMENT_BYTES + len(value)).sum())?;
+    budget.check(lua)
+}
 
 /// Converts the arguments of `redis.call`. Numbers keep all their significant digits.
 pub(crate) fn command(values: &MultiValue) -> Result<OwnedArguments, &'static str> {

@@ -1,24 +1,24 @@
 //! Runs scripts in a Lua state, inside the coroutine of the interpreter.
 
 use crate::{
+    budget::{Budget, Buffer, CHECK_STEPS},
+    error::{ScriptError, message},
     functions::{self, Host},
+    libraries,
     random::Random48,
-    sandbox::{SCRIPT, Sandbox},
+    sandbox::{self, SCRIPT, Sandbox},
     surface::{Input, Invocation, Output, ScriptId},
     value_to_reply::ResultWriter,
 };
 use cache::{Arguments, Protocol, Reply};
 use corosensei::Yielder;
 use mlua::{Function, HookTriggers, Lua, LuaOptions, StdLib, Table, Value, VmState};
-use std::cell::Cell;
+use std::{cell::Cell, rc::Rc};
 
-/// Maximum memory of the Lua state, which all scripts share.
-const MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Number of Lua instructions that a script runs before it yields to the caller. They take less
-/// than a millisecond.
-const SLICE: u32 = 100_000;
-/// Registry key of the function that the instruction hook calls.
-const PAUSE: &str = "pause";
+/// Maximum memory by which one run, or one compilation, may grow the Lua state.
+const MEMORY_BYTES_MAX: usize = 64 << 20;
+/// Growth of the Lua state that is tolerated between runs, besides a quarter of its size. Beyond it, garbage is collected.
+const GARBAGE_BYTES_MAX: usize = 4 << 20;
 
 pub(crate) struct Engine<'e> {
     lua: &'e Lua,
@@ -27,6 +27,10 @@ pub(crate) struct Engine<'e> {
     /// Compiled scripts by id. They are in a Lua table, because Rust can hold references to only a few thousand Lua
     /// values.
     scripts: Table,
+    /// Gives each run its own seed for `math.random`.
+    seeds: Random48,
+    /// Memory of the Lua state after the last collection between runs.
+    live_bytes: usize,
 }
 
 impl Engine<'_> {
@@ -34,34 +38,33 @@ impl Engine<'_> {
     ///
     /// # Panics
     /// If there is not enough memory for an empty Lua state.
-    pub fn run(yielder: &Yielder<Option<Input>, Output>, seed: u64, first: Option<Input>) {
-        let lua =
-            Lua::new_with(StdLib::TABLE | StdLib::STRING | StdLib::MATH, LuaOptions::default())
-                .expect("an empty state");
+    pub fn run(
+        yielder: &Yielder<Option<Input>, Output>,
+        budget: Rc<Budget>,
+        seed: u64,
+        first: Option<Input>,
+    ) {
+        let lua = new_state(&budget);
+        let seeds = Random48::new(seed as u32);
         let host = Host {
             yielder,
             protocol: Cell::default(),
             is_replicated: Cell::new(true),
-            is_killed: Cell::new(false),
-            random: Cell::new(Random48::new(seed as u32)),
+            budget: budget.clone(),
+            random: Cell::new(seeds),
         };
         let ended = lua.scope(|scope| {
-            let native = functions::register(&lua, scope, &host)?;
-            lua.set_named_registry_value(PAUSE, native.get::<Function>(PAUSE)?)?;
-            // Stores the chunk name in Lua's registry, so that the garbage collector cannot free
-            // it. Lua's parser does not protect the name itself.
-            lua.set_named_registry_value(SCRIPT, SCRIPT)?;
-            let sandbox = Sandbox::new(&lua, native)?;
-            lua.set_memory_limit(MEMORY_BYTES_MAX)?;
-            lua.set_global_hook(HookTriggers::new().every_nth_instruction(SLICE), |lua, _| {
-                lua.named_registry_value::<Function>(PAUSE)?.call::<()>(())?;
-                Ok(VmState::Continue)
+            let sandbox = Sandbox::new(&lua, functions::register(&lua, scope, &host)?)?;
+            let triggers = HookTriggers::new().every_nth_instruction(CHECK_STEPS as u32);
+            lua.set_global_hook(triggers, move |lua, _| {
+                budget.check(lua).map(|()| VmState::Continue)
             })?;
+            let scripts = lua.create_table()?;
             let mut engine =
-                Engine { lua: &lua, host: &host, sandbox, scripts: lua.create_table()? };
+                Engine { lua: &lua, host: &host, sandbox, scripts, seeds, live_bytes: 0 };
             let mut next = first;
             while let Some(input) = next {
-                let output = engine.handle(input);
+                let output = engine.handle(input)?;
                 next = yielder.suspend(output);
             }
             Ok(())
@@ -69,69 +72,100 @@ impl Engine<'_> {
         ended.expect("the sandbox is valid");
     }
 
-    fn handle(&mut self, input: Input) -> Output {
-        // Lua 5.1 does not collect garbage when an allocation fails, so garbage is collected before the limit is
-        // reached.
-        if self.lua.used_memory() > MEMORY_BYTES_MAX / 4 * 3 {
-            let _ = self.lua.gc_collect();
-        }
-        match input {
-            Input::Define(id, code) => match self.define(id, Some(&code)) {
-                Ok(()) => Output::Done,
-                Err(error) => Output::Invalid(message(&error)),
-            },
-            Input::Forget(id) => match self.define(id, None) {
-                Ok(()) => Output::Done,
-                Err(error) => Output::Invalid(message(&error)),
-            },
+    fn handle(&mut self, input: Input) -> mlua::Result<Output> {
+        self.host.budget.reset();
+        self.lua.set_memory_limit(self.lua.used_memory() + MEMORY_BYTES_MAX)?;
+        let output = match input {
+            Input::Define(id, code) => {
+                self.define(id, &code).unwrap_or_else(|error| Output::Invalid(message(&error)))
+            }
+            Input::Forget(id) => {
+                self.scripts.raw_set(self.lua.create_string(id.as_bytes())?, Value::Nil)?;
+                Output::Done
+            }
             Input::Run(invocation) => Output::Result(self.invoke(&invocation)),
-            Input::Reply(_) | Input::Continue | Input::Kill => Output::Done,
-        }
-    }
-
-    /// Compiles and stores a script. Removes the script if `code` is `None`.
-    fn define(&self, id: ScriptId, code: Option<&[u8]>) -> mlua::Result<()> {
-        let compile = |code| {
-            let chunk = self.lua.load(code).set_name(SCRIPT);
-            chunk.set_mode(mlua::chunk::ChunkMode::Text).into_function()
+            Input::Reply(_) | Input::Continue | Input::Kill | Input::TimeOut(_) => Output::Done,
         };
-        let script = code.map(compile).transpose()?;
-        self.scripts.raw_set(self.lua.create_string(id.as_bytes())?, script)
+        self.clean()?;
+        Ok(output)
     }
 
-    fn invoke(&self, invocation: &Invocation) -> Vec<u8> {
+    /// Frees what a run has left behind, so that it does not add to the memory of the next one.
+    fn clean(&mut self) -> mlua::Result<()> {
+        self.lua.set_memory_limit(self.lua.used_memory() + MEMORY_BYTES_MAX)?;
+        self.sandbox.globals.raw_set("KEYS", false)?;
+        self.sandbox.globals.raw_set("ARGV", false)?;
+        if self.lua.used_memory() > self.live_bytes / 4 * 5 + GARBAGE_BYTES_MAX {
+            // Each collection halves Lua's buffer for concatenations and its table of strings.
+            loop {
+                let before = self.lua.used_memory();
+                self.lua.gc_collect()?;
+                self.live_bytes = self.lua.used_memory();
+                if before < self.live_bytes + GARBAGE_BYTES_MAX / 4 {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Compiles and stores a script.
+    fn define(&self, id: ScriptId, code: &[u8]) -> mlua::Result<Output> {
+        let before = self.lua.used_memory();
+        let script = match libraries::compile(self.lua, code, SCRIPT.as_bytes())? {
+            Ok(script) => script,
+            Err(reason) => {
+                return Ok(Output::Invalid(sandbox::text(self.lua, reason)?.unwrap_or_default()));
+            }
+        };
+        // Strings that Lua already has need no memory now, but the script keeps them alive.
+        let bytes = self.lua.used_memory().saturating_sub(before).max(code.len());
+        self.scripts.raw_set(self.lua.create_string(id.as_bytes())?, script)?;
+        Ok(Output::Defined(bytes))
+    }
+
+    fn invoke(&mut self, invocation: &Invocation) -> Vec<u8> {
         self.host.protocol.set(Protocol::V2);
         self.host.is_replicated.set(true);
-        self.host.is_killed.set(false);
-        let mut writer = ResultWriter {
-            output: Vec::new(),
-            protocol: invocation.protocol,
-            script_protocol: Protocol::V2,
+        self.host.random.set(self.seeds.fork());
+        self.sandbox.json.reset();
+        let script = invocation.script;
+        let text = match self.execute(invocation) {
+            Ok(Ok(reply)) => return reply,
+            Ok(Err(text)) => text,
+            Err(error) => match error.downcast_ref() {
+                Some(ScriptError::Reply(text) | ScriptError::Aborted(text)) => {
+                    format!("{text} script: {script}")
+                }
+                _ => format!("ERR Error running script {script}, {}", message(&error)),
+            },
         };
-        if let Err(error) = self.execute(invocation, &mut writer) {
-            let script = invocation.script;
-            let text = format!("ERR Error running script {script}, {}", message(&error));
-            writer.output.clear();
-            Reply::new(&mut writer.output, invocation.protocol).error(&text);
-        }
-        writer.output
+        let mut reply = Vec::new();
+        Reply::new(&mut reply, invocation.protocol).error(&text);
+        reply
     }
 
-    fn execute(&self, invocation: &Invocation, writer: &mut ResultWriter) -> mlua::Result<()> {
+    /// Returns the reply of a script, or the text of its error.
+    fn execute(&self, invocation: &Invocation) -> mlua::Result<Result<Vec<u8>, String>> {
         let id = self.lua.create_string(invocation.script.as_bytes())?;
         let script: Function = self.scripts.raw_get(id)?;
         self.sandbox.globals.raw_set("KEYS", self.list(invocation.keys.borrow())?)?;
         self.sandbox.globals.raw_set("ARGV", self.list(invocation.arguments.borrow())?)?;
-        let (succeeded, result): (bool, Value) = self.sandbox.run.call(script)?;
-        writer.script_protocol = self.host.protocol.get();
-        match result {
-            result if succeeded => writer.write(&result, 0),
-            Value::Table(error) => {
-                let text = describe(&error, invocation.script)?;
-                Reply::new(&mut writer.output, invocation.protocol).error(&text);
-                Ok(())
+        match self.sandbox.run.call(script)? {
+            (true, result) => {
+                let mut writer = ResultWriter {
+                    output: Buffer::new(self.lua),
+                    protocol: invocation.protocol,
+                    script_protocol: self.host.protocol.get(),
+                };
+                writer.write(&result, 0)?;
+                Ok(Ok(writer.output.into_bytes()))
             }
-            other => Err(mlua::Error::runtime(other.to_string()?)),
+            (false, Value::Table(error)) => describe(&error, invocation.script).map(Err),
+            (false, other) => {
+                self.host.budget.check_abort()?;
+                Err(mlua::Error::runtime(other.to_string()?))
+            }
         }
     }
 
@@ -144,27 +178,22 @@ impl Engine<'_> {
     }
 }
 
+/// Creates a Lua state with the libraries from which `sandbox.lua` takes its functions.
+fn new_state(budget: &Rc<Budget>) -> Lua {
+    let lua = Lua::new_with(StdLib::STRING | StdLib::MATH, LuaOptions::default())
+        .expect("an empty state");
+    lua.set_app_data(budget.clone());
+    lua
+}
+
 /// Text of the error reply for a script that has failed.
 fn describe(error: &Table, script: ScriptId) -> mlua::Result<String> {
-    let text = |name: &str| -> mlua::Result<Option<String>> {
-        let value: Value = error.raw_get(name)?;
-        if value.is_nil() { Ok(None) } else { value.to_string().map(Some) }
-    };
-    let message = text("err")?.unwrap_or_default();
-    Ok(match (text("source")?, text("line")?) {
-        (Some(source), Some(line)) => format!("{message} script: {script}, on {source}:{line}."),
-        _ => message,
+    let message: String = error.raw_get("err")?;
+    Ok(match error.raw_get::<Option<String>>("place")? {
+        Some(place) => format!("{message} script: {script}, on {place}."),
+        None => message,
     })
 }
 
-/// The first line of an error, without the stack trace.
-fn message(error: &mlua::Error) -> String {
-    let text = match error {
-        mlua::Error::SyntaxError { message, .. }
-        | mlua::Error::RuntimeError(message)
-        | mlua::Error::MemoryError(message) => message.clone(),
-        mlua::Error::CallbackError { cause, .. } => return message(cause),
-        other => other.to_string(),
-    };
-    text.lines().next().unwrap_or_default().to_owned()
-}
+#[cfg(test)]
+mod tests;

@@ -2,7 +2,8 @@
 
 use crate::{
     arguments,
-    error::{ScriptError, complete, error_table, raise},
+    budget::{Budget, Buffer},
+    error::{self, ScriptError, complete, error_table, raise},
     random::Random48,
     reply_to_lua::ReplyReader,
     surface::{Input, LogLevel, Output, ScriptId},
@@ -10,7 +11,7 @@ use crate::{
 use cache::Protocol;
 use corosensei::Yielder;
 use mlua::{Function, Lua, MultiValue, Scope, Table, Value};
-use std::cell::Cell;
+use std::{cell::Cell, rc::Rc};
 
 /// Value of `redis.REPL_ALL`, the highest argument of `redis.set_repl`. It sends the script's
 /// writes to both the append-only file and the replicas.
@@ -22,7 +23,7 @@ pub(crate) struct Host<'y> {
     /// Protocol version of the replies that the script receives.
     pub protocol: Cell<Protocol>,
     pub is_replicated: Cell<bool>,
-    pub is_killed: Cell<bool>,
+    pub budget: Rc<Budget>,
     pub random: Cell<Random48>,
 }
 
@@ -30,14 +31,17 @@ impl Host<'_> {
     /// Suspends the script, and passes `output` to the caller. Returns the reply with which the caller resumes the
     /// script.
     fn request(&self, output: Output) -> mlua::Result<Vec<u8>> {
-        if !self.is_killed.get() {
-            match self.yielder.suspend(output) {
-                Some(Input::Reply(reply)) => return Ok(reply),
-                Some(Input::Continue) => return Ok(Vec::new()),
-                _ => self.is_killed.set(true),
-            }
-        }
-        Err(ScriptError::Killed.into())
+        self.budget.check_abort()?;
+        let error = match self.yielder.suspend(output) {
+            Some(Input::Reply(reply)) => return Ok(reply),
+            Some(Input::Continue) => return Ok(Vec::new()),
+            Some(Input::TimeOut(limit)) => format!(
+                "ERR Script stopped at the time limit of {limit:?} (cache.script_time_limit). Its earlier writes stay."
+            ),
+            _ => "ERR Script killed by user with SCRIPT KILL...".to_owned(),
+        };
+        self.budget.abort(error.clone());
+        Err(ScriptError::Aborted(error).into())
     }
 
     /// Suspends the script, so that the store can serve other clients.
@@ -47,6 +51,7 @@ impl Host<'_> {
 
     /// `redis.call` and `redis.pcall`
     fn call(&self, lua: &Lua, values: &MultiValue, raises: bool) -> mlua::Result<Value> {
+        arguments::check_size(lua, values)?;
         let reply = match arguments::command(values) {
             Err(error) => [b"-ERR ", error.as_bytes()].concat(),
             Ok(command) => self.request(Output::Call {
@@ -55,10 +60,11 @@ impl Host<'_> {
                 is_replicated: self.is_replicated.get(),
             })?,
         };
+        self.budget.check_room(reply.len())?;
         if reply.starts_with(b"-") {
             let error = complete(&reply);
             if raises {
-                return Err(ScriptError::Reply(String::from_utf8_lossy(&error).into()).into());
+                return Err(ScriptError::Reply(error::text(&error)).into());
             }
             return error_table(lua, &error).map(Value::Table);
         }
@@ -66,7 +72,8 @@ impl Host<'_> {
     }
 
     /// `redis.acl_check_cmd`
-    fn check_rights(&self, values: &MultiValue) -> mlua::Result<bool> {
+    fn check_rights(&self, lua: &Lua, values: &MultiValue) -> mlua::Result<bool> {
+        arguments::check_size(lua, values)?;
         let command = arguments::command(values).map_err(reply_error)?;
         let reply = self.request(Output::CheckRights(command))?;
         if reply.starts_with(b"-") {
@@ -88,8 +95,16 @@ impl Host<'_> {
             Some(_) => return Err(reply_error("Invalid debug level.")),
             None => return Err(reply_error("First argument must be a number (log level).")),
         };
-        let texts = values.iter().skip(1).filter_map(|value| value.to_string().ok());
-        let line = texts.collect::<Vec<_>>().join(" ");
+        let mut line = Buffer::new(lua);
+        for value in values.iter().skip(1) {
+            let Some(text) = lua.coerce_string(value.clone())? else { continue };
+            if line.len() > 0 {
+                line.push(b" ")?;
+            }
+            line.push_lossy(&text.as_bytes())?;
+        }
+        let line = String::from_utf8_lossy(&line.into_bytes()).into_owned();
+        self.budget.keep(line.len());
         self.request(Output::Log(level, line)).map(drop)
     }
 
@@ -164,6 +179,7 @@ fn single_text(lua: &Lua, values: &MultiValue, is_error: bool) -> mlua::Result<T
     };
     if is_error {
         let text = text.as_bytes();
+        Budget::of(lua).spend_bytes(lua, text.len())?;
         let text = text.strip_prefix(b"-").unwrap_or(&text);
         return error_table(lua, &complete(&[b"-", text].concat()));
     }
@@ -177,7 +193,8 @@ fn sha1hex(lua: &Lua, values: &MultiValue) -> mlua::Result<mlua::LuaString> {
         Some(value) => lua.coerce_string(value.clone())?,
         None => return Err(reply_error("wrong number of arguments")),
     };
-    let id = ScriptId::of(&text.map_or(Vec::new(), |text| text.as_bytes().to_vec()));
+    let id = text.map_or_else(|| ScriptId::of(b""), |text| ScriptId::of(&text.as_bytes()));
+    Budget::of(lua).check(lua)?;
     lua.create_string(id.as_bytes())
 }
 
@@ -191,7 +208,7 @@ pub(crate) fn register<'s>(
     let add = |name: &str, function: mlua::Result<Function>| table.raw_set(name, function?);
     add("call", scope.create_function(|lua, args: MultiValue| host.call(lua, &args, true)))?;
     add("pcall", scope.create_function(|lua, args: MultiValue| host.call(lua, &args, false)))?;
-    add("acl_check_cmd", scope.create_function(|_, args: MultiValue| host.check_rights(&args)))?;
+    add("acl_check_cmd", scope.create_function(|lua, args: MultiValue| host.check_rights(lua, &args)))?;
     add("log", scope.create_function(|lua, args: MultiValue| host.log(lua, &args)))?;
     add(
         "setresp",
@@ -204,7 +221,6 @@ pub(crate) fn register<'s>(
     add("random", scope.create_function(|lua, args: MultiValue| host.random(lua, &args)))?;
     add("randomseed", scope.create_function(|lua, args: MultiValue| host.seed(lua, &args)))?;
     add("pause", scope.create_function(|_, ()| host.pause()))?;
-    add("is_killed", scope.create_function(|_, ()| Ok(host.is_killed.get())))?;
     add("sha1hex", lua.create_function(|lua, args: MultiValue| sha1hex(lua, &args)))?;
     let reply = |is_error| move |lua: &Lua, args: MultiValue| single_text(lua, &args, is_error);
     add("error_reply", lua.create_function(reply(true)))?;

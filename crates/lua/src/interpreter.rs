@@ -1,11 +1,15 @@
 //! The public interface of the interpreter, which runs in a coroutine.
 
 use crate::{
+    budget::Budget,
     engine::Engine,
-    surface::{Input, Output},
+    surface::{Clock, Input, Output},
 };
 use corosensei::{Coroutine, CoroutineResult, stack::DefaultStack};
-use std::panic::{self, AssertUnwindSafe};
+use std::{
+    panic::{self, AssertUnwindSafe},
+    rc::Rc,
+};
 
 /// Virtual memory for the stack of the coroutine. It is enough for the deepest nesting of calls that Lua allows.
 const STACK_BYTES: usize = 32 * 1024 * 1024;
@@ -15,7 +19,8 @@ type Routine = Coroutine<Option<Input>, Output, ()>;
 /// Runs scripts, one at a time. Belongs to one thread.
 pub struct Interpreter {
     routine: Routine,
-    /// Whether a script has started and not ended yet.
+    budget: Rc<Budget>,
+    /// Whether a script or its compilation has started and not ended yet.
     is_running: bool,
 }
 
@@ -25,12 +30,19 @@ impl Interpreter {
     /// # Panics
     /// If the operating system provides no memory for the stack.
     #[must_use]
-    pub fn new(seed: u64) -> Self {
+    pub fn new(seed: u64, clock: Clock) -> Self {
         let stack = DefaultStack::new(STACK_BYTES).expect("memory for the stack of scripts");
+        let budget = Rc::new(Budget::new(clock));
+        let shared = budget.clone();
         let routine = Coroutine::with_stack(stack, move |yielder, first| {
-            Engine::run(yielder, seed, first);
+            Engine::run(yielder, shared, seed, first);
         });
-        Self { routine, is_running: false }
+        Self { routine, budget, is_running: false }
+    }
+
+    /// Counts memory that a command of the running script has left behind, such as its effects in the log.
+    pub fn count_effects(&self, bytes: usize) {
+        self.budget.keep(bytes);
     }
 
     /// Runs the interpreter with an input until it returns the next output.
@@ -38,7 +50,6 @@ impl Interpreter {
     /// # Panics
     /// If the input starts or changes a script while one is running, or continues a script while none is running.
     pub fn resume(&mut self, input: Input) -> Output {
-        let begins = matches!(input, Input::Run(_));
         assert!(
             self.is_running
                 != matches!(input, Input::Run(_) | Input::Define(..) | Input::Forget(_)),
@@ -51,7 +62,10 @@ impl Interpreter {
             self.is_running = false;
             return Output::Failed;
         };
-        self.is_running = (self.is_running || begins) && !matches!(output, Output::Result(_));
+        self.is_running = matches!(
+            output,
+            Output::Call { .. } | Output::CheckRights(_) | Output::Log(..) | Output::Pause
+        );
         output
     }
 }

@@ -3,9 +3,14 @@
 //! A script runs on its own stack. [`Interpreter::resume`] returns when the script calls a command, and regularly while
 //! the script computes. The caller runs the command and resumes the script with the reply, or first serves other
 //! clients. So a script needs no thread, and the store needs no callback.
+//!
+//! Parser and virtual machine are those of Lua 5.1, in C. Scripts see only the names that `sandbox.lua` lists. Library
+//! functions that loop, recurse or compute positions from the input of a script are written in Rust (`libraries`), and
+//! count their time and memory (`budget`). `tests/reachable.txt` lists all that a script can reach.
 #![forbid(unsafe_code)]
 
 mod arguments;
+mod budget;
 mod engine;
 mod error;
 mod functions;
@@ -18,4 +23,4 @@ mod surface;
 mod value_to_reply;
 
 pub use interpreter::Interpreter;
-pub use surface::{Input, Invocation, LogLevel, Output, ScriptId};
+pub use surface::{Clock, Input, Invocation, LogLevel, Output, ScriptId};

@@ -11,6 +11,12 @@ impl Random48 {
         Self((u64::from(seed) << 16) | 0x330e)
     }
 
+    /// Creates a generator with the next seed.
+    pub fn fork(&mut self) -> Self {
+        self.next();
+        Self::new((self.0 >> 16) as u32)
+    }
+
     /// Returns a number from 0 to below 1, with 31 random bits.
     pub fn next(&mut self) -> f64 {
         self.0 = self.0.wrapping_mul(0x0005_deec_e66d).wrapping_add(0xb) & MASK;

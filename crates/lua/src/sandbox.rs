@@ -1,72 +1,154 @@
-//! The sandbox: the only globals that scripts can access.
+//! The sandbox: the only globals that scripts can access, and calls from Rust back into a script.
 
-use crate::{error, libraries};
-use mlua::{Function, Lua, Table, Value};
+use crate::{
+    budget::Budget,
+    error::{self, ScriptError},
+    libraries::{self, JsonSettings},
+};
+use mlua::{Function, IntoLuaMulti, Lua, Table, Value};
 
 /// Chunk name of `sandbox.lua`. Error messages skip the stack frames of this chunk, so that they
 /// name a line of the user's script.
-const SANDBOX: &str = "=sandbox";
+pub(crate) const SANDBOX: &str = "=sandbox";
 /// Chunk name of scripts, for error messages.
 pub(crate) const SCRIPT: &str = "@user_script";
+/// Registry key of the table that `getmetatable` returns for all read-only tables.
+const LOCKED: &str = "locked";
+/// Number of stack levels that are searched for the line of an error. Each tail call counts as a level.
+const LEVELS_MAX: usize = 1000;
+
+/// Functions in Lua's registry, which scripts cannot reach.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Helper {
+    /// Lua's `pcall`.
+    Call,
+    /// Reads a field with the metamethods of its table.
+    Index,
+    /// Creates the iterator of `string.gmatch`.
+    Iterator,
+    /// Lua's `load`.
+    Load,
+    /// Lua's `next`.
+    Next,
+    /// A step of `string.gmatch`.
+    NextMatch,
+    /// Returns to the caller of the interpreter.
+    Pause,
+}
+
+impl Helper {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Call => "pcall",
+            Self::Index => "index",
+            Self::Iterator => "iterator",
+            Self::Load => "load",
+            Self::Next => "next",
+            Self::NextMatch => "next_match",
+            Self::Pause => "pause",
+        }
+    }
+
+    pub fn get(self, lua: &Lua) -> mlua::Result<Function> {
+        lua.named_registry_value(self.name())
+    }
+
+    pub fn set(self, lua: &Lua, function: Function) -> mlua::Result<()> {
+        lua.set_named_registry_value(self.name(), function)
+    }
+}
 
 pub(crate) struct Sandbox {
     /// Global variables of scripts. `KEYS` and `ARGV` are added to this table.
     pub globals: Table,
     /// Runs a script. Returns true and the result, or false and an error from [`explain`].
     pub run: Function,
+    pub json: JsonSettings,
 }
 
 impl Sandbox {
     /// Creates the sandbox, and replaces the globals of the Lua state by it.
     pub fn new(lua: &Lua, native: Table) -> mlua::Result<Self> {
-        let libraries = libraries::create(lua)?;
-        let explain = lua.create_function(explain)?;
-        let to_lua = lua.create_function(error::to_lua)?;
+        let json = JsonSettings::default();
+        Helper::Pause.set(lua, native.raw_get("pause")?)?;
+        native.raw_set("explain", lua.create_function(explain)?)?;
+        native.raw_set("to_lua", lua.create_function(error::to_lua)?)?;
+        native.raw_set("check", lua.create_function(|lua, ()| Budget::of(lua).check(lua))?)?;
+        let is_aborted = |lua: &Lua, ()| Ok(Budget::of(lua).check_abort().is_err());
+        native.raw_set("is_aborted", lua.create_function(is_aborted)?)?;
         let setup = lua.load(include_str!("sandbox.lua")).set_name(SANDBOX);
-        let (globals, protected, run): (Table, Table, Function) =
-            setup.call((native, libraries, explain, to_lua))?;
-        lua.set_globals(protected)?;
-        Ok(Self { globals, run })
+        let parts: Table = setup.call((native, libraries::create(lua, json.clone())?))?;
+        for helper in [Helper::Call, Helper::Index, Helper::Iterator, Helper::Load, Helper::Next] {
+            helper.set(lua, parts.raw_get(helper.name())?)?;
+        }
+        lua.set_named_registry_value(LOCKED, parts.raw_get::<Table>(LOCKED)?)?;
+        let globals: Table = parts.raw_get("globals")?;
+        lua.set_globals(globals.raw_get("_G")?)?;
+        Ok(Self { globals, run: parts.raw_get("run")?, json })
     }
 }
 
-/// Error handler: converts an error to a table, and adds the line of the script that caused the error.
-fn explain(lua: &Lua, reason: Value) -> mlua::Result<Table> {
-    let table = match reason {
-        Value::Table(table) => table,
-        Value::Error(reason) if is_kill(&reason) => {
-            error::error_table(lua, error::ScriptError::Killed.to_string().as_bytes())?
-        }
-        reason => {
-            let reason = error::to_lua(lua, reason)?;
-            if let Value::Table(table) = reason {
-                table
-            } else {
-                error::error_table(lua, format!("ERR {}", reason.to_string()?).as_bytes())?
-            }
-        }
-    };
-    if let Some((source, line)) = script_line(lua) {
-        table.raw_set("source", source)?;
-        table.raw_set("line", line)?;
+/// Whether a table is one of those that all scripts share.
+pub(crate) fn is_read_only(lua: &Lua, table: &Table) -> mlua::Result<bool> {
+    let Some(metatable) = table.metatable() else { return Ok(false) };
+    Ok(metatable.raw_get::<Value>("__metatable")? == lua.named_registry_value::<Value>(LOCKED)?)
+}
+
+/// Calls a function of the script. Returns its first result, or the value that it has raised.
+pub(crate) fn try_call(
+    lua: &Lua,
+    function: &Function,
+    arguments: impl IntoLuaMulti,
+) -> mlua::Result<Result<Value, Value>> {
+    Budget::of(lua).check(lua)?;
+    match Helper::Call.get(lua)?.call((function, arguments))? {
+        (true, result) => Ok(Ok(result)),
+        (false, reason) => error::to_lua(lua, reason).map(Err),
     }
+}
+
+/// Like [`try_call`], but passes an error on to the script unchanged.
+pub(crate) fn call(
+    lua: &Lua,
+    function: &Function,
+    arguments: impl IntoLuaMulti,
+) -> mlua::Result<Value> {
+    try_call(lua, function, arguments)?.or_else(|reason| error::throw(lua, reason))
+}
+
+/// Error handler: returns a table with the error reply, and with the line of the script that caused the error.
+fn explain(lua: &Lua, reason: Value) -> mlua::Result<Table> {
+    let message = match error::to_lua(lua, reason) {
+        Ok(Value::Table(table)) => text(lua, table.raw_get("err")?)?.unwrap_or_default(),
+        Ok(Value::String(message)) => format!("ERR {}", error::text(&message.as_bytes())),
+        Ok(other) => format!("ERR {}", other.to_string()?),
+        Err(error) => match error.downcast_ref() {
+            Some(ScriptError::Aborted(message)) => message.clone(),
+            _ => return Err(error),
+        },
+    };
+    // A new table, because the script can raise one that all scripts share.
+    let table = error::error_table(lua, message.as_bytes())?;
+    table.raw_set("place", script_line(lua))?;
     Ok(table)
 }
 
-fn is_kill(reason: &mlua::Error) -> bool {
-    matches!(reason.downcast_ref(), Some(error::ScriptError::Killed))
+/// Text of a string or number in an error.
+pub(crate) fn text(lua: &Lua, value: Value) -> mlua::Result<Option<String>> {
+    Ok(lua.coerce_string(value)?.map(|text| error::text(&text.as_bytes())))
 }
 
 /// Source and line of the innermost function that belongs to a script. The search starts at level 1 of the Lua call
 /// stack, because level 0 is the error handler `explain`.
-fn script_line(lua: &Lua) -> Option<(String, usize)> {
-    for level in 1.. {
+fn script_line(lua: &Lua) -> Option<String> {
+    for level in 1..LEVELS_MAX {
         let found = lua.inspect_stack(level, |function| {
-            let source = function.source().source?.into_owned();
-            Some((source, function.current_line()?))
+            let line = function.current_line()?;
+            let source = function.source().source?;
+            (source != SANDBOX).then(|| format!("{}:{line}", error::text(source.as_bytes())))
         })?;
-        if let Some((source, line)) = found.filter(|(source, _)| source != SANDBOX) {
-            return Some((source, line));
+        if found.is_some() {
+            return found;
         }
     }
     None

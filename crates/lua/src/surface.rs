@@ -1,8 +1,12 @@
 //! Inputs and outputs of the interpreter.
 
+use base::{Duration, Instant};
 use cache::{OwnedArguments, Protocol};
 use sha1::{Digest, Sha1};
-use std::fmt;
+use std::{fmt, rc::Rc};
+
+/// Reads the time. The interpreter uses it only to decide when a script pauses.
+pub type Clock = Rc<dyn Fn() -> Instant>;
 
 /// SHA-1 of the text of a script, as 40 hexadecimal digits in lower case.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,6 +80,8 @@ pub enum Input {
     Continue,
     /// End the running script with an error that the script cannot catch.
     Kill,
+    /// Like `Kill`, because the script or its compilation has reached this time limit.
+    TimeOut(Duration),
 }
 
 /// Level of a line that a script writes to the log.
@@ -94,7 +100,9 @@ pub enum LogLevel {
 /// Reason why the interpreter returns to its caller.
 #[derive(Debug)]
 pub enum Output {
-    /// The script was defined or forgotten.
+    /// The script was compiled, and uses about this many bytes.
+    Defined(usize),
+    /// The script was forgotten.
     Done,
     /// The script cannot be compiled, for this reason.
     Invalid(String),
@@ -112,7 +120,7 @@ pub enum Output {
     CheckRights(OwnedArguments),
     /// The script writes a line to the log.
     Log(LogLevel, String),
-    /// The script has run for a while. The caller can serve other clients before it continues the script.
+    /// The script, or its compilation, has run for a while. The caller can serve other clients before it continues.
     Pause,
     /// The interpreter has panicked and cannot continue. Create a new interpreter, and define the scripts again.
     Failed,

@@ -1,111 +1,115 @@
 //! Converts the results of scripts to replies.
 
+use crate::budget::{Budget, Buffer};
 use cache::{Protocol, Reply};
-use mlua::{Table, Value};
+use mlua::{Lua, LuaString, Table, Value};
 
 /// Maximum nesting of a result. There must be a limit, because a table can contain itself.
-const DEPTH_MAX: usize = 2000;
+const DEPTH_MAX: usize = 1000;
+/// Upper bound for a reply without its text: marks, lengths, line breaks, or a number.
+const FRAME_BYTES: usize = 64;
+/// A byte that is not UTF-8 is replaced by this many bytes.
+const REPLACEMENT_BYTES: usize = char::REPLACEMENT_CHARACTER.len_utf8();
 
 /// Writes the result of a script.
-pub(crate) struct ResultWriter {
-    pub output: Vec<u8>,
+pub(crate) struct ResultWriter<'l> {
+    pub output: Buffer<'l>,
     /// Protocol version of the client.
     pub protocol: Protocol,
     /// Protocol version that the script has chosen with `redis.setresp`.
     pub script_protocol: Protocol,
 }
 
-impl ResultWriter {
-    fn reply(&mut self) -> Reply<'_> {
-        Reply::new(&mut self.output, self.protocol)
+impl ResultWriter<'_> {
+    /// Writes one reply, whose text has at most `len` bytes.
+    fn reply(&mut self, len: usize, write: impl FnOnce(&mut Reply<'_>)) -> mlua::Result<()> {
+        let protocol = self.protocol;
+        self.output.write(FRAME_BYTES + len, |output| write(&mut Reply::new(output, protocol)))
     }
 
     pub fn write(&mut self, value: &Value, depth: usize) -> mlua::Result<()> {
         if depth > DEPTH_MAX {
-            self.reply().error(&"ERR reached lua stack limit");
-            return Ok(());
+            return self.reply(0, |reply| reply.error(&"ERR reached lua stack limit"));
         }
         match value {
-            Value::String(text) => self.reply().bulk(&text.as_bytes()),
-            Value::Boolean(value) if self.script_protocol == Protocol::V3 => {
-                self.reply().boolean(*value)
+            Value::String(text) => {
+                let text = text.as_bytes();
+                self.reply(text.len(), |reply| reply.bulk(&text))
             }
-            Value::Boolean(true) => self.reply().integer(1),
-            Value::Integer(number) => self.reply().integer(*number),
-            Value::Number(number) => self.reply().integer(*number as i64),
-            Value::Table(table) => self.write_table(table, depth)?,
-            _ => self.reply().null(),
+            Value::Boolean(value) if self.script_protocol == Protocol::V3 => {
+                self.reply(0, |reply| reply.boolean(*value))
+            }
+            Value::Boolean(true) => self.reply(0, |reply| reply.integer(1)),
+            Value::Integer(number) => self.reply(0, |reply| reply.integer(*number)),
+            Value::Number(number) => self.reply(0, |reply| reply.integer(*number as i64)),
+            Value::Table(table) => self.write_table(table, depth),
+            _ => self.reply(0, |reply| reply.null()),
         }
-        Ok(())
     }
 
     /// Writes a table. A field such as `ok`, `err` or `map` selects the type of the reply; any other table is an array.
     fn write_table(&mut self, table: &Table, depth: usize) -> mlua::Result<()> {
         let field = |name: &str| table.raw_get::<Value>(name);
-        if let Value::String(text) = field("err")? {
-            self.reply().error(&String::from_utf8_lossy(&text.as_bytes()));
-        } else if let Value::String(text) = field("ok")? {
-            self.reply()
-                .status(&String::from_utf8_lossy(&text.as_bytes()).replace(['\r', '\n'], " "));
+        if let Some(text) = field("err")?.as_string().map(LuaString::as_bytes) {
+            self.reply(text.len() * REPLACEMENT_BYTES, |reply| {
+                reply.error(&String::from_utf8_lossy(&text));
+            })
+        } else if let Some(text) = field("ok")?.as_string().map(LuaString::as_bytes) {
+            self.reply(text.len() * REPLACEMENT_BYTES, |reply| {
+                reply.status(&String::from_utf8_lossy(&text).replace(['\r', '\n'], " "));
+            })
         } else if let Some(number) = float(&field("double")?) {
-            self.reply().double(number);
-        } else if let Value::String(text) = field("big_number")? {
-            self.reply().big_number(&text.as_bytes());
+            self.reply(0, |reply| reply.double(number))
+        } else if let Some(text) = field("big_number")?.as_string().map(LuaString::as_bytes) {
+            self.reply(text.len(), |reply| reply.big_number(&text))
         } else if let Some((format, text)) = verbatim(&field("verbatim_string")?)? {
-            self.reply().verbatim_as(&format.as_bytes(), &text.as_bytes());
+            let (format, text) = (format.as_bytes(), text.as_bytes());
+            self.reply(format.len() + text.len(), |reply| reply.verbatim_as(&format, &text))
         } else if let Value::Table(map) = field("map")? {
-            self.write_pairs(&map, depth)?;
+            self.write_pairs(&map, depth)
         } else if let Value::Table(set) = field("set")? {
-            self.write_members(&set, depth)?;
+            self.write_members(&set, depth)
         } else {
-            self.write_array(table, depth)?;
+            self.write_array(table, depth)
         }
-        Ok(())
     }
 
     fn write_pairs(&mut self, map: &Table, depth: usize) -> mlua::Result<()> {
-        let (start, mut len) = (self.output.len(), 0);
-        for pair in map.pairs::<Value, Value>() {
-            let (key, value) = pair?;
-            self.write(&key, depth + 1)?;
-            self.write(&value, depth + 1)?;
-            len += 1;
-        }
-        self.insert_header(start, |reply| reply.map(len));
-        Ok(())
+        let pairs = fixed_pairs(self.output.lua, map)?;
+        let len = pairs.raw_len() / 2;
+        self.reply(0, |reply| reply.map(len))?;
+        (1..=2 * len).try_for_each(|number| self.write(&pairs.raw_get(number)?, depth + 1))
     }
 
     fn write_members(&mut self, set: &Table, depth: usize) -> mlua::Result<()> {
-        let (start, mut len) = (self.output.len(), 0);
-        for pair in set.pairs::<Value, Value>() {
-            self.write(&pair?.0, depth + 1)?;
-            len += 1;
-        }
-        self.insert_header(start, |reply| reply.set(len));
-        Ok(())
+        let pairs = fixed_pairs(self.output.lua, set)?;
+        let len = pairs.raw_len() / 2;
+        self.reply(0, |reply| reply.set(len))?;
+        (1..=len).try_for_each(|number| self.write(&pairs.raw_get(2 * number - 1)?, depth + 1))
     }
 
     /// Writes an array, which ends before the first nil.
     fn write_array(&mut self, table: &Table, depth: usize) -> mlua::Result<()> {
-        let (start, mut len) = (self.output.len(), 0);
-        loop {
-            let element: Value = table.raw_get(len + 1)?;
-            if element.is_nil() {
-                break;
-            }
-            self.write(&element, depth + 1)?;
+        let mut len = 0;
+        while !table.raw_get::<Value>(len + 1)?.is_nil() {
+            self.output.spend()?;
             len += 1;
         }
-        self.insert_header(start, |reply| reply.array(len));
-        Ok(())
+        self.reply(0, |reply| reply.array(len))?;
+        (1..=len).try_for_each(|number| self.write(&table.raw_get(number)?, depth + 1))
     }
+}
 
-    /// Inserts the header of an array or map before its elements. Their number is known only after they were written.
-    fn insert_header(&mut self, start: usize, write: impl FnOnce(&mut Reply<'_>)) {
-        let mut header = Vec::new();
-        write(&mut Reply::new(&mut header, self.protocol));
-        self.output.splice(start..start, header);
-    }
+/// Copies keys and values into a list. A weak table can lose entries while they are written, after the header has announced
+/// their number.
+fn fixed_pairs(lua: &Lua, table: &Table) -> mlua::Result<Table> {
+    let (list, budget) = (lua.create_table()?, Budget::of(lua));
+    table.for_each(|key: Value, value: Value| {
+        list.raw_push(key)?;
+        list.raw_push(value)?;
+        budget.spend(lua, 1)
+    })?;
+    Ok(list)
 }
 
 fn float(value: &Value) -> Option<f64> {
@@ -116,7 +120,7 @@ fn float(value: &Value) -> Option<f64> {
     }
 }
 
-fn verbatim(value: &Value) -> mlua::Result<Option<(mlua::LuaString, mlua::LuaString)>> {
+fn verbatim(value: &Value) -> mlua::Result<Option<(LuaString, LuaString)>> {
     let Value::Table(table) = value else { return Ok(None) };
     Ok(match (table.raw_get("format")?, table.raw_get("string")?) {
         (Value::String(format), Value::String(text)) => Some((format, text)),

@@ -36,7 +36,7 @@ pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
     let table = lua.create_table()?;
     for (name, fold) in FOLDS {
         let function = move |lua: &Lua, values: MultiValue| {
-            let parameters = Parameters::new(lua, name, values);
+            let parameters = Parameters::new(lua, values);
             let mut result = bits(&parameters, 1)?;
             for number in 2..=parameters.values.len() {
                 result = fold(result, bits(&parameters, number)?);
@@ -47,14 +47,14 @@ pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
     }
     for (name, shift) in SHIFTS {
         let function = move |lua: &Lua, values: MultiValue| {
-            let parameters = Parameters::new(lua, name, values);
+            let parameters = Parameters::new(lua, values);
             Ok(shift(bits(&parameters, 1)?, bits(&parameters, 2)?) as i32)
         };
         table.raw_set(name, lua.create_function(function)?)?;
     }
     for (name, convert) in CONVERSIONS {
         let function = move |lua: &Lua, values: MultiValue| {
-            Ok(convert(bits(&Parameters::new(lua, name, values), 1)?) as i32)
+            Ok(convert(bits(&Parameters::new(lua, values), 1)?) as i32)
         };
         table.raw_set(name, lua.create_function(function)?)?;
     }
@@ -64,7 +64,7 @@ pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
 
 /// `bit.tohex(number [, digits])`: a negative number of digits selects upper case.
 fn to_hex(lua: &Lua, values: MultiValue) -> mlua::Result<String> {
-    let parameters = Parameters::new(lua, "tohex", values);
+    let parameters = Parameters::new(lua, values);
     let bits = bits(&parameters, 1)?;
     let digits = if parameters.get(2).is_some() { self::bits(&parameters, 2)? as i32 } else { 8 };
     let text = if digits < 0 { format!("{bits:08X}") } else { format!("{bits:08x}") };

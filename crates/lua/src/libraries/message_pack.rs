@@ -1,12 +1,17 @@
 //! `cmsgpack`: MessagePack.
 
 use super::{DEPTH_MAX, parameters::Parameters};
-use crate::error::raise;
+use crate::{
+    budget::{Budget, Buffer},
+    error::raise,
+};
 use mlua::{IntoLua, Lua, MultiValue, Table, Value};
 
 /// Maximum nesting depth of tables. Deeper tables are written as nil. The limit is needed because a
 /// table can contain itself.
 const NESTING_MAX: usize = 16;
+/// Maximum length of a number, or of the header of a string or table.
+const HEADER_BYTES_MAX: usize = 9;
 
 pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
     let table = lua.create_table()?;
@@ -22,22 +27,29 @@ pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
 /// `cmsgpack.pack(value...)`
 fn pack(lua: &Lua, values: MultiValue) -> mlua::Result<mlua::LuaString> {
     if values.is_empty() {
-        return Parameters::new(lua, "pack", values).refuse(0, "MessagePack pack needs input.");
+        return Parameters::new(lua, values).refuse(0, "MessagePack pack needs input.");
     }
-    let mut output = Vec::new();
+    let mut output = Buffer::new(lua);
     for value in &values {
         write(value, 0, &mut output)?;
     }
-    lua.create_string(output)
+    output.into_string()
 }
 
-fn write(value: &Value, depth: usize, output: &mut Vec<u8>) -> mlua::Result<()> {
+fn write(value: &Value, depth: usize, output: &mut Buffer<'_>) -> mlua::Result<()> {
     match value {
         Value::String(text) => {
             let text = text.as_bytes();
-            write_length(text.len(), [(0xa0, 32), (0xd9, 1 << 8), (0xda, 1 << 16)], 0xdb, output);
-            output.extend_from_slice(&text);
+            write_length(text.len(), [(0xa0, 32), (0xd9, 1 << 8), (0xda, 1 << 16)], 0xdb, output)?;
+            output.push(&text)
         }
+        Value::Table(table) if depth < NESTING_MAX => write_table(table, depth, output),
+        _ => output.write(HEADER_BYTES_MAX, |output| write_scalar(value, output)),
+    }
+}
+
+fn write_scalar(value: &Value, output: &mut Vec<u8>) {
+    match value {
         Value::Boolean(value) => output.push(if *value { 0xc3 } else { 0xc2 }),
         Value::Integer(number) => write_integer(*number, output),
         Value::Number(number) if *number == (*number as i64) as f64 => {
@@ -51,19 +63,17 @@ fn write(value: &Value, depth: usize, output: &mut Vec<u8>) -> mlua::Result<()> 
             output.push(0xcb);
             output.extend(number.to_be_bytes());
         }
-        Value::Table(table) if depth < NESTING_MAX => write_table(table, depth, output)?,
         _ => output.push(0xc0),
     }
-    Ok(())
 }
 
 /// Writes a length in the shortest form that fits. Each of `forms` is a marker byte and the
 /// exclusive upper limit of the lengths that it can encode. The first form stores the length in the
 /// marker byte itself. The second form adds one byte, the third two bytes, and the marker `longest`
 /// four bytes.
-fn write_length(len: usize, forms: [(u8, usize); 3], longest: u8, output: &mut Vec<u8>) {
+fn write_length(len: usize, forms: [(u8, usize); 3], longest: u8, output: &mut Buffer<'_>) -> mlua::Result<()> {
     let [(short, short_end), (byte, byte_end), (word, word_end)] = forms;
-    if len < short_end {
+    output.write(HEADER_BYTES_MAX, |output| if len < short_end {
         output.push(short | len as u8);
     } else if len < byte_end {
         output.extend([byte, len as u8]);
@@ -73,7 +83,7 @@ fn write_length(len: usize, forms: [(u8, usize); 3], longest: u8, output: &mut V
     } else {
         output.push(longest);
         output.extend((len as u32).to_be_bytes());
-    }
+    })
 }
 
 fn write_integer(number: i64, output: &mut Vec<u8>) {
@@ -109,7 +119,7 @@ fn write_integer(number: i64, output: &mut Vec<u8>) {
 }
 
 /// Writes a table. Tables whose keys are the integers from 1 to their length become arrays, other tables become maps.
-fn write_table(table: &Table, depth: usize, output: &mut Vec<u8>) -> mlua::Result<()> {
+fn write_table(table: &Table, depth: usize, output: &mut Buffer<'_>) -> mlua::Result<()> {
     let (mut len, mut last, mut is_array) = (0, 0.0, true);
     for pair in table.pairs::<Value, Value>() {
         let number = match pair?.0 {
@@ -119,15 +129,16 @@ fn write_table(table: &Table, depth: usize, output: &mut Vec<u8>) -> mlua::Resul
         is_array &= number > 0.0;
         last = f64::max(last, number);
         len += 1;
+        output.spend()?;
     }
     if is_array && last == len as f64 {
-        write_length(len, [(0x90, 16), (0, 0), (0xdc, 1 << 16)], 0xdd, output);
+        write_length(len, [(0x90, 16), (0, 0), (0xdc, 1 << 16)], 0xdd, output)?;
         for number in 1..=len {
             write(&table.raw_get::<Value>(number)?, depth + 1, output)?;
         }
         return Ok(());
     }
-    write_length(len, [(0x80, 16), (0, 0), (0xde, 1 << 16)], 0xdf, output);
+    write_length(len, [(0x80, 16), (0, 0), (0xde, 1 << 16)], 0xdf, output)?;
     for pair in table.pairs::<Value, Value>() {
         let (key, value) = pair?;
         write(&key, depth + 1, output)?;
@@ -138,19 +149,19 @@ fn write_table(table: &Table, depth: usize, output: &mut Vec<u8>) -> mlua::Resul
 
 /// `cmsgpack.unpack(data)` returns all values.
 fn unpack(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
-    let parameters = Parameters::new(lua, "unpack", values);
+    let parameters = Parameters::new(lua, values);
     read_values(lua, &parameters.text(1)?, None, 0.0)
 }
 
 /// `cmsgpack.unpack_one(data [, offset])` returns the next offset and a value.
 fn unpack_one(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
-    let parameters = Parameters::new(lua, "unpack_one", values);
+    let parameters = Parameters::new(lua, values);
     read_values(lua, &parameters.text(1)?, Some(1.0), parameters.number_or(2, 0.0)?)
 }
 
 /// `cmsgpack.unpack_limit(data, limit [, offset])` returns the next offset and up to `limit` values.
 fn unpack_limit(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
-    let parameters = Parameters::new(lua, "unpack_limit", values);
+    let parameters = Parameters::new(lua, values);
     let (limit, offset) = (parameters.number(2)?, parameters.number_or(3, 0.0)?);
     let limit = (limit != 0.0 || offset != 0.0).then_some(limit);
     read_values(lua, &parameters.text(1)?, limit, offset)
@@ -170,7 +181,7 @@ fn read_values(
     let Some(rest) = data.get(offset as usize..) else {
         return raise(lua, format!("Start offset {offset} greater than input length {len}."));
     };
-    let mut reader = Reader { lua, rest };
+    let mut reader = Reader { lua, budget: &Budget::of(lua), rest };
     let mut values = Vec::new();
     while !reader.rest.is_empty() && limit.is_none_or(|limit| (values.len() as f64) < limit) {
         if values.len() >= DEPTH_MAX {
@@ -191,6 +202,7 @@ fn read_values(
 
 struct Reader<'l, 'd> {
     lua: &'l Lua,
+    budget: &'l Budget,
     rest: &'d [u8],
 }
 
@@ -200,6 +212,7 @@ impl<'d> Reader<'_, 'd> {
             return raise(self.lua, "Missing bytes in input.");
         };
         self.rest = rest;
+        self.budget.spend_bytes(self.lua, len)?;
         Ok(taken)
     }
 

@@ -1,8 +1,8 @@
 //! `struct`: converts values to and from the memory layout of C.
 
-use super::parameters::Parameters;
-use crate::error::raise;
-use mlua::{IntoLua, Lua, MultiValue, Table, Value};
+use super::{RESULTS_MAX, parameters::Parameters};
+use crate::{budget::Buffer, error::raise};
+use mlua::{BorrowedBytes, IntoLua, Lua, MultiValue, Table, Value};
 
 /// Maximum length of an integer in bytes.
 const INTEGER_BYTES_MAX: usize = 32;
@@ -21,20 +21,19 @@ struct Element {
 /// Reads a format, element by element.
 struct Format<'l> {
     lua: &'l Lua,
-    /// Name of the library function, for error messages.
-    function: &'static str,
-    rest: Vec<u8>,
+    parameters: &'l Parameters<'l>,
+    rest: BorrowedBytes,
     next: usize,
     is_big_endian: bool,
     alignment: usize,
 }
 
 impl<'l> Format<'l> {
-    fn new(parameters: &Parameters<'l>) -> mlua::Result<Self> {
+    fn new(parameters: &'l Parameters<'l>) -> mlua::Result<Self> {
         let is_big_endian = cfg!(target_endian = "big");
         Ok(Self {
             lua: parameters.lua,
-            function: parameters.function,
+            parameters,
             rest: parameters.text(1)?,
             next: 0,
             is_big_endian,
@@ -69,6 +68,7 @@ impl<'l> Format<'l> {
     fn next(&mut self, position: usize) -> mlua::Result<Option<Element>> {
         while let Some(&option) = self.rest.get(self.next).filter(|option| **option != 0) {
             self.next += 1;
+            self.parameters.spend(1)?;
             let size = match option {
                 b'b' | b'B' | b'x' => 1,
                 b'h' | b'H' => 2,
@@ -102,11 +102,8 @@ impl<'l> Format<'l> {
                 }
             }
             _ => {
-                let (option, function) = (option.escape_ascii(), self.function);
-                return raise(
-                    self.lua,
-                    format!("bad argument #1 to '{function}' (invalid format option '{option}')"),
-                );
+                let reason = format!("invalid format option '{}'", option.escape_ascii());
+                return self.parameters.refuse(1, &reason);
             }
         }
         Ok(())
@@ -122,11 +119,11 @@ pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
 }
 
 /// Appends the bytes of a little-endian number in the wanted byte order.
-fn push_bytes(output: &mut Vec<u8>, bytes: &[u8], is_big_endian: bool) {
+fn push_bytes(output: &mut Buffer<'_>, bytes: &[u8], is_big_endian: bool) -> mlua::Result<()> {
     if is_big_endian {
-        output.extend(bytes.iter().rev());
+        output.write(bytes.len(), |output| output.extend(bytes.iter().rev()))
     } else {
-        output.extend(bytes);
+        output.push(bytes)
     }
 }
 
@@ -134,47 +131,47 @@ fn push_bytes(output: &mut Vec<u8>, bytes: &[u8], is_big_endian: bool) {
 fn pack(lua: &Lua, mut values: MultiValue) -> mlua::Result<mlua::LuaString> {
     // Appends a nil, so that the error for a missing argument says "got nil", as in Redis.
     values.push_back(Value::Nil);
-    let parameters = Parameters::new(lua, "pack", values);
+    let parameters = Parameters::new(lua, values);
     let mut format = Format::new(&parameters)?;
-    let (mut output, mut argument) = (Vec::new(), 2);
+    let (mut output, mut argument) = (Buffer::new(lua), 2);
     while let Some(element) = format.next(output.len())? {
-        output.resize(output.len() + element.padding, 0);
+        output.push(&[0; INTEGER_BYTES_MAX][..element.padding])?;
         let big = element.is_big_endian;
         match element.option {
             b'x' => {
-                output.push(0);
+                output.push(&[0])?;
                 continue;
             }
             b'f' => {
                 let number = parameters.number(argument)? as f32;
-                push_bytes(&mut output, &number.to_le_bytes(), big);
+                push_bytes(&mut output, &number.to_le_bytes(), big)?;
             }
-            b'd' => push_bytes(&mut output, &parameters.number(argument)?.to_le_bytes(), big),
+            b'd' => push_bytes(&mut output, &parameters.number(argument)?.to_le_bytes(), big)?,
             b'c' | b's' => {
                 let text = parameters.text(argument)?;
                 let size = if element.size == 0 { text.len() } else { element.size };
                 let Some(text) = text.get(..size) else {
                     return parameters.refuse(argument + 1, "string too short");
                 };
-                output.extend(text);
-                output.extend((element.option == b's').then_some(0));
+                output.push(text)?;
+                output.push(if element.option == b's' { &[0] } else { &[] })?;
             }
             _ => {
                 let number = parameters.number(argument)?;
                 let number = if number < 0.0 { number as i64 as u64 } else { number as u64 };
                 let mut bytes = [0; INTEGER_BYTES_MAX];
                 bytes[..8].copy_from_slice(&number.to_le_bytes());
-                push_bytes(&mut output, &bytes[..element.size], big);
+                push_bytes(&mut output, &bytes[..element.size], big)?;
             }
         }
         argument += 1;
     }
-    lua.create_string(output)
+    output.into_string()
 }
 
 /// `struct.unpack(format, data [, position])` returns the values and the next position.
 fn unpack(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
-    let parameters = Parameters::new(lua, "unpack", values);
+    let parameters = Parameters::new(lua, values);
     let mut format = Format::new(&parameters)?;
     let data = parameters.text(2)?;
     let first = parameters.number_or(3, 1.0)?;
@@ -184,6 +181,9 @@ fn unpack(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
     let mut at = first as usize - 1;
     let mut results: Vec<Value> = Vec::new();
     while let Some(element) = format.next(at)? {
+        if results.len() >= RESULTS_MAX {
+            return raise(lua, "stack overflow (too many results)");
+        }
         at = at.saturating_add(element.padding);
         let mut size = element.size;
         if element.option == b'c' && size == 0 {
@@ -197,11 +197,12 @@ fn unpack(lua: &Lua, values: MultiValue) -> mlua::Result<MultiValue> {
             return parameters.refuse(2, "data string too short");
         };
         at += size;
+        parameters.spend_bytes(size)?;
         match element.option {
             b'x' => {}
             b'c' => results.push(Value::String(lua.create_string(bytes)?)),
             b's' => {
-                let Some(end) = data[at..].iter().position(|byte| *byte == 0) else {
+                let Some(end) = memchr::memchr(0, &data[at..]) else {
                     return raise(lua, "unfinished string in data");
                 };
                 results.push(Value::String(lua.create_string(&data[at..at + end])?));
@@ -237,7 +238,7 @@ fn number(element: &Element, bytes: &[u8]) -> f64 {
 
 /// `struct.size(format)`
 fn size(lua: &Lua, values: MultiValue) -> mlua::Result<usize> {
-    let parameters = Parameters::new(lua, "size", values);
+    let parameters = Parameters::new(lua, values);
     let mut format = Format::new(&parameters)?;
     let mut size = 0;
     while let Some(element) = format.next(size)? {

@@ -4,6 +4,7 @@ mod encode;
 mod parse;
 
 use super::parameters::Parameters;
+use crate::error;
 use mlua::{IntoLua, Lua, MultiValue, Table, Value};
 use std::{cell::Cell, rc::Rc};
 
@@ -15,7 +16,7 @@ enum InvalidNumbers {
     Null,
 }
 
-/// Settings of `cjson`. A script can change them; the change also applies to all later scripts.
+/// Settings of `cjson`. A script can change them; each run begins with the defaults.
 #[derive(Clone, Copy, Debug)]
 struct Settings {
     /// Whether sparse arrays are written as objects. If false, they cause an error.
@@ -47,6 +48,16 @@ impl Default for Settings {
             precision: 14.0,
             keeps_buffer: true,
         }
+    }
+}
+
+/// Settings that the functions of one `cjson` table share.
+#[derive(Clone, Default)]
+pub(crate) struct SharedSettings(Rc<Cell<Settings>>);
+
+impl SharedSettings {
+    pub fn reset(&self) {
+        self.0.take();
     }
 }
 
@@ -102,11 +113,11 @@ fn switch(parameters: &Parameters<'_>, setting: &mut bool) -> mlua::Result<Value
     match parameters.get(1) {
         None => {}
         Some(Value::Boolean(value)) => *setting = *value,
-        Some(_) => match parameters.text(1)?.as_slice() {
+        Some(_) => match &*parameters.text(1)? {
             b"on" => *setting = true,
             b"off" => *setting = false,
             word => {
-                let word = String::from_utf8_lossy(word);
+                let word = error::text(word);
                 return parameters.refuse(1, &format!("invalid option '{word}'"));
             }
         },
@@ -132,14 +143,13 @@ fn limit(
     Ok(Value::Number(*setting))
 }
 
-pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
-    let settings = Rc::new(Cell::new(Settings::default()));
+pub(super) fn create(lua: &Lua, SharedSettings(settings): SharedSettings) -> mlua::Result<Table> {
     let table = lua.create_table()?;
     for (name, configure) in SETTINGS {
         let settings = settings.clone();
         let function = move |lua: &Lua, values: MultiValue| {
             let mut changed = settings.get();
-            let result = configure(&mut changed, &Parameters::new(lua, name, values))?;
+            let result = configure(&mut changed, &Parameters::new(lua, values))?;
             settings.set(changed);
             Ok(result)
         };
@@ -147,14 +157,14 @@ pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
     }
     let encoding = settings.clone();
     let encode = move |lua: &Lua, values: MultiValue| {
-        let parameters = Parameters::new(lua, "encode", values);
+        let parameters = Parameters::new(lua, values);
         if parameters.values.len() != 1 {
             return parameters.refuse(1, "expected 1 argument");
         }
-        lua.create_string(encode::encode(lua, encoding.get(), &parameters.values[0])?)
+        encode::encode(lua, encoding.get(), &parameters.values[0])
     };
     let decode = move |lua: &Lua, values: MultiValue| {
-        let parameters = Parameters::new(lua, "decode", values);
+        let parameters = Parameters::new(lua, values);
         if parameters.values.len() != 1 {
             return parameters.refuse(1, "expected 1 argument");
         }
@@ -162,7 +172,7 @@ pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
     };
     table.raw_set("encode", lua.create_function(encode)?)?;
     table.raw_set("decode", lua.create_function(decode)?)?;
-    table.raw_set("new", lua.create_function(|lua, ()| create(lua))?)?;
+    table.raw_set("new", lua.create_function(|lua, ()| create(lua, SharedSettings::default()))?)?;
     table.raw_set("null", Value::NULL)?;
     table.raw_set("_NAME", "cjson")?;
     table.raw_set("_VERSION", "2.1.0")?;

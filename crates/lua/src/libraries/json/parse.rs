@@ -1,7 +1,7 @@
 //! Reads JSON. Also accepts numbers that JSON does not allow, such as hexadecimal ones, unless a script forbids them.
 
 use super::Settings;
-use crate::{error::raise, libraries::DEPTH_MAX};
+use crate::{budget::Budget, error::raise, libraries::DEPTH_MAX};
 use mlua::{Lua, Value};
 
 /// A token of JSON.
@@ -38,6 +38,7 @@ impl Token {
 
 struct Parser<'l, 't> {
     lua: &'l Lua,
+    budget: &'l Budget,
     settings: Settings,
     text: &'t [u8],
     at: usize,
@@ -49,7 +50,8 @@ pub(super) fn parse(lua: &Lua, settings: Settings, text: &[u8]) -> mlua::Result<
     if text.len() >= 2 && text[..2].contains(&0) {
         return raise(lua, "JSON parser does not support UTF-16 or UTF-32");
     }
-    let mut parser = Parser { lua, settings, text, at: 0, token_at: 0 };
+    let budget = &Budget::of(lua);
+    let mut parser = Parser { lua, budget, settings, text, at: 0, token_at: 0 };
     let first = parser.next();
     let value = parser.value(first, 0)?;
     match parser.next() {
@@ -170,6 +172,7 @@ impl Parser<'_, '_> {
     }
 
     fn value(&mut self, token: Token, depth: usize) -> mlua::Result<Value> {
+        self.budget.spend_bytes(self.lua, self.at - self.token_at)?;
         match token {
             Token::Text(text) => self.lua.create_string(text).map(Value::String),
             Token::Number(number) => Ok(Value::Number(number)),

@@ -143,6 +143,12 @@ impl Store {
         self.ensure_memory(0)
     }
 
+    /// Memory of keys and values beyond the limit.
+    #[must_use]
+    pub fn excess_bytes(&self) -> usize {
+        self.heap_size().saturating_sub(self.max_memory)
+    }
+
     /// Whether the memory is full and the policy can evict no key.
     #[must_use]
     pub fn is_out_of_memory(&self) -> bool {

@@ -277,6 +277,12 @@ impl Store {
         self.effects.is_suppressed = is_suppressed;
     }
 
+    /// Size of the writes that [`Self::take_log`] has not taken yet.
+    #[must_use]
+    pub fn log_len(&self) -> usize {
+        self.effects.len()
+    }
+
     /// Moves the writes recorded since the last call to the end of `log`. Only whole commands and transactions are moved.
     pub fn take_log(&mut self, log: &mut Vec<u8>) {
         self.effects.take(log);

@@ -309,6 +309,9 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::GET, "/v1/cache/keys/{}/explain", op::cache::explain::of_key)
         .summary("Explain which store owns a key, and why writes are refused")
         .returns::<Explanation>(),
+    route(Method::POST, "/v1/cache/stores/{}/restart", op::cache::restart::parse)
+        .summary("Restart a store of this node")
+        .returns::<WriteResult>(),
     route(Method::GET, "/v1/cache/hot", op::cache::hot::parse)
         .summary("List the keys of the cache that clients use most")
         .returns::<HotKeys>(),

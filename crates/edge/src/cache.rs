@@ -11,7 +11,7 @@ use base::Instant;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// A request to the stores of this node. `Keys` goes to one store; every other request goes to all stores.
+/// A request to the stores of this node. `Keys` and `Restart` go to one store; every other request goes to all stores.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheRequest {
     /// Statistics of the store.
@@ -50,6 +50,11 @@ pub enum CacheRequest {
     },
     /// The owner of a hash slot, and why it refuses writes.
     Explain(KeyOrSlot),
+    /// Replace a store by a new one. The new store replies as to `Status`.
+    Restart {
+        /// Number of the store on its node, from 1.
+        store: usize,
+    },
 }
 
 /// Reply to a [`CacheRequest`]. Bytes of keys and values that are not UTF-8 are replaced.

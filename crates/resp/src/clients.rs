@@ -6,6 +6,7 @@
 
 use crate::{
     input::Scratch,
+    scripts::ScriptSettings,
     server::{Facts, LOGIN_TIMEOUT, ResourceUsage, Server},
     session::{Session, Waits},
     tracking::{ForgottenKeys, Invalidation},
@@ -13,11 +14,13 @@ use crate::{
 use base::{Duration, Instant, Now, Rng};
 use cache::{ClientId, EvictionPolicy, Message, Protocol, Reply, Store, Subscription, Use};
 use edge::CacheStatus;
-use lua::{Input, LogLevel};
+use lua::LogLevel;
 use std::{
     collections::{BTreeSet, VecDeque},
     mem,
     ops::Range,
+    rc::Rc,
+    sync::Arc,
 };
 
 /// Maximum capacity that the output buffer keeps between turns, in bytes. A larger buffer is shrunk.
@@ -65,6 +68,11 @@ impl Clients {
     /// Limits the memory of keys and values, until a client changes the limit with `CONFIG SET`.
     pub fn limit_memory(&mut self, bytes: usize, policy: EvictionPolicy) {
         self.server.store.limit_memory(Some(bytes), policy);
+    }
+
+    /// Changes the settings for scripts. A new time limit also applies to the running script.
+    pub fn configure_scripts(&mut self, settings: ScriptSettings) {
+        self.server.scripts.settings = settings;
     }
 
     /// Sets whether new connections must log in.
@@ -135,6 +143,7 @@ impl Clients {
         self.output.shrink_to(OUTPUT_KEPT_BYTES);
         self.replies.clear();
         self.server.now = now;
+        self.server.has_pause_ended |= mem::take(&mut self.server.scripts.gives_way);
         if self.server.scripts.running.is_some() {
             self.continue_script(now);
         } else {
@@ -171,7 +180,7 @@ impl Clients {
         let loses_keys =
             self.server.cluster.as_ref().is_some_and(|member| !member.lost_slots.is_empty());
         let is_behind = self.is_running_script() || self.server.tracking.is_full() || loses_keys;
-        if is_behind {
+        if is_behind || self.server.scripts.gives_way {
             return Some(self.server.now.instant);
         }
         let pause = self.server.pauses.values().map(|pause| pause.until).min();
@@ -202,7 +211,8 @@ impl Clients {
 
     /// Sets the clock that measures the duration of commands. Without a clock, all durations are zero.
     pub fn measure_time(&mut self, clock: impl Fn() -> Instant + 'static) {
-        self.server.timing.clock = Some(Box::new(clock));
+        self.server.scripts.clock = Rc::new(clock);
+        self.server.timing.clock = Some(self.server.scripts.clock.clone());
     }
 
     /// Sets the function that `INFO` calls to read the resource usage, such as CPU time and memory.
@@ -231,6 +241,11 @@ impl Clients {
         self.server.log.pop_front()
     }
 
+    /// Takes the address of a client that was closed because it has selected another database than 0, and that database.
+    pub fn take_refused_database(&mut self) -> Option<(Arc<str>, i64)> {
+        self.server.refused_database.take()
+    }
+
     /// Whether the thread should stop reading from client sockets. True while a script runs, until it reaches
     /// `busy-reply-threshold`.
     #[must_use]
@@ -241,13 +256,8 @@ impl Clients {
     /// Runs the next part of the running script. The store's clock, which decides when keys expire,
     /// does not advance until the script has ended.
     fn continue_script(&mut self, now: Now) {
-        let Some(running) = &mut self.server.scripts.running else { return };
-        let client = running.client;
-        let input = if running.is_killed {
-            Input::Kill
-        } else {
-            running.next.take().unwrap_or(Input::Continue)
-        };
+        let Some(client) = self.server.scripts.client() else { return };
+        let Some(input) = self.server.scripts.next_input(now.instant) else { return };
         self.step(client, |session, server, _, output| {
             session.continue_script(input, server, output)
         });
@@ -255,6 +265,7 @@ impl Clients {
         self.server.is_busy |= becomes_busy;
         if !self.is_running_script() {
             self.server.is_busy = false;
+            (self.server.scripts.gives_way, self.server.scripts.last_slow_client) = (true, client);
             self.server.store.serve_waiting();
             self.take_next_role();
             // Advances the store's clock before `end_migration`, because that call runs the
@@ -273,15 +284,18 @@ impl Clients {
         }
     }
 
-    /// Runs the requests that had to wait for a script or a pause, such as `CLIENT PAUSE`.
+    /// Runs the requests that had to wait for a script or a pause, such as `CLIENT PAUSE`. The client of the last slow script
+    /// comes last, so that the scripts of all clients take turns.
     fn release_held(&mut self) {
-        let held: Vec<ClientId> = self
+        let mut held: Vec<ClientId> = self
             .server
             .sessions
             .iter()
             .filter(|(_, session)| session.as_ref().is_some_and(|session| session.holds_input()))
             .map(|(client, _)| *client)
             .collect();
+        let first = held.partition_point(|client| *client <= self.server.scripts.last_slow_client);
+        held.rotate_left(first);
         for client in held {
             self.step(client, |session, server, scratch, output| {
                 session.receive(&[], server, scratch, output);
@@ -584,6 +598,22 @@ mod tests {
         clients.begin_turn(Now::START.after(Duration::from_secs(6)));
         clients.receive(operator, b"script kill\r\n");
         assert_eq!(clients.take_output(), Some((operator, &b"+OK\r\n"[..])));
+    }
+
+    #[test]
+    fn select_of_other_database_closes_connection() {
+        for start in ["ping", "multi"] {
+            let mut clients = clients(false);
+            let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+            clients.receive(client, format!("set job 1\r\n{start}\r\n").as_bytes());
+            clients.begin_turn(Now::START);
+            clients.receive(client, b"select 1\r\nflushdb\r\nexec\r\n");
+            let error: &[u8] = b"-ERR DB index is out of range\r\n";
+            assert_eq!(clients.take_output(), Some((client, error)));
+            assert_eq!(clients.take_output(), Some((client, &[][..])), "it is closed");
+            assert_eq!(clients.take_refused_database(), Some(("10.0.0.9:1".into(), 1)));
+            assert_eq!(clients.status().keys, 1);
+        }
     }
 
     #[test]

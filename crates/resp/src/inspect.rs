@@ -30,6 +30,8 @@ impl Clients {
         }
         let store = &mut self.server.store;
         match request {
+            // A store cannot restart itself.
+            CacheRequest::Restart { .. } => CacheReply::Unavailable,
             CacheRequest::Status => CacheReply::Status(Box::new(self.store_state())),
             CacheRequest::Keys { pattern, cursor, limit, store: _ } => {
                 let (keys, next) = store.list_keys(pattern.as_bytes(), cursor, limit);

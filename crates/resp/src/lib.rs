@@ -33,4 +33,5 @@ pub use lua::LogLevel;
 pub use migration::{MigrationRequest, MigrationResult};
 pub use persistence::{FilesStatus, SaveRequest, SaveStatus};
 pub use replication::{FullSync, LinkRequest, ReplicationEvent, ReplicationStatus};
+pub use scripts::ScriptSettings;
 pub use server::{Facts, LOGIN_TIMEOUT, ResourceUsage};

@@ -69,12 +69,20 @@ impl Server {
 impl Session {
     /// If a pause applies to the request, marks the client as waiting and returns true.
     pub fn begins_pause(&mut self, args: Arguments<'_>, server: &Server) -> bool {
-        let Some(pause) = server.pause else { return false };
-        let is_paused = self.is_paused(args, pause, server);
+        let is_paused = server.pause.is_some_and(|pause| self.is_paused(args, pause, server))
+            || server.scripts.gives_way && self.starts_script(args);
         if is_paused {
             self.waits = Some(Waits::Pause);
         }
         is_paused
+    }
+
+    fn starts_script(&self, args: Arguments<'_>) -> bool {
+        let is_script = |command: &Command| command.name.starts_with("eval");
+        commands::resolve(args).is_ok_and(|command| {
+            is_script(command)
+                || command.name == "exec" && self.queued().any(|(queued, _)| is_script(queued))
+        })
     }
 
     fn is_paused(&self, args: Arguments<'_>, pause: Pause, server: &Server) -> bool {

@@ -117,6 +117,8 @@ pub(crate) struct Server {
     pub timing: Timing,
     /// Log lines that scripts have written.
     pub log: VecDeque<(LogLevel, String)>,
+    /// Address of the last client that was closed because of `SELECT`, and the database that it has named.
+    pub refused_database: Option<(Arc<str>, i64)>,
 }
 
 impl Server {
@@ -149,6 +151,7 @@ impl Server {
             tracking: Tracking::default(),
             timing: Timing::default(),
             log: VecDeque::new(),
+            refused_database: None,
         }
     }
 

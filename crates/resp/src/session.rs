@@ -2,7 +2,7 @@
 
 use crate::{
     accounts::DEFAULT_USER,
-    commands::{self, Context},
+    commands::{self, Context, NO_DATABASE},
     input::Unhandled,
     scripts::continue_script,
     server::{Facts, Server},
@@ -278,6 +278,16 @@ impl Session {
             self.close();
             return Ok(());
         }
+        if let Some(database) = other_database(args)
+            && self.user.is_some()
+            && server.cluster.is_none()
+        {
+            // Some clients ignore any error of `SELECT`, and would go on in database 0. For example, Laravel then flushes its job
+            // queue. So this precedes all other checks, and the queue of a transaction.
+            server.refused_database = Some((self.address.clone(), database));
+            self.close();
+            return Err(NO_DATABASE.into());
+        }
         self.asking = if self.asking == Asking::Next { Asking::Present } else { Asking::No };
         let command = self.admit(args).map_err(|error| self.reject(args, error, server))?;
         if let Err(redirect) = self.check_slot(command, args, server) {
@@ -543,6 +553,12 @@ impl Session {
 pub(crate) fn first_caller(client: ClientId, login: bool) -> Caller {
     let rights = if login { Arc::default() } else { Rights::all() };
     Caller { may_wait: true, ..Caller::new(client, rights) }
+}
+
+/// The database that a `SELECT` names, unless it is 0.
+fn other_database(args: Arguments<'_>) -> Option<i64> {
+    let number = args.get(1).filter(|_| args.len() == 2 && args[0].eq_ignore_ascii_case(b"select"));
+    std::str::from_utf8(number?).ok()?.parse().ok().filter(|number| *number != 0)
 }
 
 /// Whether a line belongs to an HTTP request. As in Redis, such a connection is closed before the HTTP body is read,

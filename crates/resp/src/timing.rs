@@ -96,7 +96,7 @@ pub(crate) struct LatencyEvent {
 
 pub(crate) struct Timing {
     /// Clock that measures durations. `None` in simulations, where all durations are zero.
-    pub clock: Option<Box<dyn Fn() -> Instant>>,
+    pub clock: Option<lua::Clock>,
     pub commands: Vec<CommandStatistics>,
     /// Whether every call of a fast command is measured, instead of one in `SAMPLED`.
     measures_all: bool,

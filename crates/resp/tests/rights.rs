@@ -4,7 +4,7 @@
 use access::{Permission, User, View};
 use base::{Duration, Now, Revision, Rng};
 use cache::ClientId;
-use resp::{AccountReply, Clients, Facts};
+use resp::{AccountReply, Clients, Facts, ScriptSettings};
 use std::collections::BTreeMap;
 
 struct Store {
@@ -142,6 +142,7 @@ fn login_of_removed_user_is_refused() {
 #[test]
 fn new_connection_can_log_in_during_long_script() {
     let mut store = Store::new();
+    store.clients.configure_scripts(ScriptSettings { are_enabled: true, time_limit: Duration::ZERO });
     let bob = store.log_in("bob");
     let script =
         "local t = redis.call('time')[1] while redis.call('time')[1] - t < 60 do end return 1";
@@ -153,4 +154,41 @@ fn new_connection_can_log_in_during_long_script() {
     assert!(store.authenticate(late, "bob").contains("proto"));
     store.clients.begin_turn(at(60));
     assert_eq!(store.take(bob), ":1 ");
+}
+
+impl Store {
+    /// Begins a turn at this second.
+    fn turn(&mut self, second: u64) {
+        self.clients.begin_turn(Now::START.after(Duration::from_secs(second)));
+    }
+}
+
+#[test]
+fn user_kills_only_own_scripts() {
+    let mut store = Store::new();
+    let [ann, bob, operator] = ["ann", "bob", "bob"].map(|user| store.log_in(user));
+    store.ask(bob, "eval \"while true do end\" 0");
+    store.turn(6);
+    assert!(store.ask(ann, "script kill").starts_with("-NOPERM"));
+    assert_eq!(store.ask(operator, "script kill"), "+OK ");
+    store.turn(6);
+    assert!(store.take(bob).starts_with("-ERR Script killed"));
+}
+
+#[test]
+fn scripts_of_one_user_do_not_displace_those_of_another() {
+    let mut store = Store::new();
+    let (ann, bob) = (store.log_in("ann"), store.log_in("bob"));
+    store.ask(bob, "eval \"return 1\" 0");
+    let mut load = |client, number| {
+        let script = format!("return {number} --{}", "x".repeat(3 << 20));
+        store.ask(client, &format!("*3\r\n$6\r\nscript\r\n$4\r\nload\r\n${}\r\n{script}", script.len()))
+    };
+    (0..5).for_each(|number| assert!(load(ann, number).starts_with("$40")));
+    assert!(load(ann, 5).starts_with("-ERR the loaded scripts of this user need more than 16 MiB"));
+    assert!(load(bob, 5).starts_with("$40"));
+    for number in 2..600 {
+        assert_eq!(store.ask(ann, &format!("eval \"return {number}\" 0")), format!(":{number} "));
+    }
+    assert_eq!(store.ask(bob, "evalsha e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0"), ":1 ");
 }

@@ -95,6 +95,11 @@ impl Effects {
         self.group_len = 0;
     }
 
+    /// Size of the effects that no reader has taken yet.
+    pub fn len(&self) -> usize {
+        self.log.len()
+    }
+
     /// Moves all complete groups to the end of `log`.
     pub fn take(&mut self, log: &mut Vec<u8>) {
         log.extend_from_slice(&self.log[..self.group]);

@@ -51,6 +51,11 @@ pub(crate) enum Verb {
     Hot,
     /// Show which store has which hash slots, and the slots with the most keys
     Slots,
+    /// Restart a stuck store of the node that receives the command; it loses the keys that are not on disk
+    Restart {
+        /// Number of the store on its node, or its name, such as n1/2
+        store: String,
+    },
 }
 
 pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
@@ -103,7 +108,15 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             }
             output::silent_nodes(&slots.silent);
         }
+        Verb::Restart { store } => restart(client, format, &store).await?,
     }
+    Ok(())
+}
+
+async fn restart(client: &Client, format: Format, store: &str) -> Result<(), Failure> {
+    let call = Call::new(Method::POST, &["v1", "cache", "stores", store, "restart"]);
+    let written: WriteResult = client.call(call).await?;
+    super::service::print_write_result(format, &written, "restarted", "nothing was restarted");
     Ok(())
 }
 

@@ -66,6 +66,7 @@ fn success(request: &Request) -> &'static str {
             CacheRequest::HotKeys { .. } => "cache hot keys",
             CacheRequest::Slots { .. } => "cache slots",
             CacheRequest::Explain(_) => "cache slot",
+            CacheRequest::Restart { .. } => "cache status",
         },
         Request::Host(HostRequest::Pack(_)) => "packed",
         Request::Host(HostRequest::Inspect(_)) => "archive",

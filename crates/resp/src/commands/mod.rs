@@ -19,6 +19,7 @@ mod state;
 mod tracking;
 pub(crate) mod transaction;
 
+pub(crate) use state::NO_DATABASE;
 pub(crate) use config::Overrides;
 
 use crate::{server::Server, session::Session};

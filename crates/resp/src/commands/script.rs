@@ -1,9 +1,13 @@
 //! `EVAL` and `SCRIPT`.
 
 use super::{Context, Handler};
-use crate::scripts::{ScriptFlags, continue_script};
+use crate::{
+    scripts::{ScriptFlags, continue_script},
+    session::Session,
+};
 use cache::{CommandError, OwnedArguments};
 use lua::{Input, Invocation, ScriptId};
+use std::sync::Arc;
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("eval", |context| eval(context, false)),
@@ -42,17 +46,29 @@ fn restore_functions(context: &mut Context<'_, '_>) -> Result<(), CommandError> 
 /// `EVAL SCRIPT COUNT KEY... ARGUMENT...`
 fn eval(context: &mut Context<'_, '_>, only_reads: bool) -> Result<(), CommandError> {
     let keys = count_keys(context)?;
-    let script = context.server.scripts.define(&context.args[1], false)?;
+    let user = admit(context)?;
+    let script = context.server.scripts.define(&user, &context.args[1], false)?;
     run(context, script, keys, only_reads)
 }
 
 /// `EVALSHA ID COUNT KEY... ARGUMENT...`
 fn eval_by_id(context: &mut Context<'_, '_>, only_reads: bool) -> Result<(), CommandError> {
+    admit(context)?;
     let script = ScriptId::parse(&context.args[1]);
     let known = script.filter(|script| context.server.scripts.contains(*script));
     let known = known.ok_or("NOSCRIPT No matching script. Please use EVAL.");
     let keys = count_keys(context)?;
     run(context, known?, keys, only_reads)
+}
+
+/// Checks whether a script may be compiled or started. Returns its user.
+fn admit(context: &Context<'_, '_>) -> Result<Arc<str>, CommandError> {
+    context.server.scripts.admit(context.server.now.instant)?;
+    Ok(user(context.session))
+}
+
+fn user(session: &Session) -> Arc<str> {
+    session.user.clone().unwrap_or_default()
 }
 
 fn count_keys(context: &Context<'_, '_>) -> Result<usize, CommandError> {
@@ -94,7 +110,7 @@ fn run(
         arguments: args.iter_from(3 + keys).collect(),
         protocol: reply.protocol(),
     };
-    server.scripts.begin(session.caller.client, server.now.instant, flags);
+    server.scripts.begin(session.caller.client, user(session), server.now.instant, flags);
     continue_script(session, server, Input::Run(invocation), reply.output());
     Ok(())
 }
@@ -110,7 +126,8 @@ fn check_flags(flags: ScriptFlags, only_reads: bool) -> Result<(), CommandError>
 
 /// `SCRIPT LOAD SCRIPT`
 fn load(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let script = context.server.scripts.define(&context.args[2], true)?;
+    let user = admit(context)?;
+    let script = context.server.scripts.define(&user, &context.args[2], true)?;
     context.reply.bulk(script.as_bytes());
     Ok(())
 }
@@ -126,21 +143,28 @@ fn exists(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `SCRIPT FLUSH [ASYNC|SYNC]`
+/// `SCRIPT FLUSH [ASYNC|SYNC]`. Only an administrator removes the scripts of other users.
 fn flush(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let has_mode = context.is_word(2, "async") || context.is_word(2, "sync");
     if context.args.len() > 3 || context.args.len() == 3 && !has_mode {
         return Err("ERR SCRIPT FLUSH only support SYNC|ASYNC option".into());
     }
-    context.server.scripts.clear();
+    if context.session.caller.rights.is_administrator {
+        context.server.scripts.clear();
+    } else {
+        context.server.scripts.clear_share(&user(context.session));
+    }
     context.reply.ok();
     Ok(())
 }
 
-/// `SCRIPT KILL` ends the running script, unless it has changed keys.
+/// `SCRIPT KILL` ends the running script, unless it has changed keys. Only an administrator ends the script of another user.
 fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let running = context.server.scripts.running.as_mut();
     let running = running.ok_or("NOTBUSY No scripts in execution right now.")?;
+    if running.user != user(context.session) && !context.session.caller.rights.is_administrator {
+        return Err("NOPERM only a user with the role ROLE_ADMIN may kill the script of another user".into());
+    }
     if running.has_written {
         return Err("UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.".into());
     }

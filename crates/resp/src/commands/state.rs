@@ -7,6 +7,9 @@ use crate::{
 };
 use cache::{CommandError, Protocol};
 
+/// Answer to a `SELECT` of another database than 0.
+pub(crate) const NO_DATABASE: &str = "ERR DB index is out of range";
+
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("ping", ping),
     ("echo", echo),
@@ -75,7 +78,8 @@ fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// `SELECT NUMBER` accepts only database 0.
 fn select(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if context.integer(1)? != 0 {
-        return Err(CommandError::from("ERR DB index is out of range"));
+        let in_cluster = "ERR SELECT is not allowed in cluster mode";
+        return Err(if context.server.cluster.is_some() { in_cluster } else { NO_DATABASE }.into());
     }
     context.reply.ok();
     Ok(())

@@ -56,7 +56,7 @@ pub(crate) fn continue_script(
                 server.scripts.running = None;
                 return Reply::new(output, session.protocol()).error(&FAILED);
             }
-            Output::Done | Output::Invalid(_) => panic!("the interpreter has not run the script"),
+            Output::Defined(_) | Output::Done | Output::Invalid(_) => panic!("the interpreter has not run the script"),
         }
     }
 }
@@ -76,7 +76,9 @@ fn call(
     match admit(session, server, args) {
         Ok(command) => {
             let at = server.store.locate_first(command, args);
+            let before = (server.store.log_len(), server.store.excess_bytes());
             session.execute(command, args, at, server, &mut output);
+            count_effects(server, command, args, before);
         }
         Err(error) => {
             commands::resolve(args).into_iter().for_each(|it| server.timing.count_rejection(it));
@@ -86,6 +88,20 @@ fn call(
     session.caller = caller;
     server.errors.observe_script_call(&output);
     output
+}
+
+/// Counts what a command has left in memory: its effects in the log, a published message, and keys beyond the memory limit,
+/// which does not stop a script that has written.
+fn count_effects(
+    server: &Server,
+    command: &Command,
+    args: Arguments<'_>,
+    (log_len, excess_bytes): (usize, usize),
+) {
+    let logged = server.store.log_len().saturating_sub(log_len);
+    let published = if command.name.ends_with("publish") { args.size() } else { 0 };
+    let stored = server.store.excess_bytes().saturating_sub(excess_bytes);
+    server.scripts.count_effects(logged.max(published) + stored);
 }
 
 /// Checks whether the running script may call a command.

@@ -1,5 +1,6 @@
 //! Values of the cache for `/metrics`. The store's thread writes them at the end of each turn.
 
+use base::Instant;
 use edge::CacheStatus;
 use host::{Histogram, HistogramCounts};
 use std::{
@@ -16,10 +17,30 @@ pub(crate) struct CacheMetrics {
     status: Mutex<CacheStatus>,
     turns: Histogram,
     restarts: AtomicU64,
+    /// Start of the present turn, or of the turn that has started the running script, in nanoseconds. 0 if the store waits.
+    busy_since: AtomicU64,
 }
 
 impl CacheMetrics {
-    pub(super) fn end_turn(&self, took: Duration, status: CacheStatus) {
+    pub(super) fn begin_turn(&self, now: Instant) {
+        if self.busy_since().is_none() {
+            self.busy_since.store(now.as_nanos(), Ordering::Relaxed);
+        }
+    }
+
+    /// Time since which the store has not served its clients.
+    pub(super) fn busy_since(&self) -> Option<Instant> {
+        Some(self.busy_since.load(Ordering::Relaxed)).filter(|it| *it > 0).map(Instant::from_nanos)
+    }
+
+    pub(super) fn set_idle(&self) {
+        self.busy_since.store(0, Ordering::Relaxed);
+    }
+
+    pub(super) fn end_turn(&self, took: Duration, status: CacheStatus, runs_script: bool) {
+        if !runs_script {
+            self.set_idle();
+        }
         self.turns.observe(took);
         *self.status.lock().unwrap_or_else(PoisonError::into_inner) = status;
     }

@@ -24,7 +24,7 @@ pub(crate) use files::FileSettings;
 pub(crate) use metrics::CacheMetrics;
 pub(crate) use operators::pass_operator_requests;
 pub(crate) use store_thread::{CacheListener, StoreContext, StoreThread};
-pub(crate) use task::{CacheState, CacheTask};
+pub(crate) use task::{CacheState, CacheTask, StoreAccess};
 
 use crate::{Auth, CacheMemory, Plaintext, Settings};
 use edge::{CacheReply, CacheRequest};
@@ -36,6 +36,7 @@ use std::sync::{Arc, mpsc};
 pub(crate) struct StoreSettings {
     /// This store's share of the cache memory.
     pub(crate) memory: CacheMemory,
+    pub(crate) scripts: resp::ScriptSettings,
     /// Whether clients must log in. Also true for `auth = "warn"`, which exempts only Nacos clients from the login.
     pub(crate) login: bool,
     /// Clients that may connect without TLS.
@@ -46,6 +47,7 @@ impl StoreSettings {
     pub(crate) fn of(settings: &Settings) -> Self {
         Self {
             memory: settings.cache_memory.share(settings.cache.stores),
+            scripts: settings.cache_scripts,
             login: settings.auth != Auth::Off,
             plaintext: settings.tls_plaintext,
         }

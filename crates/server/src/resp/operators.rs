@@ -1,6 +1,6 @@
 //! Passes requests of operators to the stores of the node, and their replies back.
 
-use super::{Mail, Mailbox};
+use super::{Mail, StoreAccess};
 use crate::{clock::Clock, phase::Phase, spawn::spawn, waker};
 use edge::{CacheReply, CacheRequest};
 use host::{CacheCall, Host};
@@ -14,12 +14,11 @@ use tokio::{
 /// answer.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Returns a task that runs until the server stops. `stores` has one entry per store: its mailbox, or `None` while the
-/// store is not running.
+/// Returns a task that runs until the server stops.
 pub(crate) fn pass_operator_requests(
     host: Arc<Host>,
     clock: Clock,
-    stores: Vec<watch::Receiver<Option<Mailbox>>>,
+    stores: Vec<StoreAccess>,
     mut phase: watch::Receiver<Phase>,
 ) -> impl Future<Output = ()> {
     let (requested, waker) = waker::notify_one();
@@ -40,17 +39,20 @@ pub(crate) fn pass_operator_requests(
 }
 
 fn send(
-    stores: &[watch::Receiver<Option<Mailbox>>],
+    stores: &[StoreAccess],
     request: &CacheRequest,
 ) -> Vec<oneshot::Receiver<CacheReply>> {
     let receives = |number| match request {
-        CacheRequest::Keys { store, .. } => *store == number,
+        CacheRequest::Keys { store, .. } | CacheRequest::Restart { store } => *store == number,
         _ => true,
     };
     let receivers = stores.iter().zip(1..).filter(|(_, number)| receives(*number));
-    let send_to = |(store, _): (&watch::Receiver<Option<Mailbox>>, usize)| {
+    let send_to = |(store, _): (&StoreAccess, usize)| {
         let (reply, replied) = oneshot::channel();
-        if let Some(mailbox) = &*store.borrow() {
+        if matches!(request, CacheRequest::Restart { .. }) {
+            // Fails if another restart waits. The operator then receives `Unavailable`.
+            let _ = store.restarts.try_send(reply);
+        } else if let Some(mailbox) = &*store.mailbox.borrow() {
             mailbox.send(Mail::Request(request.clone(), reply));
         }
         replied

@@ -6,6 +6,7 @@
 //! replaces the old one. It reads its keys from disk, or is empty if the cache keeps no files.
 
 mod replies;
+mod stop;
 
 use super::{
     CacheState, ClusterMember, Mail, Mailbox, StoreSettings,
@@ -32,6 +33,7 @@ use mio::{
 };
 use replies::{HeldReplies, OperatorReply};
 use resp::{AccountRequest, Clients, Facts, LogLevel, MigrationRequest, ResourceUsage};
+use stop::Shared;
 use std::{
     collections::BTreeMap,
     fmt::Write as _,
@@ -39,8 +41,7 @@ use std::{
     net::SocketAddr,
     ops::ControlFlow,
     panic::{AssertUnwindSafe, catch_unwind},
-    sync::{Arc, mpsc},
-    thread::JoinHandle,
+    sync::{Arc, Weak, mpsc},
 };
 
 const LISTENER: Token = Token(usize::MAX);
@@ -68,7 +69,10 @@ impl CacheListener {
     /// # Errors
     /// If the address is in use or does not belong to this machine.
     pub(crate) fn bind(address: SocketAddr) -> io::Result<Self> {
-        let socket = std::net::TcpListener::bind(address)?;
+        Self::of(std::net::TcpListener::bind(address)?)
+    }
+
+    fn of(socket: std::net::TcpListener) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
         let address = socket.local_addr()?;
         Ok(Self { socket, address, bus: None })
@@ -118,7 +122,9 @@ pub(crate) struct Requests {
 
 /// A running store.
 pub(crate) struct StoreThread {
-    handle: JoinHandle<()>,
+    /// Receives nothing, and is disconnected when the thread ends.
+    ended: mpsc::Receiver<()>,
+    shared: Weak<Shared>,
     pub(crate) mailbox: Mailbox,
 }
 
@@ -146,6 +152,7 @@ impl StoreThread {
     ) -> io::Result<Self> {
         let poll = Poll::new()?;
         let waker = Arc::new(Waker::new(poll.registry(), WAKER)?);
+        let shared = Arc::new(Shared::new(listener.socket.try_clone()?));
         let mut socket = TcpListener::from_std(listener.socket);
         poll.registry().register(&mut socket, LISTENER, Interest::READABLE)?;
         let (sender, mail) = mpsc::channel();
@@ -153,27 +160,15 @@ impl StoreThread {
         let host = context.host.clone();
         let thread = std::thread::Builder::new().name("store".to_owned());
         let span = tracing::Span::current();
-        let handle = thread.spawn(move || {
-            let _span = span.entered();
+        let ((running, ended), weak) = (mpsc::channel(), Arc::downgrade(&shared));
+        thread.spawn(move || {
+            let (_running, _span) = (running, span.entered());
             previous.into_iter().for_each(Self::stop);
             host.halt_on_panic(|| {
-                Loop::new(poll, waker, socket, mail, context, requests).run(turn)
+                Loop::new(poll, waker, (socket, shared), mail, context, requests).run(turn)
             });
         })?;
-        Ok(Self { handle, mailbox })
-    }
-
-    /// Closes all connections and waits for the thread.
-    pub(crate) fn stop(self) {
-        self.mailbox.send(Mail::Stop);
-        // A panic outside of the store has already halted the node.
-        let _ = self.handle.join();
-    }
-
-    /// Stops several stores in parallel, so that they flush their logs at the same time.
-    pub(crate) fn stop_all(stores: Vec<Self>) {
-        stores.iter().for_each(|store| store.mailbox.send(Mail::Stop));
-        stores.into_iter().for_each(Self::stop);
+        Ok(Self { ended, shared: weak, mailbox })
     }
 }
 
@@ -181,6 +176,7 @@ struct Loop {
     poll: Poll,
     waker: Arc<Waker>,
     listener: TcpListener,
+    shared: Arc<Shared>,
     clients: Clients,
     connections: BTreeMap<ClientId, Connection>,
     /// Connections that may have unread data. The next turn reads them, because no new event announces this data. The value
@@ -199,6 +195,7 @@ struct Loop {
     /// Whether the last turn may have left mail unread.
     has_mail: bool,
     accept_errors: FailureLog,
+    refused_databases: FailureLog,
     /// Time of the next attempt after `accept` has failed. The listener reports no new event for
     /// clients that are already in its backlog.
     accept_retry_at: Option<base::Instant>,
@@ -216,7 +213,7 @@ impl Loop {
     fn new(
         poll: Poll,
         waker: Arc<Waker>,
-        listener: TcpListener,
+        (listener, shared): (TcpListener, Arc<Shared>),
         mail: mpsc::Receiver<Mail>,
         mut context: StoreContext,
         requests: Requests,
@@ -228,6 +225,7 @@ impl Loop {
             poll,
             waker,
             listener,
+            shared,
             clients,
             connections: BTreeMap::new(),
             unfinished: BTreeMap::new(),
@@ -240,6 +238,7 @@ impl Loop {
             mail,
             has_mail: false,
             accept_errors: FailureLog::default(),
+            refused_databases: FailureLog::default(),
             accept_retry_at: None,
             meter: TurnMeter::default(),
             context,
@@ -249,6 +248,7 @@ impl Loop {
 
     /// Runs turns until the thread must end. After a panic, it continues with a new store.
     fn run(mut self, mut turn: impl FnMut(&mut Self, &mut Events) -> TurnResult) {
+        self.context.metrics.set_idle();
         if let Err(error) = self.begin_files() {
             return self.refuse_files(&error);
         }
@@ -265,6 +265,7 @@ impl Loop {
                     panic!("the operating system provides no events: {error}")
                 }
                 Ok(Ok(())) => return,
+                Err(_) if !self.reclaim_files() => return,
                 Err(panic) => self.restart(&host::panic_text(panic.as_ref())),
             }
             if let Err(error) = self.begin_files() {
@@ -285,8 +286,9 @@ impl Loop {
     fn refuse_files(&self, error: &FilesError) {
         tracing::error!(
             %error,
-            "cache not started: repair its files, or move them to another directory to begin without keys, and restart the node"
+            "cache not started: repair its files, or move them to another directory to begin without keys, and run `trine cache restart`"
         );
+        self.context.metrics.set_idle();
         self.context.state.send_replace(CacheState::Closed);
     }
 
@@ -298,6 +300,7 @@ impl Loop {
             "cache restarted because of a bug in Trine: please report it. Keys that were not on disk are gone"
         );
         self.context.metrics.count_restart();
+        self.context.metrics.set_idle();
         self.connections.clear();
         self.unfinished.clear();
         self.held = HeldReplies::default();
@@ -328,8 +331,12 @@ impl Loop {
         }
         let begin = self.context.clock.now();
         self.meter.begin_turn(begin.instant);
-        self.clients.begin_turn(begin);
-        if self.read_mail() {
+        self.context.metrics.begin_turn(begin.instant);
+        let must_end = self.lend_files(|store| {
+            store.clients.begin_turn(begin);
+            store.read_mail()
+        });
+        if must_end != Some(false) {
             return ControlFlow::Break(Ok(()));
         }
         if let Err(error) = self.files.load(&mut self.clients) {
@@ -340,23 +347,9 @@ impl Loop {
             disk.begin_turn(&mut self.clients);
         }
         self.release_replies();
-        sent.iter().for_each(|client| self.clients.resume(*client));
-        for (client, reads_all) in std::mem::take(&mut self.unfinished) {
-            self.read(client, reads_all);
+        if self.lend_files(|store| store.receive(events, sent, begin.instant)).is_none() {
+            return ControlFlow::Break(Ok(()));
         }
-        // A resumed client may have closed its side while it was paused. No new event reports that, so read it again next turn.
-        for client in sent {
-            self.unfinished.entry(client).or_insert(true);
-        }
-        if self.accept_retry_at.take_if(|at| *at <= begin.instant).is_some() {
-            self.accept();
-        }
-        for event in &*events {
-            self.handle(event);
-        }
-        self.pass_requests();
-        let (registry, buffer) = (self.poll.registry(), &mut self.buffer);
-        self.primary.serve(&mut self.clients, buffer, registry, PRIMARY, &self.waker);
         if let Some(disk) = self.files.disk() {
             disk.end_turn(&mut self.clients);
             disk.begin_files(&mut self.clients, begin.instant);
@@ -377,12 +370,33 @@ impl Loop {
         ControlFlow::Continue(())
     }
 
+    /// Runs the commands of all readable connections, and of the primary. `sent` are paused clients that can continue.
+    fn receive(&mut self, events: &Events, sent: Vec<ClientId>, now: base::Instant) {
+        sent.iter().for_each(|client| self.clients.resume(*client));
+        for (client, reads_all) in std::mem::take(&mut self.unfinished) {
+            self.read(client, reads_all);
+        }
+        // A resumed client may have closed its side while it was paused. No new event reports that, so read it again next turn.
+        for client in sent {
+            self.unfinished.entry(client).or_insert(true);
+        }
+        if self.accept_retry_at.take_if(|at| *at <= now).is_some() {
+            self.accept();
+        }
+        for event in events {
+            self.handle(event);
+        }
+        self.pass_requests();
+        let (registry, buffer) = (self.poll.registry(), &mut self.buffer);
+        self.primary.serve(&mut self.clients, buffer, registry, PRIMARY, &self.waker);
+    }
+
     fn measure_turn(&mut self, begin: base::Instant) {
         let took = self.context.clock.instant().since(begin);
         if let Some(cpu) = self.meter.end_turn(took, self.clients.longest_turn()) {
             self.clients.record_turn(cpu);
         }
-        self.context.metrics.end_turn(took, self.clients.status());
+        self.context.metrics.end_turn(took, self.clients.status(), self.clients.is_running_script());
     }
 
     /// Paused clients whose replies are all sent.
@@ -442,10 +456,21 @@ impl Loop {
         false
     }
 
-    /// Logs events of the replication, and what scripts have written with `redis.log`.
+    /// Logs events of the replication, refused databases, and what scripts have written with `redis.log`.
     fn write_log(&mut self) {
         while let Some(event) = self.clients.take_replication_event() {
             replication::log(event);
+        }
+        if let Some((client, database)) = self.clients.take_refused_database()
+            && let Some(count) = self.refused_databases.record()
+        {
+            tracing::warn!(
+                %client,
+                database,
+                count,
+                "cache connection closed after SELECT: only database 0 exists, and the client would go on in it. \
+                 Configure the client for database 0, with a prefix for its keys"
+            );
         }
         while let Some((level, line)) = self.clients.take_log_line() {
             match level {
@@ -458,6 +483,7 @@ impl Loop {
 
     fn apply(&mut self, new: StoreSettings) {
         let old = std::mem::replace(&mut self.context.settings, new);
+        self.clients.configure_scripts(new.scripts);
         if new.memory != old.memory {
             self.clients.limit_memory(new.memory.bytes_max, new.memory.eviction);
         }
@@ -581,6 +607,7 @@ impl Loop {
 fn configure(clients: &mut Clients, context: &StoreContext) {
     let memory = context.settings.memory;
     clients.limit_memory(memory.bytes_max, memory.eviction);
+    clients.configure_scripts(context.settings.scripts);
     clients.set_primary_login(context.primary_login.clone());
     let clock = context.clock;
     clients.measure_time(move || clock.instant());

@@ -1,21 +1,28 @@
 //! Starts one store when the cluster has assigned the cache to this node, and stops the store if another node runs the
-//! cache.
+//! cache. Also reports a store that is stuck, and restarts it on request.
 
 use super::{
     CacheListener, Mail, Mailbox, StoreContext, StoreSettings, StoreThread, accounts,
     bus::PreparedBus, migrations, store_thread::Requests,
 };
-use crate::{BusSettings, phase::Phase, spawn::spawn_in, waker};
+use crate::{BusSettings, phase::Phase, settings::stores::StoreNumber, spawn::spawn_in, waker};
 use base::NodeId;
+use edge::{CacheReply, CacheRequest};
 use std::{net::SocketAddr, time::Duration};
 use tokio::{
-    sync::{mpsc::unbounded_channel, watch},
+    sync::{
+        mpsc::{self, unbounded_channel},
+        oneshot, watch,
+    },
     task::JoinSet,
 };
 use tracing::Instrument;
 
 /// Interval between reports that the cache is not running, and between attempts to open a port that is in use.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+
+/// A store is stuck if it has served no client for this long, besides the time limit of scripts. It is checked as often.
+const STUCK_AFTER: Duration = Duration::from_secs(5);
 
 /// Whether this node runs the cache.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,7 +34,17 @@ pub(crate) enum CacheState {
     Closed,
 }
 
+/// Access of operators to one store.
+pub(crate) struct StoreAccess {
+    /// Mailbox of the store, while it runs.
+    pub(super) mailbox: watch::Receiver<Option<Mailbox>>,
+    /// Requests to restart the store. The new store replies with its status.
+    pub(super) restarts: mpsc::Sender<oneshot::Sender<CacheReply>>,
+}
+
 pub(crate) struct CacheTask {
+    number: StoreNumber,
+    restarts: mpsc::Receiver<oneshot::Sender<CacheReply>>,
     address: SocketAddr,
     /// The open port, until a store takes it over.
     listener: Option<CacheListener>,
@@ -48,20 +65,25 @@ pub(crate) struct CacheTask {
 struct RunningStore {
     thread: StoreThread,
     /// Tasks that connect the store to the node and to other stores. Dropping the set ends them.
-    _tasks: JoinSet<()>,
+    tasks: JoinSet<()>,
 }
 
 impl CacheTask {
     pub(crate) fn new(
+        number: StoreNumber,
         listener: CacheListener,
         context: StoreContext,
         settings: watch::Receiver<StoreSettings>,
         bus: BusSettings,
-    ) -> Self {
+    ) -> (Self, StoreAccess) {
         let (address, is_member) = (listener.address, listener.bus.is_some());
         let listener = Some(listener);
         let mailbox = watch::Sender::new(None);
-        Self {
+        let (sender, restarts) = mpsc::channel(1);
+        let access = StoreAccess { mailbox: mailbox.subscribe(), restarts: sender };
+        let task = Self {
+            number,
+            restarts,
             address,
             listener,
             context,
@@ -71,12 +93,8 @@ impl CacheTask {
             store: None,
             mailbox,
             closing: None,
-        }
-    }
-
-    /// Mailbox of the store, while it runs.
-    pub(crate) fn mailbox(&self) -> watch::Receiver<Option<Mailbox>> {
-        self.mailbox.subscribe()
+        };
+        (task, access)
     }
 
     /// Runs until the server stops. Returns the thread of the store, which the caller must stop.
@@ -93,6 +111,8 @@ impl CacheTask {
                 () = Phase::Stopped.reached(&mut phase) => break,
                 () = moved.notified() => {}
                 Ok(()) = self.settings.changed() => self.apply_settings(),
+                Some(reply) = self.restarts.recv() => self.restart(reply, &phase).await,
+                () = tokio::time::sleep(STUCK_AFTER), if self.store.is_some() => self.report_stuck(),
                 () = tokio::time::sleep(RETRY_INTERVAL), if waits => self.report_waiting(),
             }
         }
@@ -133,9 +153,11 @@ impl CacheTask {
     fn start(&mut self, phase: &watch::Receiver<Phase>) -> std::io::Result<RunningStore> {
         let mut listener = match self.listener.take() {
             Some(listener) => listener,
-            None if self.is_member => CacheListener::bind(self.address)?.with_bus(self.bus.port)?,
             None => CacheListener::bind(self.address)?,
         };
+        if self.is_member && listener.bus.is_none() {
+            listener = listener.with_bus(self.bus.port)?;
+        }
         let bus = listener.bus.take().map(|bus| self.prepare_bus(bus)).transpose()?;
         let (accounts, account_requests) = unbounded_channel();
         let (migrations, migration_requests) = unbounded_channel();
@@ -158,7 +180,7 @@ impl CacheTask {
             let task = bus.connect(clock, thread.mailbox.clone())?;
             spawn_in(&mut tasks, task.run(phase.clone()).in_current_span());
         }
-        Ok(RunningStore { thread, _tasks: tasks })
+        Ok(RunningStore { thread, tasks })
     }
 
     fn prepare_bus(&mut self, listener: std::net::TcpListener) -> std::io::Result<PreparedBus> {
@@ -186,6 +208,37 @@ impl CacheTask {
                 %owner,
                 "cache port closed: another node runs the cache of this cluster, and two caches would have different keys. \
                  Connect clients to that node, or restart it without --cache-cluster to move the cache here"
+            );
+        }
+    }
+
+    /// Replaces the store by a new one, which reads the keys from disk.
+    async fn restart(&mut self, reply: oneshot::Sender<CacheReply>, phase: &watch::Receiver<Phase>) {
+        if let Some(RunningStore { thread, mut tasks }) = self.store.take() {
+            tracing::warn!(store = %self.number, "store restarted by an operator");
+            self.mailbox.send_replace(None);
+            self.listener = thread.listener().and_then(Result::ok);
+            thread.mailbox.send(Mail::Stop);
+            self.closing = Some(thread);
+            // Frees the port of the bus.
+            tasks.shutdown().await;
+        }
+        self.follow_owner(phase);
+        if let Some(store) = &self.store {
+            store.thread.mailbox.send(Mail::Request(CacheRequest::Status, reply));
+        }
+    }
+
+    fn report_stuck(&self) {
+        let Some(since) = self.context.metrics.busy_since() else { return };
+        let busy = self.context.clock.instant().since(since);
+        if busy > self.settings.borrow().scripts.time_limit + STUCK_AFTER {
+            let store = self.number;
+            tracing::warn!(
+                %store,
+                address = %self.address,
+                busy_s = busy.as_secs(),
+                "store is stuck in a command or waits for its disk: send `trine cache restart {store}` to this node"
             );
         }
     }

@@ -44,15 +44,15 @@ impl RunningServer {
         phase: &watch::Receiver<Phase>,
     ) -> watch::Sender<StoreSettings> {
         let (settings_sender, store_settings) = watch::channel(StoreSettings::of(settings));
-        let mut mailboxes = Vec::new();
+        let mut stores = Vec::new();
         for (listener, number) in listeners.into_iter().zip(StoreNumber::all(settings.cache.stores))
         {
             let address = listener.address;
             let context = self.store_context(number, address.port(), settings, tls, permits);
             let (state, metrics) = (context.state.subscribe(), context.metrics.clone());
             let bus = settings.cache.bus.of_store(number);
-            let task = CacheTask::new(listener, context, store_settings.clone(), bus);
-            mailboxes.push(task.mailbox());
+            let (task, access) = CacheTask::new(number, listener, context, store_settings.clone(), bus);
+            stores.push(access);
             let span = match settings.cache.stores {
                 1 => self.span.clone(),
                 _ => tracing::error_span!(parent: &self.span, "store", store = %number),
@@ -60,9 +60,9 @@ impl RunningServer {
             let task = spawn(task.run(phase.clone()).instrument(span));
             self.stores.push(StoreHandle { address, state, task, metrics });
         }
-        if !mailboxes.is_empty() {
+        if !stores.is_empty() {
             let task =
-                pass_operator_requests(self.host.clone(), self.clock, mailboxes, phase.clone());
+                pass_operator_requests(self.host.clone(), self.clock, stores, phase.clone());
             self.tasks.push(spawn(task));
         }
         settings_sender

@@ -50,10 +50,10 @@ impl RunningServer {
             stores.extend(store.task.await.ok().flatten());
         }
         let threads = self.threads;
-        let threads_end = tokio::task::spawn_blocking(move || {
-            StoreThread::stop_all(stores);
-            threads.stop();
-        });
+        // In parallel, so that a store whose disk hangs cannot keep the node from closing its own files.
+        let stores_end = tokio::task::spawn_blocking(move || StoreThread::stop_all(stores));
+        let node_end = tokio::task::spawn_blocking(move || threads.stop());
+        let threads_end = async { tokio::join!(stores_end, node_end) };
         if tokio::time::timeout_at(start + self.stop_timeout, threads_end).await.is_err() {
             tracing::warn!("stop timeout reached: the disk is still writing");
         }

@@ -92,6 +92,24 @@ impl CacheMemory {
     }
 }
 
+/// # Errors
+/// If the time limit is not a time.
+pub(super) fn resolve_scripts(
+    flags: &Flags,
+    file: &FileCache,
+) -> Result<resp::ScriptSettings, SettingsError> {
+    let default = resp::ScriptSettings::default();
+    let time_limit = flags.cache_script_time_limit.as_ref().or(file.script_time_limit.as_ref());
+    let time_limit = match time_limit.map(String::as_str) {
+        None => default.time_limit,
+        Some("0" | "0s") => std::time::Duration::ZERO,
+        Some(text) => super::limit_table::parse_time(text)
+            .map_err(|problem| SettingsError::Value { name: "cache-script-time-limit", problem })?,
+    };
+    let are_enabled = flags.cache_scripts.or(file.scripts).unwrap_or(default.are_enabled);
+    Ok(resp::ScriptSettings { are_enabled, time_limit })
+}
+
 /// Checked settings of the cache.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CacheSettings {

@@ -98,6 +98,12 @@ pub struct Flags {
     #[arg(long, value_name = "POLICY", env = "TRINE_CACHE_EVICTION",
           value_parser = PossibleValuesParser::new(EvictionPolicy::names()))]
     pub cache_eviction: Option<String>,
+    /// Let clients of the cache run Lua scripts [default: true]
+    #[arg(long, value_name = "BOOL", env = "TRINE_CACHE_SCRIPTS")]
+    pub cache_scripts: Option<bool>,
+    /// End a script of the cache with an error after this time; 0 means never [default: 10s]
+    #[arg(long, value_name = "TIME", env = "TRINE_CACHE_SCRIPT_TIME_LIMIT")]
+    pub cache_script_time_limit: Option<String>,
     /// Log in to the primary of the cache as this user, if the cache is a replica [default: default]
     #[arg(long, value_name = "NAME", env = "TRINE_CACHE_PRIMARY_USER")]
     pub cache_primary_user: Option<String>,

@@ -46,6 +46,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "trusted_proxies, forwarded_header" proxies: NewConnections;
     "metrics_token_file" metrics_token: NewConnections;
     "cache.max_memory, cache.eviction" cache_memory: Immediate;
+    "cache.scripts, cache.script_time_limit" cache_scripts: Immediate;
     "log.level" log_level: Immediate;
     "data, memory" data: Restart;
     "listen" listen: Restart;
@@ -122,6 +123,7 @@ mod tests {
         other.dns.ttl_s += 1;
         other.cache.cluster = CacheCluster::Single;
         other.cache_memory.bytes_max += 1;
+        other.cache_scripts.are_enabled = false;
         other.cluster.advertise = Some(Advertise { host: "a".to_owned(), port: None });
         other.cluster.join = vec![cluster::Address::new("a:1").expect("an address")];
         other.cluster.expect = Some(3);

@@ -91,6 +91,8 @@ pub struct Settings {
     pub cache: CacheSettings,
     /// Memory limit and eviction policy of the cache.
     pub cache_memory: CacheMemory,
+    /// Whether clients of the cache may run scripts, and for how long.
+    pub cache_scripts: resp::ScriptSettings,
     /// Settings for the connection to other nodes.
     pub cluster: ClusterSettings,
     /// TLS for clients; `None` to accept only connections without TLS.
@@ -170,6 +172,7 @@ impl Settings {
         let redis = address("listen-redis", redis.unwrap_or(REDIS_ADDRESS))?;
         let cache = CacheSettings::resolve(&flags, &file.cache, redis, data.as_deref(), &cluster)?;
         let cache_memory = CacheMemory::resolve(&flags, &file.cache, cache.stores)?;
+        let cache_scripts = cache::resolve_scripts(&flags, &file.cache)?;
         let password_file = flags.admin_password_file.or(file.admin_password_file);
         let password_chars_min = flags.min_password_length.or(file.min_password_length);
         let password_chars_min = check_password_chars(password_chars_min)?;
@@ -189,6 +192,7 @@ impl Settings {
             dns: zone,
             cache,
             cache_memory,
+            cache_scripts,
             cluster,
             tls,
             tls_plaintext,
@@ -244,6 +248,7 @@ impl Settings {
             dns: ::dns::Zone::default(),
             cache: CacheSettings::default(),
             cache_memory: CacheMemory::default(),
+            cache_scripts: resp::ScriptSettings::default(),
             cluster: ClusterSettings::default(),
             tls: None,
             tls_plaintext: Plaintext::Allow,

@@ -134,7 +134,10 @@ fn run(server: impl Future<Output = ExitCode>) -> ExitCode {
             return fail(NOT_STARTED, "the server's threads cannot be started", &error.to_string());
         }
     };
-    runtime.block_on(server)
+    let result = runtime.block_on(server);
+    // Dropping the runtime would wait for threads that have missed `stop_timeout`.
+    runtime.shutdown_background();
+    result
 }
 
 async fn serve(

@@ -7,6 +7,7 @@
 pub(crate) mod explain;
 pub(crate) mod hot;
 pub(crate) mod key;
+pub(crate) mod restart;
 pub(crate) mod scan;
 pub(crate) mod set;
 pub(crate) mod slots;

@@ -1,4 +1,4 @@
-//! Tests of a store's thread: a panic, and a nodes file that is not saved.
+//! Tests of a store's thread: a panic, a hang, and a nodes file that is not saved.
 
 use super::*;
 use crate::{Limits, RunningServer, Settings, start};
@@ -120,5 +120,52 @@ async fn unsaved_cluster_command_delays_only_its_client() {
     });
     talk.await.expect("answers");
     store.stop();
+    server.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hung_store_is_replaced_and_writes_no_more() {
+    let server = start(Settings::in_memory("a password", Limits::default())).await.expect("ports");
+    let directory = tempfile::tempdir().expect("a directory");
+    let (directory, persist) = (directory.path().to_owned(), crate::CachePersist::Always);
+    let context =
+        StoreContext { files: Some(FileSettings { directory, persist }), ..context(&server) };
+    let requests = || Requests {
+        accounts: tokio::sync::mpsc::unbounded_channel().0,
+        migrations: tokio::sync::mpsc::unbounded_channel().0,
+    };
+    let ((hangs, hung), (wake, woken)) = (mpsc::channel(), mpsc::channel());
+    // Hangs in a command after the first key is written.
+    let turn = move |store: &mut Loop, events: &mut Events| {
+        if store.clients.status().keys == 0 {
+            return store.turn(events);
+        }
+        let returned = store.lend_files(|_| hangs.send(true).is_ok() && woken.recv() == Ok(()));
+        let _ = hangs.send(returned.is_some());
+        ControlFlow::Break(Ok(()))
+    };
+    let talk = tokio::task::spawn_blocking(move || {
+        let ask = |address, command| loop {
+            match Client::connect(address).ask(command) {
+                reply if reply.starts_with("-LOADING") => std::thread::yield_now(),
+                reply => return reply,
+            }
+        };
+        let listener = CacheListener::bind(([127, 0, 0, 1], 0).into()).expect("a free port");
+        let address = listener.address;
+        let old = StoreThread::start_with(listener, context.clone(), requests(), None, turn);
+        let old = old.expect("a thread");
+        assert_eq!(ask(address, "dbsize"), ":0");
+        let mut writer = Client::connect(address);
+        writer.0.get_mut().write_all(b"set a 1\r\n").expect("sent");
+        hung.recv().expect("the store hangs");
+        let listener = old.listener().expect("the store runs").expect("a descriptor");
+        let new = StoreThread::start(listener, context, requests(), Some(old)).expect("a thread");
+        assert_eq!(ask(address, "strlen a"), ":1");
+        wake.send(()).expect("the old thread waits");
+        assert_eq!(hung.recv(), Ok(false), "the old store has lost its files");
+        new.stop();
+    });
+    talk.await.expect("the new store serves");
     server.stop().await;
 }

@@ -142,7 +142,9 @@ fn login_of_removed_user_is_refused() {
 #[test]
 fn new_connection_can_log_in_during_long_script() {
     let mut store = Store::new();
-    store.clients.configure_scripts(ScriptSettings { are_enabled: true, time_limit: Duration::ZERO });
+    store
+        .clients
+        .configure_scripts(ScriptSettings { are_enabled: true, time_limit: Duration::ZERO });
     let bob = store.log_in("bob");
     let script =
         "local t = redis.call('time')[1] while redis.call('time')[1] - t < 60 do end return 1";
@@ -182,7 +184,10 @@ fn scripts_of_one_user_do_not_displace_those_of_another() {
     store.ask(bob, "eval \"return 1\" 0");
     let mut load = |client, number| {
         let script = format!("return {number} --{}", "x".repeat(3 << 20));
-        store.ask(client, &format!("*3\r\n$6\r\nscript\r\n$4\r\nload\r\n${}\r\n{script}", script.len()))
+        store.ask(
+            client,
+            &format!("*3\r\n$6\r\nscript\r\n$4\r\nload\r\n${}\r\n{script}", script.len()),
+        )
     };
     (0..5).for_each(|number| assert!(load(ann, number).starts_with("$40")));
     assert!(load(ann, 5).starts_with("-ERR the loaded scripts of this user need more than 16 MiB"));

@@ -91,6 +91,9 @@ fn setting_turns_scripts_off() {
     store.clients.configure_scripts(ScriptSettings { are_enabled: false, ..Default::default() });
     let id = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
     for line in ["eval x 0", "eval_ro x 0", &format!("evalsha {id} 0"), "script load x"] {
-        assert!(store.send(store.one, &[line]).starts_with("-ERR scripts are turned off"), "{line}");
+        assert!(
+            store.send(store.one, &[line]).starts_with("-ERR scripts are turned off"),
+            "{line}"
+        );
     }
 }

@@ -101,8 +101,9 @@ mod store_id;
 
 pub use bus::{
     Bus, ClusterInfo, Command, CommandError, FailoverMode, KeyAccess, Keys, KeysPresent,
-    LinkDescription, LinkId, LogLevel, MEMBERS_LEN_MAX, MessageCount, Output, OwnerChange, Route,
-    Settings, Shard, ShardNode, SlotChange, SlotMap, SlotOwner, SlotRange, StoreReport,
+    LinkDescription, LinkId, LogLevel, MEMBERS_LEN_MAX, MessageCount, Output, OwnerChange,
+    ReplicaLogin, Route, Settings, Shard, ShardNode, SlotChange, SlotMap, SlotOwner, SlotRange,
+    StoreReport,
 };
 pub use key_slot::{SLOTS, slot};
 pub use message::{

@@ -19,8 +19,8 @@ mod state;
 mod tracking;
 pub(crate) mod transaction;
 
-pub(crate) use state::NO_DATABASE;
 pub(crate) use config::Overrides;
+pub(crate) use state::NO_DATABASE;
 
 use crate::{server::Server, session::Session};
 use cache::{

@@ -8,6 +8,7 @@ use crate::{
 };
 use base::Duration;
 use cache::{CommandError, Dialect};
+use std::net::IpAddr;
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("replconf", configure),
@@ -47,6 +48,7 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             "listening-port" => {
                 replica(context).port = value.parse().map_err(|_| CommandError::NotInteger)?;
             }
+            "set-cluster-node-id" => replica(context).id = value.parse().ok(),
             "ip-address" => replica(context).address = format!("{value}:0"),
             "capa" if value.eq_ignore_ascii_case("eof") => replica(context).accepts_mark = true,
             // Other capabilities are ignored. `rdb-only` needs no action either, because such a client closes the connection
@@ -111,6 +113,7 @@ fn copy(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 fn synchronise(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let next = context.integer(2)?;
     begin_sync(context)?;
+    report_login(context);
     let replication = &mut context.server.replication;
     let known = u64::try_from(next.saturating_sub(1)).ok();
     let stream = known.and_then(|offset| replication.stream_after(&context.args[1], offset));
@@ -124,6 +127,17 @@ fn synchronise(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     replication.counts.refused += u64::from(context.args[1] != *b"?");
     replica(context).state = ReplicaState::Requested;
     Ok(())
+}
+
+/// Tells the cluster bus about a replica. The store will then follow this replica after a failover.
+fn report_login(context: &mut Context<'_, '_>) {
+    let Replica { id, port, ref address, .. } = *replica(context);
+    let host = address.rsplit_once(':').map_or("", |(host, _)| host.trim_matches(['[', ']']));
+    let ip = host.parse().ok().map(|ip: IpAddr| ip.to_canonical());
+    if let Some(member) = &context.server.cluster {
+        let (now, login) = (context.server.now, slots::ReplicaLogin { id, ip, port });
+        member.bus.change(|bus| bus.replica_logged_in(now, login));
+    }
 }
 
 /// `REPLICAOF HOST PORT` or `REPLICAOF NO ONE`

@@ -163,7 +163,10 @@ fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let running = context.server.scripts.running.as_mut();
     let running = running.ok_or("NOTBUSY No scripts in execution right now.")?;
     if running.user != user(context.session) && !context.session.caller.rights.is_administrator {
-        return Err("NOPERM only a user with the role ROLE_ADMIN may kill the script of another user".into());
+        return Err(
+            "NOPERM only a user with the role ROLE_ADMIN may kill the script of another user"
+                .into(),
+        );
     }
     if running.has_written {
         return Err("UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.".into());

@@ -229,6 +229,11 @@ impl Clients {
         link.ask(&[b"REPLCONF", b"listening-port", facts.port.to_string().as_bytes()]);
         link.ask(&[b"REPLCONF", b"capa", b"eof", b"capa", b"psync2"]);
         link.ask(&[b"REPLCONF", b"version", VALKEY_VERSION]);
+        if let Some(member) = cluster {
+            questions.push(Question::Option);
+            let id = member.view.map.me.to_string();
+            link.ask(&[b"REPLCONF", b"set-cluster-node-id", id.as_bytes()]);
+        }
         if let Some(primary) = cluster.as_ref().and_then(|member| member.primary) {
             questions.push(Question::Id(primary));
             link.ask(&[b"CLUSTER", b"MYID"]);

@@ -38,6 +38,8 @@ pub(crate) struct Replica {
     pub state: ReplicaState,
     pub address: String,
     pub port: u16,
+    /// Id of the replica in a Redis Cluster, if it has sent one.
+    pub id: Option<slots::StoreId>,
     pub dialect: Dialect,
     /// Whether the replica has sent `SYNC` instead of `PSYNC`, as tools like `redis-cli --rdb` do. If so, the file is
     /// sent without a preceding `FULLRESYNC` reply.
@@ -58,6 +60,7 @@ impl Replica {
             state: ReplicaState::Greeting,
             address: address.to_owned(),
             port: 0,
+            id: None,
             dialect: Dialect::default(),
             is_tool: false,
             accepts_mark: false,

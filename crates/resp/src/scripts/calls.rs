@@ -56,7 +56,9 @@ pub(crate) fn continue_script(
                 server.scripts.running = None;
                 return Reply::new(output, session.protocol()).error(&FAILED);
             }
-            Output::Defined(_) | Output::Done | Output::Invalid(_) => panic!("the interpreter has not run the script"),
+            Output::Defined(_) | Output::Done | Output::Invalid(_) => {
+                panic!("the interpreter has not run the script")
+            }
         }
     }
 }

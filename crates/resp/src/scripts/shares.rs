@@ -65,7 +65,10 @@ impl Shares {
         }
         check_size(script.bytes)?;
         if is_loaded && share.loaded_bytes + script.bytes > SHARE_BYTES_MAX {
-            return Err(full("the loaded scripts of this user need", "send it with EVAL, or remove scripts with SCRIPT FLUSH"));
+            return Err(full(
+                "the loaded scripts of this user need",
+                "send it with EVAL, or remove scripts with SCRIPT FLUSH",
+            ));
         }
         self.scripts.entry(id).or_insert((script, 0)).1 += 1;
         if is_loaded {
@@ -77,7 +80,8 @@ impl Shares {
         share.unloaded_ids.insert(id);
         share.unloaded_bytes += script.bytes;
         let mut removed = Vec::new();
-        while (share.unloaded.len() > UNLOADED_SCRIPTS_MAX || share.unloaded_bytes > SHARE_BYTES_MAX)
+        while (share.unloaded.len() > UNLOADED_SCRIPTS_MAX
+            || share.unloaded_bytes > SHARE_BYTES_MAX)
             && let Some(oldest) = share.unloaded.pop_front()
         {
             share.unloaded_ids.remove(&oldest);

@@ -38,10 +38,7 @@ pub(crate) fn pass_operator_requests(
     }
 }
 
-fn send(
-    stores: &[StoreAccess],
-    request: &CacheRequest,
-) -> Vec<oneshot::Receiver<CacheReply>> {
+fn send(stores: &[StoreAccess], request: &CacheRequest) -> Vec<oneshot::Receiver<CacheReply>> {
     let receives = |number| match request {
         CacheRequest::Keys { store, .. } | CacheRequest::Restart { store } => *store == number,
         _ => true,

@@ -33,7 +33,6 @@ use mio::{
 };
 use replies::{HeldReplies, OperatorReply};
 use resp::{AccountRequest, Clients, Facts, LogLevel, MigrationRequest, ResourceUsage};
-use stop::Shared;
 use std::{
     collections::BTreeMap,
     fmt::Write as _,
@@ -43,6 +42,7 @@ use std::{
     panic::{AssertUnwindSafe, catch_unwind},
     sync::{Arc, Weak, mpsc},
 };
+use stop::Shared;
 
 const LISTENER: Token = Token(usize::MAX);
 const WAKER: Token = Token(usize::MAX - 1);
@@ -396,7 +396,11 @@ impl Loop {
         if let Some(cpu) = self.meter.end_turn(took, self.clients.longest_turn()) {
             self.clients.record_turn(cpu);
         }
-        self.context.metrics.end_turn(took, self.clients.status(), self.clients.is_running_script());
+        self.context.metrics.end_turn(
+            took,
+            self.clients.status(),
+            self.clients.is_running_script(),
+        );
     }
 
     /// Paused clients whose replies are all sent.

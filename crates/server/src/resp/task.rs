@@ -177,6 +177,7 @@ impl CacheTask {
         let mailbox = thread.mailbox.clone();
         spawn_in(&mut tasks, migrations::run(migration_requests, mailbox, phase.clone()));
         if let Some(bus) = bus {
+            spawn_in(&mut tasks, bus.search(self.context.host.clone(), clock));
             let task = bus.connect(clock, thread.mailbox.clone())?;
             spawn_in(&mut tasks, task.run(phase.clone()).in_current_span());
         }
@@ -213,7 +214,11 @@ impl CacheTask {
     }
 
     /// Replaces the store by a new one, which reads the keys from disk.
-    async fn restart(&mut self, reply: oneshot::Sender<CacheReply>, phase: &watch::Receiver<Phase>) {
+    async fn restart(
+        &mut self,
+        reply: oneshot::Sender<CacheReply>,
+        phase: &watch::Receiver<Phase>,
+    ) {
         if let Some(RunningStore { thread, mut tasks }) = self.store.take() {
             tracing::warn!(store = %self.number, "store restarted by an operator");
             self.mailbox.send_replace(None);

@@ -51,7 +51,8 @@ impl RunningServer {
             let context = self.store_context(number, address.port(), settings, tls, permits);
             let (state, metrics) = (context.state.subscribe(), context.metrics.clone());
             let bus = settings.cache.bus.of_store(number);
-            let (task, access) = CacheTask::new(number, listener, context, store_settings.clone(), bus);
+            let (task, access) =
+                CacheTask::new(number, listener, context, store_settings.clone(), bus);
             stores.push(access);
             let span = match settings.cache.stores {
                 1 => self.span.clone(),
@@ -61,8 +62,7 @@ impl RunningServer {
             self.stores.push(StoreHandle { address, state, task, metrics });
         }
         if !stores.is_empty() {
-            let task =
-                pass_operator_requests(self.host.clone(), self.clock, stores, phase.clone());
+            let task = pass_operator_requests(self.host.clone(), self.clock, stores, phase.clone());
             self.tasks.push(spawn(task));
         }
         settings_sender

@@ -1,6 +1,6 @@
 //! Claims to slots. The claim with the highest epoch wins.
 
-use super::{Bus, Election, Output, OwnerCause};
+use super::{Bus, Election, OwnerCause};
 use crate::message::Header;
 use crate::{SlotSet, StoreId};
 use alloc::format;
@@ -56,7 +56,7 @@ impl Bus {
 
     /// Gives the slots `taken` to `claimer`, which claims `claimed_len` slots in total. If this
     /// store loses slots, it deletes their keys. If its shard loses all slots, it may become a
-    /// replica of `claimer` instead.
+    /// replica of `claimer` instead. Both need trust in `claimer`.
     pub(super) fn transfer_slots(&mut self, taken: &SlotSet, claimer: StoreId, claimed_len: usize) {
         let me = self.members.me();
         let lost = taken & &me.slots;
@@ -74,12 +74,7 @@ impl Bus {
         self.changed_durably();
         let replaced = !lost_by_shard.is_empty() && self.members[shard].slots.is_empty();
         let follows = self.settings.allow_replica_migration || claimed_len == lost_by_shard.len();
-        if replaced && follows {
-            self.log(format!("primary changed, because all slots moved primary={claimer}"));
-            self.follow(claimer);
-        } else if !lost.is_empty() {
-            self.output(Output::DeleteKeys(lost));
-        }
+        self.yield_to(claimer, lost, replaced && follows);
     }
 
     /// Classifies a claim. It is a failover if the claimer has no slots yet and was a replica until
@@ -92,10 +87,13 @@ impl Bus {
 
     /// Avoids chained replication: if the primary of this store has itself become a replica, this
     /// store switches to that replica's new primary.
-    fn leave_sub_replica(&mut self) {
+    pub(super) fn leave_sub_replica(&mut self) {
         let primary = self.members.me().primary.map(|primary| &self.members[primary]);
         let next = primary.and_then(|primary| primary.primary);
-        if let Some(next) = next.filter(|next| *next != self.id()) {
+        // A store of Trine follows only a store that it trusts.
+        let is_vouched = primary.is_some_and(|primary| primary.checks_replicas);
+        let is_safe = |next: &StoreId| is_vouched || self.members[*next].is_trusted;
+        if let Some(next) = next.filter(|next| *next != self.id()).filter(is_safe) {
             self.log(format!("primary changed, because it became a replica primary={next}"));
             self.follow(next);
         }
@@ -111,6 +109,8 @@ impl Bus {
         }
         let me = me.id;
         self.members.demote(me, Some(primary));
+        self.members[primary].is_trusted = true;
+        self.members.iter_mut().for_each(|member| member.refused_claim = None);
         // Votes for the slots of the previous primary must not count for the slots of the new primary.
         self.election = Election::default();
         self.reset_manual_failover();

@@ -15,11 +15,12 @@ const MEET_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Bus {
     /// Learns the IP address of this store from a connection that another store has opened. A configured address takes
-    /// precedence.
+    /// precedence. The address in the nodes file does not, because the machine may have got another one.
     pub(super) fn learn_own_address(&mut self, link: LinkId, is_meet: bool) {
         let known = self.members.me().address.ip;
         let local = self.links.get(&link).and_then(|link| link.local_ip);
-        let wanted = self.settings.announce.ip.is_none() && (is_meet || known.is_none());
+        let wanted = self.settings.announce.ip.is_none() && (is_meet || !self.knows_own_ip);
+        self.knows_own_ip |= local.is_some();
         if let Some(ip) = local.filter(|ip| wanted && known != Some(*ip)) {
             self.members.me_mut().address.ip = Some(ip);
             self.log(format!("own address learned ip={ip}"));
@@ -41,6 +42,10 @@ impl Bus {
             let id = StoreId::random(&mut self.rng);
             self.members.insert(Member::new(id, flags, address, self.now.instant));
         }
+        // Only the command of an administrator sets the flag `MEET`.
+        if let Some(member) = self.members.iter_mut().find(|member| same(member)) {
+            member.is_trusted |= flags.any(NodeFlags::MEET);
+        }
     }
 
     /// Checks that an outbound connection leads to the expected store, and completes a pending
@@ -60,6 +65,9 @@ impl Bus {
                     if sender != self.id() {
                         self.update_address(id, sender, header);
                     }
+                    if self.members[expected].is_trusted {
+                        self.trust(sender);
+                    }
                     self.remove_member(expected);
                     false
                 }
@@ -78,7 +86,7 @@ impl Bus {
         ));
         let member = &mut self.members[expected];
         member.flags.set(NodeFlags::NO_ADDRESS, true);
-        member.address = NodeAddress::default();
+        member.former_bus_port = core::mem::take(&mut member.address).bus_port;
         member.ping_sent = Some(self.now.instant);
         self.disconnect(Some(id));
         self.changed();

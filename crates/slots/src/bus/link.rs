@@ -6,10 +6,11 @@
 use super::member::Member;
 use super::{Bus, LinkId, Output};
 use crate::StoreId;
+use crate::message::{Body, MessageFlags};
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use base::{Duration, Instant, Now};
-use core::net::IpAddr;
+use core::net::{IpAddr, SocketAddr};
 
 #[derive(Clone, Debug)]
 pub struct Link {
@@ -61,6 +62,10 @@ impl Bus {
             link.open = true;
             if let Some(member) = link.member {
                 self.ping(member);
+            } else {
+                // A probe, see `search`.
+                let gossip = self.gossip();
+                self.send(Some(id), Body::Ping(gossip), MessageFlags::default());
             }
         }
         self.finish();
@@ -82,8 +87,12 @@ impl Bus {
 
     pub(super) fn connect(&mut self, member: StoreId) {
         let Some(address) = self.members[member].address.bus() else { return };
+        self.members[member].link = Some(self.open_link(Some(member), address));
+    }
+
+    pub(super) fn open_link(&mut self, member: Option<StoreId>, address: SocketAddr) -> LinkId {
         let link = self.add_link(Link {
-            member: Some(member),
+            member,
             inbound: false,
             open: false,
             created: self.now.instant,
@@ -93,8 +102,8 @@ impl Bus {
             last_ping: None,
             has_impossible_epochs: false,
         });
-        self.members[member].link = Some(link);
         self.output(Output::Connect { link, address });
+        link
     }
 
     /// Closes a connection, if there is one.

@@ -14,6 +14,14 @@ pub struct Member {
     /// Whether this store has completed a handshake with the member, but has no proof yet that the member has completed
     /// its own handshake.
     pub may_not_know_me: bool,
+    /// Whether this store acts on the claims of the member, see `trust`.
+    pub is_trusted: bool,
+    /// Set if the member has taken slots of this shard without being trusted. Contains the slots whose keys this store has kept.
+    pub refused_claim: Option<SlotSet>,
+    /// Whether the member lists only replicas that it trusts, as stores of Trine do.
+    pub checks_replicas: bool,
+    /// Bus port that the member had before another store has answered at its address, or 0.
+    pub former_bus_port: u16,
     pub flags: NodeFlags,
     pub address: NodeAddress,
     pub hostname: String,
@@ -57,6 +65,10 @@ impl Member {
             created,
             needs_members: false,
             may_not_know_me: false,
+            is_trusted: false,
+            refused_claim: None,
+            checks_replicas: false,
+            former_bus_port: 0,
             flags,
             address,
             hostname: String::new(),

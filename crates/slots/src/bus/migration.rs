@@ -1,4 +1,5 @@
-//! Replica migration: a replica of a primary with several replicas moves to a primary without one.
+//! Replica migration: a replica of a primary with several replicas moves to a primary without one, if it trusts that
+//! primary.
 
 use super::Bus;
 use crate::{NodeFlags, StoreId};
@@ -58,6 +59,7 @@ impl Bus {
         let mut target = None;
         for member in self.members.iter_mut() {
             let orphaned = member.is_voter()
+                && member.is_trusted
                 && !member.has_failed()
                 && member.flags.any(NodeFlags::MIGRATE_TO)
                 && !replicas.contains_key(&member.id);

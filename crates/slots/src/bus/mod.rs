@@ -18,11 +18,13 @@ mod open_votes;
 mod owner_changes;
 mod receive;
 mod restore;
+mod search;
 mod send;
 mod settings;
 mod surface;
 mod tick;
 mod traffic;
+mod trust;
 mod view;
 mod vote;
 
@@ -31,6 +33,7 @@ pub use members::MEMBERS_LEN_MAX;
 pub use owner_changes::OwnerChange;
 pub use settings::Settings;
 pub use surface::{LinkId, LogLevel, Output, StoreReport};
+pub use trust::ReplicaLogin;
 pub use view::{
     ClusterInfo, KeyAccess, KeysPresent, LinkDescription, MessageCount, Route, Shard, ShardNode,
     SlotMap, SlotOwner, SlotRange,
@@ -49,7 +52,9 @@ use manual_failover::ManualFailover;
 use members::Members;
 use open_votes::OpenVotes;
 use owner_changes::OwnerChanges;
+use search::Search;
 use traffic::Traffic;
+use trust::Logins;
 
 /// The cluster bus of one store: its view of the cluster, as a state machine.
 ///
@@ -76,6 +81,11 @@ pub struct Bus {
     owner_changes: OwnerChanges,
     /// Removed stores, with the time until which gossip must not add them again.
     forgotten: BTreeMap<StoreId, Instant>,
+    /// Replicas that have logged in, and whose stores are not known yet.
+    logins: Logins,
+    search: Search,
+    /// Whether a connection has shown the IP address of this store since its start.
+    knows_own_ip: bool,
     availability: Availability,
     election: Election,
     manual_failover: ManualFailover,
@@ -140,6 +150,9 @@ impl Bus {
             unclaimed: SlotSet::default(),
             owner_changes: OwnerChanges::default(),
             forgotten: BTreeMap::new(),
+            logins: Logins::default(),
+            search: Search::default(),
+            knows_own_ip: false,
             availability: Availability::default(),
             election: Election::default(),
             manual_failover: ManualFailover::default(),
@@ -198,6 +211,10 @@ impl Bus {
         self.begin(now);
         if self.store_hangs() {
             self.restart_links();
+        }
+        if (self.report.offset > 0) != (report.offset > 0) {
+            // The slot map lists only replicas that have received something.
+            self.changed();
         }
         self.report = report;
         self.reported = now.instant;

@@ -3,7 +3,7 @@
 use super::member::Member;
 use super::traffic::Traffic;
 use super::{Bus, LinkId, Output};
-use crate::message::{Body, Gossip, Header, Message, SlotUpdate};
+use crate::message::{Body, Gossip, Header, Message, MessageFlags, SlotUpdate};
 use crate::{NodeFlags, StoreId};
 use base::Now;
 
@@ -12,7 +12,9 @@ impl Bus {
     pub fn receive(&mut self, now: Now, link: LinkId, message: Message) {
         self.begin(now);
         // A message can arrive after the bus has closed the connection.
-        if self.links.contains_key(&link) && self.accepts_epochs(link, &message) {
+        if self.links.contains_key(&link) && self.search.is_probe(link) {
+            self.receive_probe_answer(link, &message.header);
+        } else if self.links.contains_key(&link) && self.accepts_epochs(link, &message) {
             Traffic::count(&mut self.traffic.received, message.body.kind());
             let sender = self.identify_sender(link, &message.header);
             match &message.body {
@@ -41,6 +43,8 @@ impl Bus {
         let now = self.now.instant;
         let sender = &mut self.members[id];
         sender.data_received = Some(now);
+        // The slot map lists only replicas that have received something.
+        self.changes.any |= (sender.offset > 0) != (header.offset > 0);
         sender.offset = header.offset;
         // The header of a replica contains the epoch of its primary. If this store still lists the
         // sender as an owner of slots, it must not adopt that epoch. Otherwise the sender's
@@ -80,12 +84,20 @@ impl Bus {
             if matches!(body, Body::Ping(_)) {
                 self.update_address(link, sender, header);
             }
+            self.members[sender].checks_replicas =
+                header.message_flags.all(MessageFlags::CHECKS_REPLICAS);
             if !self.precedes_promotion(sender, header) {
                 self.update_role(sender, header);
                 self.compare_slots(sender, header);
+                // The primary of this store may have followed a claimer that this store has refused.
+                let next = header.primary.and_then(|next| self.members.get(next));
+                if next.is_some_and(|next| next.refused_claim.is_some()) {
+                    self.leave_sub_replica();
+                }
             }
             self.resolve_epoch_collision(sender);
             self.receive_gossip(sender, gossip);
+            self.trust_listed(sender, header, gossip);
         }
         if asks {
             self.answer(link, sender, header);

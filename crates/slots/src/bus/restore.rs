@@ -56,6 +56,13 @@ impl Bus {
             self.migrating.clone_from(&myself.migrating);
             self.importing.clone_from(&myself.importing);
         }
+        // A file without this list was written by another server, which trusts its whole shard.
+        let shard = self.members.shard_primary(self.members.me()).id;
+        for member in self.members.iter_mut() {
+            let is_in_shard = member.primary == Some(shard) && file.trusted.is_empty();
+            member.is_trusted =
+                member.id == shard || is_in_shard || file.trusted.contains(&member.id);
+        }
         let settled = self.now.instant.after(self.election_timeout());
         self.open_votes.restore(&file.open_votes, &self.members, settled);
         self.follow_primary();
@@ -64,7 +71,10 @@ impl Bus {
     /// Content of the nodes file: all stores except those in handshake, whose ids are not known yet.
     pub(super) fn nodes_file(&self) -> NodesFile {
         let members = self.members.iter().filter(|member| !member.in_handshake());
+        let others = self.members.iter().filter(|it| it.id != self.id() && !it.in_handshake());
+        let trusted = others.filter(|member| member.is_trusted).map(|member| member.id);
         NodesFile {
+            trusted: core::iter::once(self.id()).chain(trusted).collect(),
             nodes: members.map(|member| self.describe(member)).collect(),
             current_epoch: self.current_epoch,
             last_vote_epoch: self.last_vote_epoch,

@@ -32,13 +32,15 @@ impl Bus {
 
     /// Sends a message if the connection is open. While the store hangs, its bus sends nothing,
     /// because any message would make other stores believe that the store works.
-    pub(super) fn send(&mut self, link: Option<LinkId>, body: Body, flags: MessageFlags) {
+    pub(super) fn send(&mut self, link: Option<LinkId>, body: Body, mut flags: MessageFlags) {
         let Some(link) = link.filter(|link| self.can_send(*link)) else { return };
         if matches!(body, Body::Ping(_) | Body::Meet(_))
             && let Some(link) = self.links.get_mut(&link).filter(|link| !link.inbound)
         {
             link.ping_sent(self.now.instant);
         }
+        let is_heartbeat = matches!(body, Body::Ping(_) | Body::Pong(_) | Body::Meet(_));
+        flags.add_if(is_heartbeat, MessageFlags::CHECKS_REPLICAS);
         let message = Message { header: self.header(flags), body };
         self.send_frame(link, message.body.kind(), message.encode().into());
     }

@@ -21,7 +21,10 @@ impl Bus {
         self.forgotten.retain(|_, end| now.instant < *end);
         self.count_voters();
         self.connect_members();
+        self.trust_logins();
+        self.end_search();
         if self.ticks.is_multiple_of(RANDOM_PING_TICKS) {
+            self.list_replicas();
             self.ping_random_member();
         }
         for id in self.members.others() {

@@ -50,6 +50,10 @@ impl MessageFlags {
     /// its slots. The sender may have been replaced, so the answer does not extend the receiver's
     /// write lease. Only Trine uses this flag; other implementations ignore it.
     pub const UNCONFIRMED: Self = Self([0, 0, 64]);
+    /// Set in every heartbeat of Trine: a replica in the gossip may not have logged in to the sender.
+    pub const CHECKS_REPLICAS: Self = Self([0, 0, 32]);
+    /// The gossip consists of the replicas that the sender trusts. Only stores of Trine receive this flag.
+    pub const LISTS_REPLICAS: Self = Self([0, 0, 16]);
 
     /// Whether all of `flags` are set.
     #[must_use]

@@ -52,7 +52,7 @@ pub fn vote(text: &str) -> Result<SavedVote, Problem> {
     })
 }
 
-fn parse_id(text: &str) -> Result<StoreId, Problem> {
+pub fn parse_id(text: &str) -> Result<StoreId, Problem> {
     text.parse().map_err(|()| Problem::NodeId)
 }
 

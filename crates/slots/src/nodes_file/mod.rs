@@ -21,6 +21,8 @@ pub struct NodesFile {
     pub last_vote_epoch: u64,
     /// Votes of the store in elections whose result it does not know. Redis ignores them when it reads the file.
     pub open_votes: Vec<SavedVote>,
+    /// Stores whose claims the store acts on, beginning with itself. Empty in a file of another server. Redis ignores them.
+    pub trusted: Vec<StoreId>,
 }
 
 /// A vote in the nodes file.
@@ -110,6 +112,7 @@ impl NodesFile {
                 "currentEpoch" => self.current_epoch = line::epoch(value)?,
                 "lastVoteEpoch" => self.last_vote_epoch = line::epoch(value)?,
                 "openVote" => self.open_votes.push(line::vote(value)?),
+                "trusted" => self.trusted.push(line::parse_id(value)?),
                 _ => {}
             }
         }
@@ -128,6 +131,7 @@ impl fmt::Display for NodesFile {
         for SavedVote { primary, candidate, epoch } in &self.open_votes {
             write!(f, " openVote {primary}/{candidate}/{epoch}")?;
         }
+        self.trusted.iter().try_for_each(|id| write!(f, " trusted {id}"))?;
         writeln!(f)
     }
 }

@@ -1,7 +1,9 @@
 //! A simulated process with a bus.
 
 use base::{Duration, Instant, Now, Rng};
-use slots::{Bus, NodeAddress, NodesFile, Output, Settings, SlotSet, StoreId, StoreReport};
+use slots::{
+    Bus, NodeAddress, NodesFile, Output, Settings, SlotMap, SlotSet, StoreId, StoreReport,
+};
 use std::net::{IpAddr, SocketAddr};
 
 pub const NODE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -23,6 +25,16 @@ pub struct Host {
     disk: Option<String>,
     cached: Option<String>,
     pub following: Option<StoreId>,
+    /// Whether the store can log in to its primary.
+    pub knows_password: bool,
+    /// Primary to which this process has logged in.
+    pub logged_in: Option<StoreId>,
+    /// Slots whose keys the store has deleted.
+    pub deleted: SlotSet,
+    /// The map that clients see: that of the latest `SlotMapChanged`.
+    pub slot_map: Option<SlotMap>,
+    /// Number of ticks, to check the slot map only now and then.
+    ticks: u64,
     pub offset: u64,
     pub primary_contact: Option<Instant>,
     pub writes_paused_until: Option<Instant>,
@@ -52,6 +64,11 @@ impl Host {
             disk: None,
             cached: None,
             following: None,
+            knows_password: true,
+            logged_in: None,
+            deleted: SlotSet::default(),
+            slot_map: None,
+            ticks: 0,
             offset: 0,
             primary_contact: None,
             writes_paused_until: None,
@@ -77,7 +94,7 @@ impl Host {
     pub fn start(&mut self, now: Instant) {
         self.boot = now;
         self.generation += 1;
-        self.following = None;
+        (self.following, self.logged_in) = (None, None);
         self.primary_contact = None;
         self.writes_paused_until = None;
         self.pause_request = None;
@@ -114,8 +131,10 @@ impl Host {
             }
             Output::SlotMapChanged => {
                 let map = self.bus.as_ref().expect("the process runs").slot_map();
-                self.migrating = map.migrating.into_keys().collect();
+                self.migrating = map.migrating.keys().copied().collect();
+                self.slot_map = Some(map);
             }
+            Output::DeleteKeys(slots) => self.deleted = &self.deleted | &slots,
             Output::Follow { primary, .. } => self.following = Some(primary),
             Output::Publish { .. } => self.published += 1,
             Output::Lead => self.following = None,
@@ -128,12 +147,28 @@ impl Host {
         }
     }
 
+    /// Checks that the published slot map equals one built from scratch. Offsets are left out, because clients do not see them.
+    pub fn check_slot_map(&mut self) {
+        self.ticks += 1;
+        let Some(bus) = self.bus.as_ref().filter(|_| self.ticks.is_multiple_of(50)) else { return };
+        let [published, fresh] = [self.slot_map.clone(), Some(bus.slot_map())].map(|map| {
+            let mut map = map.expect("a start publishes a map");
+            let owners = map.owners.iter_mut();
+            let nodes = owners.flat_map(|it| it.replicas.iter_mut().chain([&mut it.primary]));
+            nodes.chain(map.migrating.values_mut()).for_each(|node| node.offset = 0);
+            map
+        });
+        assert!(published == fresh, "outdated: {:?}, not {:?}", published.owners, fresh.owners);
+    }
+
     /// Records for which slots the store would acknowledge writes, and until when.
     pub fn note_lease(&mut self, now: Instant) {
         let clock = self.clock(now).instant;
         let bus = self.bus.as_ref().expect("the process runs");
         let paused = self.writes_paused_until.is_some_and(|until| clock < until);
-        let lease = bus.write_lease().filter(|until| !paused && *until > clock);
+        // A stranger takes slots without regard to leases.
+        let lease =
+            bus.write_lease().filter(|until| !paused && *until > clock && self.knows_password);
         self.lease =
             lease.map(|until| (bus.shard_slots() - &self.migrating, now.after(until.since(clock))));
     }

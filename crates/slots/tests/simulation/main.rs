@@ -6,7 +6,9 @@ mod laws;
 mod meet;
 mod network;
 mod planned_failover;
+mod search;
 mod traffic;
+mod trust;
 mod world;
 
 use base::Duration;
@@ -22,6 +24,16 @@ fn cluster_forms_after_meet() {
     world.form_cluster(3);
     let info = world.bus(5).info();
     assert_eq!((info.known_nodes, info.size, info.slots_ok), (6, 3, 16384));
+}
+
+#[test]
+fn slot_map_lists_replicas_after_their_first_data() {
+    let mut world = World::new(1, 6);
+    world.form_cluster(3);
+    for host in &world.hosts {
+        let owners = &host.slot_map.as_ref().expect("a map").owners;
+        assert_eq!(owners.iter().map(|owner| owner.replicas.len()).collect::<Vec<_>>(), [1; 3]);
+    }
 }
 
 /// All stores learn of a new store within half a second. Redis needs seconds, because it informs
@@ -302,6 +314,7 @@ fn spare_replica_migrates_to_primary_without_one() {
     let mut world = World::new(12, 7);
     world.form_cluster(3);
     // Hosts 3 and 6 replicate host 0. Host 4 is the only replica of host 1.
+    [3, 6].into_iter().for_each(|host| world.meet(host, 1));
     world.kill(4, false);
     world.pass_until(Duration::from_secs(20), |world| {
         [3, 6].iter().any(|host| world.hosts[*host].following == Some(world.id(1)))

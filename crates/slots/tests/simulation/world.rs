@@ -5,7 +5,8 @@ use crate::laws::Laws;
 use crate::network::{Connection, End};
 use base::{Duration, Instant, Now, Rng};
 use slots::{
-    Body, Bus, Command, CommandError, Keys, LinkId, Message, Output, Publication, SlotSet, StoreId,
+    Body, Bus, Command, CommandError, Keys, LinkId, Message, Output, Publication, ReplicaLogin,
+    SlotSet, StoreId,
 };
 use std::hash::{DefaultHasher, Hash};
 use std::net::SocketAddr;
@@ -88,6 +89,12 @@ impl World {
     pub fn run(&mut self, host: usize, command: Command) -> Result<bool, CommandError> {
         let result = self.step(host, |bus, now| bus.run(now, command, Keys::default()));
         result.expect("the process runs")
+    }
+
+    /// Passes the addresses of all machines to a bus, as its node does.
+    pub fn search(&mut self, host: usize) {
+        let machines: Vec<_> = self.hosts.iter().map(|host| host.ip).collect();
+        self.step(host, |bus, now| bus.search(now, &machines));
     }
 
     pub fn publish(&mut self, host: usize, sharded: bool) {
@@ -173,6 +180,7 @@ impl World {
             }
             bus.tick(now);
         });
+        self.hosts[host].check_slot_map();
         let clock = self.hosts[host].clock(self.now).instant;
         let delay = self.bus(host).deadline().since(clock);
         self.schedule(delay, Event::Tick { host, generation });
@@ -189,6 +197,11 @@ impl World {
             host.bus.as_ref().is_some_and(|bus| bus.id() == primary) && host.stopped_until.is_none()
         });
         if let Some(other) = found.filter(|other| !self.cuts.between(index, *other)) {
+            let login = ReplicaLogin { id: Some(self.id(index)), ip: None, port: 0 };
+            if self.hosts[index].knows_password && self.hosts[index].logged_in != Some(primary) {
+                self.hosts[index].logged_in = Some(primary);
+                self.step(other, |bus, now| bus.replica_logged_in(now, login));
+            }
             self.hosts[index].offset = self.hosts[other].offset;
             self.hosts[index].primary_contact = Some(self.hosts[index].clock(self.now).instant);
         }
@@ -267,20 +280,22 @@ impl World {
     fn connect(&mut self, connection: usize, address: SocketAddr) {
         let end = self.connections[connection].ends[0];
         let target = self.hosts.iter().position(|host| host.address() == address);
-        let target = target.expect("all announced addresses exist");
         let gone =
             self.hosts[end.host].generation != end.generation || self.hosts[end.host].bus.is_none();
         if gone || self.connections[connection].closed {
             return;
         }
-        if self.cuts.between(end.host, target) || self.hosts[target].stopped_until.is_some() {
+        let is_silent = |target| {
+            self.cuts.between(end.host, target) || self.hosts[target].stopped_until.is_some()
+        };
+        if target.is_some_and(is_silent) {
             return self.schedule(Duration::from_secs(1), Event::Connect { connection, address });
         }
         let link = end.link.expect("the opening end is known");
-        if self.hosts[target].bus.is_none() {
+        let Some(target) = target.filter(|target| self.hosts[*target].bus.is_some()) else {
             self.step(end.host, |bus, now| bus.link_closed(now, link));
             return;
-        }
+        };
         let (peer, local) = (self.hosts[end.host].ip, self.hosts[target].ip);
         let accepted = self.step(target, |bus, now| bus.link_accepted(now, peer, local));
         let generation = self.hosts[target].generation;

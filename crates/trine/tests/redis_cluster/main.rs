@@ -141,3 +141,27 @@ fn replicas_replace_primaries_of_other_kind() {
     check_keys(&other);
     check_keys(&their_replica);
 }
+
+/// A server of Redis joins by itself, and claims all slots with a higher epoch.
+#[test]
+fn stranger_gets_neither_keys_nor_password() {
+    if !store::has_redis() {
+        return eprintln!("skipped: redis-server and redis-cli are not installed");
+    }
+    let (ours, stranger) = (Store::trine(), Store::redis());
+    for store in [&ours, &stranger] {
+        assert_eq!(store.ask(&["cluster", "addslotsrange", "0", "16383"]), "OK");
+    }
+    settle(&[&ours]);
+    write_keys(&ours);
+    assert_eq!(stranger.ask(&["cluster", "set-config-epoch", "100"]), "OK");
+    let address = ours.address();
+    let (ip, port) = address.split_once(':').expect("an address");
+    assert_eq!(stranger.ask(&["cluster", "meet", ip, port]), "OK");
+    wait("the slots move", || ours.ask(&["get", "key:0"]).starts_with("MOVED"));
+    assert_eq!(ours.ask(&["cluster", "forget", &stranger.ask(&["cluster", "myid"])]), "OK");
+    assert_eq!(ours.ask(&["cluster", "addslotsrange", "0", "16383"]), "OK");
+    settle(&[&ours]);
+    check_keys(&ours);
+    assert!(!stranger.ask(&["info", "commandstats"]).contains("replconf"));
+}

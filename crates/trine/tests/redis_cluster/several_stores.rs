@@ -7,7 +7,7 @@ use super::{
     store::{self, Store, free_ports},
     wait, write_keys,
 };
-use std::cell::RefCell;
+use std::{cell::RefCell, io::Write};
 
 /// Repeats a command of `trine` until its output contains all these texts.
 fn expect(node: &Node, command: &str, texts: &[&str]) {
@@ -126,4 +126,25 @@ fn commands_cover_stores_of_all_nodes() {
     wait("the lease has ended", || first.metric("trine_cache_lease_missing") == [0, 1]);
     assert_eq!(first.metric("trine_cache_primary_link_down"), [1, 0]);
     expect(&first, "explain key a", &["does not answer", "according to"]);
+}
+
+#[test]
+fn command_restarts_stuck_store() {
+    if !store::has_redis() {
+        return eprintln!("skipped: redis-server and redis-cli are not installed");
+    }
+    let (data, port) = (tempfile::tempdir().expect("a directory"), free_ports(1));
+    let node = Node::start(server(data.path(), port).args(["--cache-script-time-limit", "0"]));
+    let store = Store::at(port);
+    assert_eq!(store.ask(&["cluster", "addslotsrange", "0", "16383"]), "OK");
+    settle(&[&store]);
+    assert_eq!(store.ask(&["set", "a", "1"]), "OK");
+    assert_eq!(store.ask(&["config", "set", "busy-reply-threshold", "1"]), "OK");
+    let mut client = std::net::TcpStream::connect(store.address()).expect("the port is open");
+    let script = b"eval \"redis.call('incr', 'a') while true do end\" 0\r\n";
+    client.write_all(script).expect("sent");
+    wait("the script runs", || store.ask(&["get", "a"]).starts_with("BUSY"));
+    assert!(node.run("cache restart 2").contains("has no store"));
+    assert!(node.run("cache restart 1").contains("restarted"));
+    wait("the new store has the keys from before the script", || store.ask(&["get", "a"]) == "1");
 }

@@ -6,12 +6,14 @@
 
 mod link;
 mod nodes_file;
+mod search;
 
 pub(super) use nodes_file::NodesFileError;
 
 use super::{Mail, Mailbox};
 use crate::{BusSettings, accept::FailureLog, clock::Clock, phase::Phase};
 use base::Rng;
+use host::Host;
 use link::{Event, Links};
 use nodes_file::NodesFileOnDisk;
 use resp::{ClusterBus, PendingOutputs, PreferredEndpoint};
@@ -101,6 +103,11 @@ impl PreparedBus {
         let bus = Arc::new(ClusterBus::new(bus, waker));
         let member = ClusterMember { bus, endpoint: settings.endpoint };
         Ok(Self { member, listener, commanded, nodes_file, settings: settings.clone() })
+    }
+
+    /// Task that looks for stores on the other nodes, if they no longer answer at their addresses.
+    pub(super) fn search(&self, host: Arc<Host>, clock: Clock) -> impl Future<Output = ()> + use<> {
+        search::run(self.member.bus.clone(), host, clock, self.settings.allow.clone())
     }
 
     /// # Errors

@@ -15,7 +15,9 @@ impl Bus {
             return Err(CommandError::ReplicateReplica);
         }
         let me = self.members.me();
-        if me.is_primary() && (!me.slots.is_empty() || keys.total > 0) {
+        // Keys that the store has kept after a claim of this primary are outdated.
+        let has_keys = keys.total > 0 && self.members[id].refused_claim.is_none();
+        if me.is_primary() && (!me.slots.is_empty() || has_keys) {
             return Err(CommandError::ReplicateWithSlots);
         }
         self.follow(id);

@@ -85,6 +85,7 @@ impl Bus {
             SlotChange::Migrating(id) => {
                 self.find_primary(id)?;
                 self.migrating.insert(slot, id);
+                self.trust(id);
             }
             SlotChange::Importing(id) => {
                 self.find_primary(id)?;

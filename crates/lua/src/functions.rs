@@ -208,7 +208,10 @@ pub(crate) fn register<'s>(
     let add = |name: &str, function: mlua::Result<Function>| table.raw_set(name, function?);
     add("call", scope.create_function(|lua, args: MultiValue| host.call(lua, &args, true)))?;
     add("pcall", scope.create_function(|lua, args: MultiValue| host.call(lua, &args, false)))?;
-    add("acl_check_cmd", scope.create_function(|lua, args: MultiValue| host.check_rights(lua, &args)))?;
+    add(
+        "acl_check_cmd",
+        scope.create_function(|lua, args: MultiValue| host.check_rights(lua, &args)),
+    )?;
     add("log", scope.create_function(|lua, args: MultiValue| host.log(lua, &args)))?;
     add(
         "setresp",

@@ -95,6 +95,8 @@ local spread, unpack = unpack, libraries.basic.unpack
 
 local function unpack_checked(...)
   local list, count = unpack(...)
+  -- Arguments and results share the limit of the stack.
+  if count == #list then return spread(list) end
   return spread(list, 1, count)
 end
 

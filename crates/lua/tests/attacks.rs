@@ -56,55 +56,77 @@ fn check(pauses: usize, cases: &[(&str, &str)]) {
 
 #[test]
 fn hostile_scripts_end_with_an_error() {
-    check(200, &[
-        ("local function f() return 1 + f() end return f()", "stack overflow"),
-        ("local function f() pcall(f) error('x') end f()", "x"),
-        ("local function f(s) return (s:gsub('.', f)) end return f('a')", "C stack overflow"),
-        ("local function f() table.sort({1, 2}, f) end f()", "C stack overflow"),
-        ("local function f() return coroutine.wrap(f)() end return f()", "C stack overflow"),
-        ("local t = {} for i = 1, 1e9 do t[i] = {} end", "not enough memory"),
-        ("local s = 'x' while true do s = s .. s end", "not enough memory"),
-        ("return ('a'):rep(1e5):find(('a?'):rep(1e5))", "pattern too complex"),
-        ("return ('a'):rep(9000):find(('a?'):rep(4900))", ":1"),
-        ("return loadstring('\\27Lua')", "$-1"),
-        ("local n = 0 return load(function() n = n + 1 if n == 1 then return '\\27Lua' end end)", "$-1"),
-        ("return #cjson.decode(('['):rep(1000) .. (']'):rep(1000))", ":1"),
-        ("cjson.decode_max_depth(1e6) return cjson.decode(('['):rep(100000))", "too many nested"),
-        ("cjson.encode_max_depth(1e6) local t = {} t.a = t cjson.encode(t)", "nesting"),
-        ("local t = {} t.map = {[t] = 1} return t", "reached lua stack limit"),
-        ("return cmsgpack.unpack(('\\145'):rep(100000))", "Too many nested"),
-        ("return struct.unpack(('b'):rep(1e6), ('x'):rep(1e6))", "too many results"),
-        ("return ('x'):rep(1e6):byte(1, -1)", "string slice too long"),
-        ("local t = {} for i = 1, 20000 do t[i] = ('a' .. i):gmatch('.') end return t[7]()", "a"),
-    ]);
+    check(
+        200,
+        &[
+            ("local function f() return 1 + f() end return f()", "stack overflow"),
+            ("local function f() pcall(f) error('x') end f()", "x"),
+            ("local function f(s) return (s:gsub('.', f)) end return f('a')", "C stack overflow"),
+            ("local function f() table.sort({1, 2}, f) end f()", "C stack overflow"),
+            ("local function f() return coroutine.wrap(f)() end return f()", "C stack overflow"),
+            ("local t = {} for i = 1, 1e9 do t[i] = {} end", "not enough memory"),
+            ("local s = 'x' while true do s = s .. s end", "not enough memory"),
+            ("return ('a'):rep(1e5):find(('a?'):rep(1e5))", "pattern too complex"),
+            ("return ('a'):rep(9000):find(('a?'):rep(4900))", ":1"),
+            ("return loadstring('\\27Lua')", "$-1"),
+            (
+                "local n = 0 return load(function() n = n + 1 if n == 1 then return '\\27Lua' end end)",
+                "$-1",
+            ),
+            ("return #cjson.decode(('['):rep(1000) .. (']'):rep(1000))", ":1"),
+            (
+                "cjson.decode_max_depth(1e6) return cjson.decode(('['):rep(100000))",
+                "too many nested",
+            ),
+            ("cjson.encode_max_depth(1e6) local t = {} t.a = t cjson.encode(t)", "nesting"),
+            ("local t = {} t.map = {[t] = 1} return t", "reached lua stack limit"),
+            ("return cmsgpack.unpack(('\\145'):rep(100000))", "Too many nested"),
+            ("return struct.unpack(('b'):rep(1e6), ('x'):rep(1e6))", "too many results"),
+            ("return ('x'):rep(1e6):byte(1, -1)", "string slice too long"),
+            (
+                "local t = {} for i = 1, 20000 do t[i] = ('a' .. i):gmatch('.') end return t[7]()",
+                "a",
+            ),
+        ],
+    );
 }
 
 /// See the table of advisories in `docs/attacks.md`.
 #[test]
 fn scripts_of_redis_advisories_do_no_harm() {
-    check(200, &[
-        ("return {unpack({}, 2^32, 2^31 - 1)}", "too many results"),
-        ("return {unpack({}, 0/0, 2^31 - 1)}", "too many results"),
-        ("return {unpack({}, -2^31, 2^31 - 1)}", "too many results"),
-        ("return select('#', unpack({}, 2^31 - 2, 2^31 - 1))", ":2"),
-        ("return ({1})[-2^31] or ipairs({})({1}, 2^31 - 1) or 7", ":7"),
-        ("return bit.tohex(65535, -2^31)", "0000FFFF"),
-        ("return struct.pack('>I2147483648', '10')", "integral size overflow"),
-        ("return loadstring('return [' .. ('='):rep(1e5) .. '[')", "$-1"),
-        ("for i = 1, 200 do loadstring(('a = 1 '):rep(99), 'n' .. i .. '\\0x')  collectgarbage() end return 1", ":1"),
-        ("return load(function() collectgarbage() end)() or 1", ":1"),
-        ("collectgarbage('stop\\0') for i = 1, 99 do local s = ('x'):rep(1e6) .. i end return 1", ":1"),
-        ("return newproxy", "nonexistent global"),
-        ("return setfenv", "nonexistent global"),
-        ("return package", "nonexistent global"),
-        ("getmetatable('').__index = {}", "readonly table"),
-        ("return type(select(2, pcall(string.rep)))", "string"),
-    ]);
+    check(
+        200,
+        &[
+            ("return {unpack({}, 2^32, 2^31 - 1)}", "too many results"),
+            ("return {unpack({}, 0/0, 2^31 - 1)}", "too many results"),
+            ("return {unpack({}, -2^31, 2^31 - 1)}", "too many results"),
+            ("return select('#', unpack({}, 2^31 - 2, 2^31 - 1))", ":2"),
+            ("return ({1})[-2^31] or ipairs({})({1}, 2^31 - 1) or 7", ":7"),
+            ("return bit.tohex(65535, -2^31)", "0000FFFF"),
+            ("return struct.pack('>I2147483648', '10')", "integral size overflow"),
+            ("return loadstring('return [' .. ('='):rep(1e5) .. '[')", "$-1"),
+            (
+                "for i = 1, 200 do loadstring(('a = 1 '):rep(99), 'n' .. i .. '\\0x')  collectgarbage() end return 1",
+                ":1",
+            ),
+            ("return load(function() collectgarbage() end)() or 1", ":1"),
+            (
+                "collectgarbage('stop\\0') for i = 1, 99 do local s = ('x'):rep(1e6) .. i end return 1",
+                ":1",
+            ),
+            ("return newproxy", "nonexistent global"),
+            ("return setfenv", "nonexistent global"),
+            ("return package", "nonexistent global"),
+            ("getmetatable('').__index = {}", "readonly table"),
+            ("return type(select(2, pcall(string.rep)))", "string"),
+        ],
+    );
 }
 
 #[test]
 fn endless_work_can_be_killed() {
-    let coroutines = "local function f(n) for i = 1, 2 do if n > 0 then coroutine.wrap(f)(n - 1) end end end
+    let coroutines =
+        "local function f(n) for i = 1, 2 do if n > 0 then coroutine.wrap(f)(n - 1) end end end
         while true do f(11) end";
     let sparse = "local t = {} for i = 30, 0, -1 do t[2^i] = 1 end";
     let cases = [
@@ -189,6 +211,9 @@ fn many_arguments_and_scripts_are_accepted() {
     let mut interpreter = interpreter();
     let call = "local t = {} for i = 1, 7900 do t[i] = 'v' .. i end return redis.call('rpush', 'k', unpack(t))";
     assert_eq!(run(&mut interpreter, call), "+OK\r\n");
+    let numbers =
+        "local t = {} for i = 1, 7999 do t[i] = i end return redis.call('rpush', 'k', unpack(t))";
+    assert_eq!(run(&mut interpreter, numbers), "+OK\r\n");
     let more = "local t = {} for i = 1, 7999 do t[i] = 'v' .. i end return redis.call('rpush', 'k', unpack(t))";
     let reply = run(&mut interpreter, more);
     assert!(reply == "+OK\r\n" || reply.starts_with("-ERR"), "{reply}");

@@ -65,7 +65,8 @@ fn in_c(code: &str) -> Vec<u8> {
 fn compare(body: &str) {
     for seed in testkit::seeds(0..3) {
         let prelude = PRELUDE.replace("SEED", &seed.to_string());
-        let code = format!("{prelude} for _ = 1, 300 do {body} end return table.concat(lines, '\\n')");
+        let code =
+            format!("{prelude} for _ = 1, 300 do {body} end return table.concat(lines, '\\n')");
         let [ours, theirs] = [in_rust(&code), in_c(&code)].map(|it| it.escape_ascii().to_string());
         assert!(ours.starts_with('$'), "{ours}");
         for (ours, theirs) in ours.split("\\n").zip(theirs.split("\\n")).skip(1) {

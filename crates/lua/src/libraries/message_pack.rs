@@ -71,18 +71,25 @@ fn write_scalar(value: &Value, output: &mut Vec<u8>) {
 /// exclusive upper limit of the lengths that it can encode. The first form stores the length in the
 /// marker byte itself. The second form adds one byte, the third two bytes, and the marker `longest`
 /// four bytes.
-fn write_length(len: usize, forms: [(u8, usize); 3], longest: u8, output: &mut Buffer<'_>) -> mlua::Result<()> {
+fn write_length(
+    len: usize,
+    forms: [(u8, usize); 3],
+    longest: u8,
+    output: &mut Buffer<'_>,
+) -> mlua::Result<()> {
     let [(short, short_end), (byte, byte_end), (word, word_end)] = forms;
-    output.write(HEADER_BYTES_MAX, |output| if len < short_end {
-        output.push(short | len as u8);
-    } else if len < byte_end {
-        output.extend([byte, len as u8]);
-    } else if len < word_end {
-        output.push(word);
-        output.extend((len as u16).to_be_bytes());
-    } else {
-        output.push(longest);
-        output.extend((len as u32).to_be_bytes());
+    output.write(HEADER_BYTES_MAX, |output| {
+        if len < short_end {
+            output.push(short | len as u8);
+        } else if len < byte_end {
+            output.extend([byte, len as u8]);
+        } else if len < word_end {
+            output.push(word);
+            output.extend((len as u16).to_be_bytes());
+        } else {
+            output.push(longest);
+            output.extend((len as u32).to_be_bytes());
+        }
     })
 }
 

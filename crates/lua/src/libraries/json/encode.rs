@@ -1,7 +1,11 @@
 //! Writes values as JSON.
 
 use super::{InvalidNumbers, Settings};
-use crate::{budget::Buffer, error::raise, libraries::{DEPTH_MAX, parameters::type_name}};
+use crate::{
+    budget::Buffer,
+    error::raise,
+    libraries::{DEPTH_MAX, parameters::type_name},
+};
 use cache::format_general;
 use mlua::{Lua, LuaString, Table, Value};
 

@@ -116,7 +116,8 @@ impl<'f> Conversion<'f> {
 
     /// Fills `prefix` and `body` up to the width. Zeros go between them.
     fn pad(&self, prefix: &str, body: &[u8], allows_zeros: bool) -> Vec<u8> {
-        let (prefix, len) = (prefix.as_bytes(), self.width.saturating_sub(prefix.len() + body.len()));
+        let (prefix, len) =
+            (prefix.as_bytes(), self.width.saturating_sub(prefix.len() + body.len()));
         if self.has(b'-') {
             [prefix, body, &b" ".repeat(len)].concat()
         } else if self.has(b'0') && allows_zeros {

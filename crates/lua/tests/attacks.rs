@@ -80,6 +80,7 @@ fn hostile_scripts_end_with_an_error() {
             ),
             ("cjson.encode_max_depth(1e6) local t = {} t.a = t cjson.encode(t)", "nesting"),
             ("local t = {} t.map = {[t] = 1} return t", "reached lua stack limit"),
+            ("return select('#', pcall(unpack, {}, 1, 99))", ":100"),
             ("return cmsgpack.unpack(('\\145'):rep(100000))", "Too many nested"),
             ("return struct.unpack(('b'):rep(1e6), ('x'):rep(1e6))", "too many results"),
             ("return ('x'):rep(1e6):byte(1, -1)", "string slice too long"),

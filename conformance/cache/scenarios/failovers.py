@@ -129,6 +129,8 @@ def migrate_replica(kind, other_kind, start):
     for replica, primary in pairs:
         settle([*primaries, *spare, lost, staying], replica, primary)
     for replica in spare:
+        # A store of Trine follows only a primary that an administrator has named.
+        replica.call("CLUSTER MEET", poor.host, poor.port)
         replica.call("CONFIG SET", "cluster-allow-replica-migration", "yes")
     lost.kill()
     until(lambda: any(replica.follows(poor) and in_step(poor, replica) for replica in spare))

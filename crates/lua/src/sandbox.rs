@@ -119,7 +119,9 @@ pub(crate) fn call(
 /// Error handler: returns a table with the error reply, and with the line of the script that caused the error.
 fn explain(lua: &Lua, reason: Value) -> mlua::Result<Table> {
     let message = match error::to_lua(lua, reason) {
-        Ok(Value::Table(table)) => text(lua, table.raw_get("err")?)?.unwrap_or_default(),
+        Ok(Value::Table(table)) => {
+            text(lua, table.raw_get("err")?)?.unwrap_or_else(|| "ERR unknown error".to_owned())
+        }
         Ok(Value::String(message)) => format!("ERR {}", error::text(&message.as_bytes())),
         Ok(other) => format!("ERR {}", other.to_string()?),
         Err(error) => match error.downcast_ref() {

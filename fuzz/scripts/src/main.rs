@@ -14,7 +14,8 @@ use std::{cell::Cell, rc::Rc};
 /// Number of pauses and commands after which a script is killed.
 const OUTPUTS_MAX: usize = 20;
 /// Reads state that an earlier script must not be able to change.
-const NEXT_SCRIPT: &str = "return {cjson.encode({1.25}), ('a'):upper(), next(redis) or next(_G) or #KEYS}";
+const NEXT_SCRIPT: &str =
+    "return {cjson.encode({1.25}), ('a'):upper(), next(redis) or next(_G) or #KEYS}";
 const NEXT_REPLY: &[u8] = b"*3\r\n$6\r\n[1.25]\r\n$1\r\nA\r\n:0\r\n";
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {

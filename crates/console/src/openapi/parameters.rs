@@ -33,6 +33,7 @@ const PATH: &[PathParameter] = &[
     path("roles", "role", "Name of the role", "developer"),
     path("services", "service", "Name of the service, without its group", "web"),
     path("slots", "slot", "Number of the hash slot, from 0 to 16383", "12182"),
+    path("stores", "store", "Number of the store on this node, or its name", "1"),
     path("users", "user", "Name of the user", "orders"),
 ];
 

@@ -4,7 +4,7 @@
 //! report to [`Budget::spend`], which pauses the script, or ends it. All bytes that a script produces are in a [`Buffer`], or
 //! are counted with [`Budget::keep`].
 
-use crate::{error::ScriptError, sandbox::Helper, surface::Clock};
+use crate::{error::ScriptError, sandbox::Registered, surface::Clock};
 use base::{Duration, Instant};
 use mlua::{Lua, LuaString};
 use std::{
@@ -103,7 +103,7 @@ impl Budget {
     }
 
     fn pause(&self, lua: &Lua) {
-        if Helper::Pause.get(lua).and_then(|pause| pause.call::<()>(())).is_ok() {
+        if Registered::Pause.get(lua).and_then(|pause| pause.call::<()>(())).is_ok() {
             self.failed_pauses.set(0);
             return self.begin_slice();
         }

@@ -19,7 +19,7 @@ const LEVELS_MAX: usize = 1000;
 
 /// Functions in Lua's registry, which scripts cannot reach.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Helper {
+pub(crate) enum Registered {
     /// Lua's `pcall`.
     Call,
     /// Reads a field with the metamethods of its table.
@@ -36,7 +36,7 @@ pub(crate) enum Helper {
     Pause,
 }
 
-impl Helper {
+impl Registered {
     fn name(self) -> &'static str {
         match self {
             Self::Call => "pcall",
@@ -70,7 +70,7 @@ impl Sandbox {
     /// Creates the sandbox, and replaces the globals of the Lua state by it.
     pub fn new(lua: &Lua, native: Table) -> mlua::Result<Self> {
         let json = JsonSettings::default();
-        Helper::Pause.set(lua, native.raw_get("pause")?)?;
+        Registered::Pause.set(lua, native.raw_get("pause")?)?;
         native.raw_set("explain", lua.create_function(explain)?)?;
         native.raw_set("to_lua", lua.create_function(error::to_lua)?)?;
         native.raw_set("check", lua.create_function(|lua, ()| Budget::of(lua).check(lua))?)?;
@@ -78,8 +78,14 @@ impl Sandbox {
         native.raw_set("is_aborted", lua.create_function(is_aborted)?)?;
         let setup = lua.load(include_str!("sandbox.lua")).set_name(SANDBOX);
         let parts: Table = setup.call((native, libraries::create(lua, json.clone())?))?;
-        for helper in [Helper::Call, Helper::Index, Helper::Iterator, Helper::Load, Helper::Next] {
-            helper.set(lua, parts.raw_get(helper.name())?)?;
+        for function in [
+            Registered::Call,
+            Registered::Index,
+            Registered::Iterator,
+            Registered::Load,
+            Registered::Next,
+        ] {
+            function.set(lua, parts.raw_get(function.name())?)?;
         }
         lua.set_named_registry_value(LOCKED, parts.raw_get::<Table>(LOCKED)?)?;
         let globals: Table = parts.raw_get("globals")?;
@@ -101,7 +107,7 @@ pub(crate) fn try_call(
     arguments: impl IntoLuaMulti,
 ) -> mlua::Result<Result<Value, Value>> {
     Budget::of(lua).check(lua)?;
-    match Helper::Call.get(lua)?.call((function, arguments))? {
+    match Registered::Call.get(lua)?.call((function, arguments))? {
         (true, result) => Ok(Ok(result)),
         (false, reason) => error::to_lua(lua, reason).map(Err),
     }

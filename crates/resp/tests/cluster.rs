@@ -303,16 +303,22 @@ fn publications_beyond_limit_are_dropped() {
 }
 
 /// A store that loses a slot deletes the slot's keys over several turns. If the store regains the slot meanwhile, clients must
-/// not see the old keys.
+/// not see the old keys. Nor must they if the store has kept the keys, because nobody has named the new owner.
 #[test]
 fn regained_slot_has_none_of_its_former_keys() {
-    let mut cluster = Cluster::start();
-    for number in 0..1500 {
-        assert_eq!(cluster.ask(0, &format!("set {{{MINE}}}{number} 1")), "+OK");
+    for is_named in [true, false] {
+        let mut cluster = Cluster::start();
+        for number in 0..1500 {
+            assert_eq!(cluster.ask(0, &format!("set {{{MINE}}}{number} 1")), "+OK");
+        }
+        if is_named {
+            let slot = slots::slot(MINE.as_bytes());
+            cluster.ask(0, &format!("cluster setslot {slot} migrating {}", IDS[1]));
+        }
+        let slot = cluster.move_slot();
+        assert_eq!(cluster.ask(0, &format!("cluster setslot {slot} importing {}", IDS[1])), "+OK");
+        assert_eq!(cluster.ask(0, "dbsize"), ":0");
     }
-    let slot = cluster.move_slot();
-    assert_eq!(cluster.ask(0, &format!("cluster setslot {slot} importing {}", IDS[1])), "+OK");
-    assert_eq!(cluster.ask(0, "dbsize"), ":0");
 }
 
 /// A primary that has lost its disk restarts at the same address, with another id and without keys. Its replica must

@@ -24,7 +24,9 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     let now = Cell::new(Instant::START);
     let clock = move || now.replace(now.get().after(Duration::from_micros(50)));
     let mut interpreter = Interpreter::new(1, Rc::new(clock));
-    run(&mut interpreter, &code);
+    let reply = run(&mut interpreter, &code);
+    let is_syntax_error = reply.starts_with(b"user_script:");
+    assert!(code == data || !is_syntax_error, "invalid grammar: {}", reply.escape_ascii());
     assert_eq!(run(&mut interpreter, NEXT_SCRIPT.as_bytes()), NEXT_REPLY);
 });
 

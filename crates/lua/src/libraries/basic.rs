@@ -7,7 +7,7 @@ use super::{
 use crate::{
     budget::{Budget, Buffer},
     error::{self, raise},
-    sandbox::{Helper, try_call},
+    sandbox::{Registered, try_call},
 };
 use mlua::{Function, IntoLua, IntoLuaMulti, Lua, LuaString, MultiValue, Table, Value};
 use std::cell::Cell;
@@ -100,7 +100,7 @@ pub(crate) fn compile(
             rest.set(next);
             lua.create_string(part)
         })?;
-        Helper::Load.get(lua)?.call::<(Option<Function>, Value)>((reader, &name))
+        Registered::Load.get(lua)?.call::<(Option<Function>, Value)>((reader, &name))
     });
     lua.gc_restart();
     match result? {

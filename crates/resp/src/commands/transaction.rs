@@ -41,7 +41,7 @@ fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     }
     context.reply.array(transaction.commands.len());
     context.session.executing = transaction.commands.into();
-    context.server.scripts.transaction_start = Some(context.server.now.instant);
+    context.server.scripts.transaction_start.get_or_insert(context.server.now.instant);
     continue_exec(context.session, context.server, context.reply.output());
     Ok(())
 }
@@ -80,11 +80,12 @@ fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8
         server.errors.observe(&output[start..]);
     }
     session.caller.may_wait = true;
-    if session.is_waiting() {
-        return;
+    if server.scripts.running.is_none() {
+        server.scripts.transaction_start = None;
     }
-    server.scripts.transaction_start = None;
-    if let Some(primary) = server.replication.role_after_exec.take() {
+    if !session.is_waiting()
+        && let Some(primary) = server.replication.role_after_exec.take()
+    {
         // `serve_waiting` also ends the transaction in the replication stream. It must run before
         // `follow`, because a store that has become a replica no longer sends its own changes.
         server.store.serve_waiting();

@@ -120,6 +120,20 @@ impl Bus {
         }
     }
 
+    /// Whether this store has lost a slot to a store that it does not trust, and has therefore kept its keys.
+    #[must_use]
+    pub fn keeps_keys_of(&self, slot: u16) -> bool {
+        let mut claims = self.members.iter().filter_map(|member| member.refused_claim.as_ref());
+        claims.any(|kept| kept.contains(slot))
+    }
+
+    /// Records that the keys in these slots are no longer those from before a refused claim.
+    pub(super) fn stop_keeping(&mut self, slots: &SlotSet) {
+        for kept in self.members.iter_mut().filter_map(|member| member.refused_claim.as_mut()) {
+            *kept = &*kept - slots;
+        }
+    }
+
     /// Tells each replica of this store about the others, because one of them may become its primary.
     pub(super) fn list_replicas(&mut self) {
         let trusted = || self.members.replicas(self.id()).filter(|member| member.is_trusted);

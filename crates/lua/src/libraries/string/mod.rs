@@ -5,7 +5,7 @@ mod pattern;
 mod search;
 
 use super::{RESULTS_MAX, add, parameters::Parameters};
-use crate::{budget::Buffer, error::raise, sandbox::Helper};
+use crate::{budget::Buffer, error::raise, sandbox::Registered};
 use mlua::{Lua, LuaString, MultiValue, Table, Value};
 use std::ops::Range;
 
@@ -27,7 +27,7 @@ pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
     add(lua, &library, "upper", |parameters| convert(parameters, <[u8]>::make_ascii_uppercase))?;
     library.raw_set("gfind", library.raw_get::<Value>("gmatch")?)?;
     let next_match = |lua: &Lua, values| search::next_match(&Parameters::new(lua, values));
-    Helper::NextMatch.set(lua, lua.create_function(next_match)?)?;
+    Registered::NextMatch.set(lua, lua.create_function(next_match)?)?;
     Ok(library)
 }
 

@@ -5,7 +5,7 @@ use crate::{
     budget::Buffer,
     error::raise,
     libraries::parameters::{Parameters, c_string, is_true, to_string, type_name},
-    sandbox::{Helper, call},
+    sandbox::{Registered, call},
 };
 use mlua::{Function, LuaString, MultiValue, Value};
 use std::ops::Range;
@@ -78,7 +78,7 @@ pub(super) fn first_match(parameters: &Parameters<'_>) -> mlua::Result<MultiValu
 /// `string.gmatch(text, pattern)`. The iterator is a function in Lua, because Rust can refer to only a few thousand strings.
 pub(super) fn all_matches(parameters: &Parameters<'_>) -> mlua::Result<Function> {
     let (lua, text, pattern) = (parameters.lua, parameters.string(1)?, parameters.string(2)?);
-    Helper::Iterator.get(lua)?.call((Helper::NextMatch.get(lua)?, text, pattern))
+    Registered::Iterator.get(lua)?.call((Registered::NextMatch.get(lua)?, text, pattern))
 }
 
 /// A step of `string.gmatch`: takes text, pattern and offset. Returns the next offset and the captures, or nothing.
@@ -134,7 +134,7 @@ fn push_replacement(
             });
         }
         Value::Function(function) => call(lua, function, captures(matcher, found)?)?,
-        table => call(lua, &Helper::Index.get(lua)?, (table, matcher.capture(0, found)?))?,
+        table => call(lua, &Registered::Index.get(lua)?, (table, matcher.capture(0, found)?))?,
     };
     if is_true(&value) { push_value(output, &value) } else { output.push(whole) }
 }

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     budget::Buffer,
     error::{ScriptError, raise},
-    sandbox::{Helper, call, is_read_only},
+    sandbox::{Registered, call, is_read_only},
 };
 use mlua::{Lua, LuaString, MultiValue, Table, Value};
 
@@ -113,7 +113,7 @@ fn for_each(parameters: &Parameters<'_>) -> mlua::Result<MultiValue> {
     let mut key = Value::Nil;
     loop {
         let value: Value;
-        (key, value) = Helper::Next.get(parameters.lua)?.call((table, key))?;
+        (key, value) = Registered::Next.get(parameters.lua)?.call((table, key))?;
         if key.is_nil() {
             return Ok(MultiValue::new());
         }

@@ -16,7 +16,16 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
     let keys = Keys { total: store.len() as u64, in_slot: in_slot as u64 };
     let (now, client) = (context.server.now, context.session.caller.client);
     let is_reset = matches!(command, Command::Reset { .. });
-    let changed = member(context)?.run(client, now, command, keys).map_err(refuse)?;
+    let member = member(context)?;
+    // An import brings the present keys of a slot. Those that the store has kept after a refused claim are outdated.
+    let outdated = match command {
+        Command::SetSlot(slot, SlotChange::Importing(_)) => {
+            member.bus.read(|bus| bus.keeps_keys_of(slot)).then_some(slot)
+        }
+        _ => None,
+    };
+    let changed = member.run(client, now, command, keys).map_err(refuse)?;
+    member.lost_slots = &member.lost_slots | &SlotSet::from_iter(outdated);
     if is_reset {
         // `CLUSTER RESET` on a replica deletes all keys. They are deleted at once, because a
         // deletion spread over several turns could also remove keys that are written after the

@@ -90,6 +90,7 @@ impl Bus {
             SlotChange::Importing(id) => {
                 self.find_primary(id)?;
                 self.importing.insert(slot, id);
+                self.stop_keeping(&SlotSet::from_iter([slot]));
             }
             SlotChange::Stable => {
                 self.migrating.remove(&slot);

@@ -9,6 +9,40 @@ use std::sync::Arc;
 /// Resource name of all locks in Nacos.
 const ALL_LOCKS: &str = "grpc/lock";
 
+/// The type of resource that a permission is about. A pattern never matches a resource of another type, whatever the
+/// name of that resource is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Scope<'a> {
+    /// `cache/PATTERN`
+    CacheKeys(&'a str),
+    /// `cache-acl/RULES`
+    CacheRules(&'a str),
+    /// `lock/PATTERN`
+    Locks(&'a str),
+    /// `NAMESPACE:GROUP:naming/NAME`
+    Services(&'a str),
+    /// `NAMESPACE:GROUP:config/NAME`
+    Configs(&'a str),
+    /// Any other pattern of Nacos, such as `public:*:*` or `grpc/lock`.
+    Nacos(&'a str),
+}
+
+impl<'a> Scope<'a> {
+    fn of(permission: &'a Permission) -> Self {
+        let whole = &*permission.resource;
+        if let Some(rules) = whole.strip_prefix(RULES_PREFIX) {
+            return Self::CacheRules(rules);
+        }
+        match whole.split_once('/') {
+            Some(("cache", pattern)) => Self::CacheKeys(pattern),
+            Some(("lock", pattern)) => Self::Locks(pattern),
+            Some((head, _)) if head.ends_with(":naming") => Self::Services(whole),
+            Some((head, _)) if head.ends_with(":config") => Self::Configs(whole),
+            Some(_) | None => Self::Nacos(whole),
+        }
+    }
+}
+
 /// A user's permissions for the cache, collected from all of the user's roles.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct CachePermissions<'a> {
@@ -29,7 +63,8 @@ pub enum Denied {
 }
 
 impl View {
-    /// Checks whether a principal may perform an action on a resource.
+    /// Checks whether a principal may perform an action on a resource. For keys of the cache, see
+    /// [`Self::cache_permissions`].
     ///
     /// # Errors
     /// The reason why the action is denied.
@@ -51,18 +86,22 @@ impl View {
         let allowed = self.is_administrator(user)
             || match resource {
                 Resource::Service { namespace, group, name } => {
-                    self.has_right(user, action, &resource_name(namespace, group, "naming", name))
+                    let name = resource_name(namespace, group, "naming", name);
+                    self.scopes(user, action).any(|scope| {
+                        matches!(scope, Scope::Services(it) | Scope::Nacos(it) if matches_resource(it, &name))
+                    })
                 }
-                Resource::Config { namespace, group, data_id } => self.has_right(
-                    user,
-                    action,
-                    &resource_name(namespace, group, "config", data_id),
-                ),
-                Resource::Lock(key) => {
-                    self.has_right(user, action, ALL_LOCKS)
-                        || self.has_right(user, action, &format!("lock/{key}"))
+                Resource::Config { namespace, group, data_id } => {
+                    let name = resource_name(namespace, group, "config", data_id);
+                    self.scopes(user, action).any(|scope| {
+                        matches!(scope, Scope::Configs(it) | Scope::Nacos(it) if matches_resource(it, &name))
+                    })
                 }
-                Resource::Cache(key) => self.has_right(user, action, &format!("cache/{key}")),
+                Resource::Lock(key) => self.scopes(user, action).any(|scope| match scope {
+                    Scope::Locks(it) => pattern::matches(it, key),
+                    Scope::Nacos(it) => pattern::matches(it, ALL_LOCKS),
+                    _ => false,
+                }),
                 Resource::Namespaces | Resource::Server => action == Action::Read,
                 Resource::Password(of) => of == user,
                 Resource::Accounts => false,
@@ -74,14 +113,13 @@ impl View {
     #[must_use]
     pub fn cache_permissions(&self, user: &str) -> CachePermissions<'_> {
         let mut found = CachePermissions::default();
-        let roles = self.roles.get(user).into_iter().flatten();
-        for right in roles.filter_map(|role| self.permissions.get(role)).flatten() {
-            if let Some(pattern) = right.resource.strip_prefix("cache/") {
-                let (reads, writes) =
-                    (includes(right, Action::Read), includes(right, Action::Write));
-                found.patterns.push((pattern, reads, writes));
+        for right in self.permissions_of(user) {
+            let (reads, writes) = (includes(right, Action::Read), includes(right, Action::Write));
+            match Scope::of(right) {
+                Scope::CacheKeys(pattern) => found.patterns.push((pattern, reads, writes)),
+                Scope::CacheRules(rules) => found.rules.push(rules),
+                Scope::Locks(_) | Scope::Services(_) | Scope::Configs(_) | Scope::Nacos(_) => {}
             }
-            found.rules.extend(right.resource.strip_prefix(RULES_PREFIX));
         }
         found
     }
@@ -101,10 +139,13 @@ impl View {
         self.users.get(user).map(|user| user.password_hash.as_ref())
     }
 
-    fn has_right(&self, user: &str, action: Action, resource: &str) -> bool {
+    fn permissions_of(&self, user: &str) -> impl Iterator<Item = &Permission> {
         let roles = self.roles.get(user).into_iter().flatten();
-        let mut rights = roles.filter_map(|role| self.permissions.get(role)).flatten();
-        rights.any(|right| includes(right, action) && matches_resource(&right.resource, resource))
+        roles.filter_map(|role| self.permissions.get(role)).flatten()
+    }
+
+    fn scopes(&self, user: &str, action: Action) -> impl Iterator<Item = Scope<'_>> {
+        self.permissions_of(user).filter(move |right| includes(right, action)).map(Scope::of)
     }
 }
 
@@ -112,11 +153,9 @@ impl View {
 fn allows_guest(resource: &Resource) -> Result<(), Denied> {
     match resource {
         Resource::Service { .. } | Resource::Config { .. } | Resource::Lock(_) => Ok(()),
-        Resource::Cache(_)
-        | Resource::Namespaces
-        | Resource::Password(_)
-        | Resource::Accounts
-        | Resource::Server => Err(Denied::NotLoggedIn),
+        Resource::Namespaces | Resource::Password(_) | Resource::Accounts | Resource::Server => {
+            Err(Denied::NotLoggedIn)
+        }
     }
 }
 

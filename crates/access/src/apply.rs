@@ -4,7 +4,7 @@ use crate::{
     ADMINISTRATOR, ADMINISTRATOR_ROLE, Access, Applied, Change, Command, Namespace, Outcome,
     Output, Permission, User, View, cache_user, edit::Edit,
 };
-use base::LogIndex;
+use base::{LogIndex, Revision};
 use std::{collections::BTreeSet, sync::Arc};
 
 pub const USERS_MAX: usize = 10_000;
@@ -22,7 +22,7 @@ impl Access {
     /// Applies a committed command. Carry out the outputs of `poll` before reporting the outcome: they publish the new view,
     /// which the client needs to read its own write.
     pub fn apply(&mut self, index: LogIndex, command: &Command) -> Applied {
-        let mut edits = match decide(&self.view, &command.change) {
+        let mut edits = match decide(&self.view, index.into(), &command.change) {
             Ok(edits) if edits.is_empty() => return unchanged(Outcome::Unchanged),
             Ok(edits) => edits,
             Err(outcome) => return unchanged(outcome),
@@ -48,11 +48,14 @@ fn unchanged(outcome: Outcome) -> Applied {
     Applied { outcome, rows: Vec::new() }
 }
 
-fn decide(view: &View, change: &Change) -> Decision {
+fn decide(view: &View, revision: Revision, change: &Change) -> Decision {
+    let user = |hash: &Arc<str>| User { password_hash: Arc::clone(hash), tokens_since: revision };
     match change {
         Change::Initialize { token_key, password_hash } => {
             let mut edits = match password_hash {
-                Some(hash) if view.administrators().next().is_none() => first_administrator(hash),
+                Some(hash) if view.administrators().next().is_none() => {
+                    first_administrator(user(hash))
+                }
                 Some(_) | None => Vec::new(),
             };
             if view.token_key.is_none() {
@@ -64,10 +67,15 @@ fn decide(view: &View, change: &Change) -> Decision {
             if view.administrators().next().is_some() {
                 return Err(Outcome::Exists("administrator"));
             }
-            Ok(first_administrator(password_hash))
+            Ok(first_administrator(user(password_hash)))
         }
-        Change::CreateUser { name, password_hash } => create_user(view, name, password_hash),
-        Change::SetPassword { name, password_hash } => set_password(view, name, password_hash),
+        Change::CreateUser { name, password_hash } => create_user(view, name, user(password_hash)),
+        Change::SetPassword { name, password_hash } => {
+            set_password(view, name, user(password_hash))
+        }
+        Change::ChangePassword { name, password_hash, keeps_tokens, authorized_at } => {
+            change_password(view, name, user(password_hash), *keeps_tokens, *authorized_at)
+        }
         Change::RemoveUser { name } => remove_user(view, name),
         Change::Grant { user, role } => grant(view, user, role),
         Change::Revoke { user: Some(user), role } => revoke(view, user, role),
@@ -85,34 +93,48 @@ fn decide(view: &View, change: &Change) -> Decision {
             Ok(drop.into_iter().collect())
         }
         Change::ReplaceCacheUser { name, before, after } => {
-            cache_user::replace(view, name, before.as_ref(), after.as_ref())
+            cache_user::replace(view, revision, name, before.as_ref(), after.as_ref())
         }
     }
 }
 
-fn first_administrator(password_hash: &Arc<str>) -> Vec<Edit> {
+fn first_administrator(user: User) -> Vec<Edit> {
     let name: Arc<str> = ADMINISTRATOR.into();
-    let user = User { password_hash: Arc::clone(password_hash) };
     let role = ADMINISTRATOR_ROLE.into();
     vec![Edit::PutUser(Arc::clone(&name), user), Edit::Grant { user: name, role }]
 }
 
-fn create_user(view: &View, name: &Arc<str>, password_hash: &Arc<str>) -> Decision {
+fn create_user(view: &View, name: &Arc<str>, user: User) -> Decision {
     if view.users.contains_key(name) {
         return Err(Outcome::Exists("user"));
     }
     check_limit(view.users.len(), "users", USERS_MAX)?;
-    let user = User { password_hash: Arc::clone(password_hash) };
     Ok(vec![Edit::PutUser(Arc::clone(name), user)])
 }
 
-fn set_password(view: &View, name: &Arc<str>, password_hash: &Arc<str>) -> Decision {
+fn set_password(view: &View, name: &Arc<str>, user: User) -> Decision {
     let current = view.users.get(name).ok_or(Outcome::Unknown("user"))?;
-    if current.password_hash == *password_hash {
+    if current.password_hash == user.password_hash {
         return Ok(Vec::new());
     }
-    let user = User { password_hash: Arc::clone(password_hash) };
     Ok(vec![Edit::PutUser(Arc::clone(name), user)])
+}
+
+fn change_password(
+    view: &View,
+    name: &Arc<str>,
+    mut user: User,
+    keeps_tokens: bool,
+    authorized_at: Option<Revision>,
+) -> Decision {
+    let current = view.users.get(name).ok_or(Outcome::Unknown("user"))?;
+    if authorized_at.is_some_and(|at| at < current.tokens_since) {
+        return Err(Outcome::Conflict);
+    }
+    if keeps_tokens {
+        user.tokens_since = current.tokens_since;
+    }
+    set_password(view, name, user)
 }
 
 fn remove_user(view: &View, name: &Arc<str>) -> Decision {

@@ -1,13 +1,14 @@
 //! Users that Redis clients manage with `ACL SETUSER`.
 //!
 //! Such a user is an ordinary user with a single role, `cache:NAME`. This role has a single permission, `cache-acl/RULES`.
-//! The access plane stores the rules as text; only the cache interprets them.
+//! The access plane stores the rules as text; it interprets only `off`, and the cache the rest.
 
 use crate::{
     Outcome, PERMISSIONS_MAX, Permission, USERS_MAX, User, View,
     apply::{Decision, check_limit},
     edit::Edit,
 };
+use base::Revision;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, fmt, sync::Arc};
 
@@ -37,6 +38,11 @@ impl CacheUser {
     pub(crate) fn permission(&self) -> Permission {
         Permission { resource: format!("{RULES_PREFIX}{}", self.rules).into(), action: "rw".into() }
     }
+}
+
+/// Whether stored rules disable their user. They always begin with `on` or `off`.
+fn is_off(rules: &str) -> bool {
+    rules.split(' ').next() == Some("off")
 }
 
 /// Name of the role that holds the ACL rules of a user.
@@ -77,6 +83,14 @@ impl View {
         Ok(self.users.get(name).map(user))
     }
 
+    /// The hash that a login is checked against. `None` if the user does not exist, or `ACL SETUSER` has disabled it.
+    #[must_use]
+    pub fn login_hash(&self, name: &str) -> Option<&str> {
+        let is_disabled = self.roles.contains_key(name)
+            && self.cache_user(name).is_ok_and(|user| user.is_some_and(|it| is_off(&it.rules)));
+        self.password_hash(name).filter(|_| !is_disabled)
+    }
+
     /// Names of the users who have the given role.
     pub(crate) fn holders(&self, role: &str) -> impl Iterator<Item = &Arc<str>> {
         self.roles.iter().filter(move |(_, roles)| roles.contains(role)).map(|(user, _)| user)
@@ -86,6 +100,7 @@ impl View {
 /// Checks a `Change::ReplaceCacheUser`. Returns the edits that apply it, or the reason why it is refused.
 pub(crate) fn replace(
     view: &View,
+    revision: Revision,
     name: &Arc<str>,
     before: Option<&CacheUser>,
     after: Option<&CacheUser>,
@@ -114,8 +129,14 @@ pub(crate) fn replace(
     }
     let permissions: usize = view.permissions.values().map(BTreeSet::len).sum();
     check_limit(permissions - edits.len(), "permissions", PERMISSIONS_MAX)?;
+    let password_hash = after.password_hash.clone();
+    let kept = view
+        .users
+        .get(name)
+        .filter(|it| it.password_hash == password_hash && !is_off(&after.rules));
+    let tokens_since = kept.map_or(revision, |user| user.tokens_since);
     edits.extend([
-        Edit::PutUser(name.clone(), User { password_hash: after.password_hash.clone() }),
+        Edit::PutUser(name.clone(), User { password_hash, tokens_since }),
         Edit::Grant { user: name.clone(), role: role.clone() },
         Edit::Permit(role, after.permission()),
     ]);

@@ -13,8 +13,11 @@ impl fmt::Debug for Hidden {
 
 impl fmt::Debug for User {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { password_hash: _ } = self;
-        f.debug_struct("User").field("password_hash", &Hidden).finish()
+        let Self { password_hash: _, tokens_since } = self;
+        f.debug_struct("User")
+            .field("password_hash", &Hidden)
+            .field("tokens_since", tokens_since)
+            .finish()
     }
 }
 
@@ -73,6 +76,13 @@ impl fmt::Debug for Change {
                 .field("before", before)
                 .field("after", after)
                 .finish(),
+            Self::ChangePassword { name, password_hash: _, keeps_tokens, authorized_at } => f
+                .debug_struct("ChangePassword")
+                .field("name", name)
+                .field("password_hash", &Hidden)
+                .field("keeps_tokens", keeps_tokens)
+                .field("authorized_at", authorized_at)
+                .finish(),
         }
     }
 }
@@ -88,6 +98,7 @@ impl Change {
             Self::Initialize { .. } | Self::CreateAdministrator { .. } => crate::ADMINISTRATOR,
             Self::CreateUser { name, .. }
             | Self::SetPassword { name, .. }
+            | Self::ChangePassword { name, .. }
             | Self::RemoveUser { name }
             | Self::ReplaceCacheUser { name, .. }
             | Self::Grant { user: name, .. }

@@ -32,7 +32,8 @@ pub fn change(change: &Change) -> Result<(), String> {
         }
         Change::CreateAdministrator { password_hash } => bcrypt_hash(password_hash),
         Change::CreateUser { name, password_hash }
-        | Change::SetPassword { name, password_hash } => {
+        | Change::SetPassword { name, password_hash }
+        | Change::ChangePassword { name, password_hash, .. } => {
             user(name)?;
             bcrypt_hash(password_hash)
         }

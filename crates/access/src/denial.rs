@@ -8,7 +8,7 @@ pub enum Denial {
     NoCredential,
     WrongPassword,
     TokenExpired,
-    /// The token is malformed, was not issued by this cluster, or its user was removed.
+    /// The token is malformed, was not issued by this cluster, or has ended with a change of its user.
     TokenInvalid,
     /// The user is authenticated but lacks the permission.
     NoRight,

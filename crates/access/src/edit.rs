@@ -14,6 +14,8 @@ const NAMESPACES: u8 = 4;
 
 /// Format version, the first byte of every value.
 const VERSION: u8 = 1;
+/// Format version of a user with `tokens_since`.
+const USER_VERSION: u8 = 2;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Edit {
@@ -70,7 +72,10 @@ impl Edit {
         match self {
             Self::SetRevision(revision) => put(META, &["revision"], &revision),
             Self::SetTokenKey(secret) => put(META, &["token_key"], &secret),
-            Self::PutUser(name, user) => put(USERS, &[name], &(name, user)),
+            Self::PutUser(name, User { password_hash, tokens_since: Revision(0) }) => {
+                put(USERS, &[name], &(name, password_hash))
+            }
+            Self::PutUser(name, user) => put_version(USER_VERSION, USERS, &[name], &(name, user)),
             Self::DropUser(name) => delete(USERS, &[name]),
             Self::Grant { user, role } => put(ROLES, &[user, role], &(user, role)),
             Self::Revoke { user, role } => delete(ROLES, &[user, role]),
@@ -94,7 +99,7 @@ pub(crate) fn read(row: &Row) -> Result<Edit, String> {
     let edit = value.and_then(|value| match row.table {
         META if row.key == key(&["revision"]) => decoded(value).map(Edit::SetRevision),
         META => decoded(value).map(Edit::SetTokenKey),
-        USERS => decoded(value).map(|(name, user)| Edit::PutUser(name, user)),
+        USERS => decoded_user(value).map(|(name, user)| Edit::PutUser(name, user)),
         ROLES => decoded(value).map(|(user, role)| Edit::Grant { user, role }),
         PERMISSIONS => decoded(value).map(|(role, right)| Edit::Permit(role, right)),
         NAMESPACES => decoded(value).map(|(id, namespace)| Edit::PutNamespace(id, namespace)),
@@ -123,13 +128,24 @@ fn key(parts: &[&str]) -> Vec<u8> {
 }
 
 fn put(table: u8, parts: &[&str], value: &impl Serialize) -> Row {
-    let value = postcard::to_extend(value, vec![VERSION]);
+    put_version(VERSION, table, parts, value)
+}
+
+fn put_version(version: u8, table: u8, parts: &[&str], value: &impl Serialize) -> Row {
+    let value = postcard::to_extend(value, vec![version]);
     let value = value.expect("a Vec takes any number of bytes");
     Row { table, key: key(parts), value: Some(value) }
 }
 
 fn delete(table: u8, parts: &[&str]) -> Row {
     Row { table, key: key(parts), value: None }
+}
+
+fn decoded_user(bytes: &[u8]) -> Result<(Arc<str>, User), String> {
+    match bytes {
+        [USER_VERSION, rest @ ..] => postcard::from_bytes(rest).map_err(|error| error.to_string()),
+        _ => decoded(bytes).map(|(name, password_hash)| (name, User::new(password_hash))),
+    }
 }
 
 fn decoded<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {

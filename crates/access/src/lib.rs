@@ -54,8 +54,9 @@
 //! * A permission can only be given to a role that some user has, as in Nacos. The role keeps its permissions when its last
 //!   user loses it. `Revoke` with `user: None` deletes the role and its permissions. A new role with the same name then
 //!   starts without permissions.
-//! * Removing a user invalidates its tokens at once, because a token requires an existing user. Changing a password
-//!   does not invalidate tokens: like those of Nacos, they contain only a name and an expiry.
+//! * A token names the revision at which it was issued, and a user the revision at which its tokens last ended. A new
+//!   password, `off` and the removal of the user end them. Revisions need no clock, and a node that is behind accepts
+//!   the newer token.
 //!
 //! # Left out
 //!

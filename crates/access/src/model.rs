@@ -96,8 +96,6 @@ pub enum Resource {
     /// The lock with this key, or `*` to list all locks. Locks have no namespace. The permission `lock/<key>` covers this lock.
     /// The permission `grpc/lock` covers all locks, as in Nacos.
     Lock(Arc<str>),
-    /// A key in the cache, or `*` to list all keys. The matching permission is `cache/<key>`.
-    Cache(Arc<str>),
     /// The list of namespaces. Every user may read it, only administrators change it.
     Namespaces,
     /// Password of this user. Administrators may change any, others only their own.
@@ -114,6 +112,17 @@ pub enum Resource {
 pub struct User {
     /// Bcrypt hash (`$2a$`, `$2b$` or `$2y$`), as in Nacos.
     pub password_hash: Arc<str>,
+    /// Revision at which the user was created or disabled, or got a new password. Tokens that were issued at an earlier
+    /// revision are refused.
+    pub tokens_since: Revision,
+}
+
+impl User {
+    /// Creates a user who accepts tokens of all revisions.
+    #[must_use]
+    pub fn new(password_hash: Arc<str>) -> Self {
+        Self { password_hash, tokens_since: Revision(0) }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

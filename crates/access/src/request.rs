@@ -55,6 +55,7 @@ pub enum Change {
         name: Arc<str>,
         password_hash: Arc<str>,
     },
+    /// Set a password. Unless the hash is the stored one, this ends the user's tokens.
     SetPassword {
         name: Arc<str>,
         password_hash: Arc<str>,
@@ -101,6 +102,16 @@ pub enum Change {
         /// New state of the user. `None` removes the user.
         after: Option<CacheUser>,
     },
+    /// Like `SetPassword`, with options.
+    ChangePassword {
+        name: Arc<str>,
+        password_hash: Arc<str>,
+        /// Whether the user's tokens stay valid, for a planned rotation.
+        keeps_tokens: bool,
+        /// If users change their own password: the revision at which they were authenticated. The change is refused if
+        /// their tokens have ended since then. Otherwise a request that waits for its hash could undo a reset.
+        authorized_at: Option<base::Revision>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -122,7 +133,7 @@ pub enum Outcome {
     Unknown(&'static str),
     /// Nothing changed, because there must always be an administrator.
     LastAdministrator,
-    /// Nothing changed, because the stored user differs from `before` in `ReplaceCacheUser`.
+    /// Nothing changed, because another change of the user came first.
     Conflict,
     /// Nothing changed, because there are already as many items of this kind as allowed.
     Full {

@@ -1,7 +1,7 @@
 //! Access tokens: JWTs signed with HMAC-SHA256. No other variant of JWT is accepted.
 
 use crate::{Denial, Principal, View};
-use base::Duration;
+use base::{Duration, Revision};
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use hmac::{Hmac, KeyInit, Mac};
 use serde::{Deserialize, Serialize};
@@ -39,6 +39,9 @@ pub enum TokenError {
     LivesTooLong,
     #[error("token of an unknown user: log in again")]
     UnknownUser,
+    /// The token is older than the user's password, or than the user.
+    #[error("token has ended, because its user was changed or got a new password: log in again")]
+    Ended,
     /// There is no token key yet, because the cluster is not initialized.
     #[error("tokens cannot be checked before the cluster has started")]
     NoKey,
@@ -57,6 +60,9 @@ struct Claims {
     exp: u64,
     #[serde(default)]
     iat: u64,
+    /// Revision of the view that issued the token.
+    #[serde(default)]
+    rev: u64,
 }
 
 impl TokenError {
@@ -85,7 +91,7 @@ impl View {
             .ok_or(TokenError::NoKey)?
             .verify_slice(&signature)
             .map_err(|_| TokenError::Signature)?;
-        let Claims { sub, exp, iat: _ } =
+        let Claims { sub, exp, iat: _, rev } =
             serde_json::from_slice(&claims).map_err(|_| TokenError::Claims)?;
         let now = now_unix_ms / 1000;
         if exp <= now {
@@ -94,18 +100,24 @@ impl View {
         if exp - now > (TOKEN_TTL + TOKEN_CLOCK_SKEW_MAX).as_secs() {
             return Err(TokenError::LivesTooLong);
         }
-        let (name, _) = self.users.get_key_value(sub.as_str()).ok_or(TokenError::UnknownUser)?;
+        let (name, user) = self.users.get_key_value(sub.as_str()).ok_or(TokenError::UnknownUser)?;
+        if Revision(rev) < user.tokens_since {
+            return Err(TokenError::Ended);
+        }
         Ok(Principal::User(name.clone()))
     }
 
     /// Issues a token for an authenticated user. `None` if there is no token key yet. `ttl` is limited to `TOKEN_TTL`,
     /// because tokens with a longer lifetime are refused.
+    ///
+    /// Use a view that was read before the password was checked. A later view may contain a reset that must end this token.
     #[must_use]
     pub fn issue(&self, user: &str, now_unix_ms: u64, ttl: Duration) -> Option<String> {
         let iat = now_unix_ms / 1000;
         let exp = iat.saturating_add(ttl.min(TOKEN_TTL).as_secs());
-        let claims = serde_json::to_vec(&Claims { sub: user.into(), exp, iat })
-            .expect("a text and two numbers are JSON");
+        let claims =
+            serde_json::to_vec(&Claims { sub: user.into(), exp, iat, rev: self.revision.0 })
+                .expect("a text and numbers are JSON");
         let mut token =
             format!("{}.{}", URL_SAFE_NO_PAD.encode(HEADER), URL_SAFE_NO_PAD.encode(claims));
         let signature = self.mac(&token)?.finalize().into_bytes();

@@ -71,14 +71,14 @@ pub(crate) fn authorize(
     principal: &Principal,
     right: &Right,
 ) -> Result<(), Problem> {
-    let (action, resources) = match right {
-        Right::Everyone => return Ok(()),
-        Right::To(action, resource) => (action, std::slice::from_ref(resource)),
-        Right::ToAll(action, resources) => (action, resources.as_slice()),
-    };
     let access = views.access();
-    let allowed =
-        resources.iter().try_for_each(|resource| access.allows(principal, *action, resource));
+    let allows = |action: &Action, resource| access.allows(principal, *action, resource);
+    let (action, allowed) = match right {
+        Right::Everyone => return Ok(()),
+        Right::To(action, resource) => (*action, allows(action, resource)),
+        Right::ToAll(action, all) => (*action, all.iter().try_for_each(|it| allows(action, it))),
+        Right::Cache(usage) => (usage.action(), usage.check(&access, principal)),
+    };
     allowed.map_err(|denied| {
         let verb = match action {
             Action::Read => "read",

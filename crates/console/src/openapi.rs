@@ -130,8 +130,9 @@ fn permission(right: &Right, token: TokenRule) -> String {
             return "Permitted to every user.".into();
         }
         Right::Everyone => return "Requires no login.".into(),
-        Right::To(action, resource) => (action, Some(resource)),
-        Right::ToAll(action, resources) => (action, resources.first()),
+        Right::To(action, resource) => (*action, Some(resource)),
+        Right::ToAll(action, resources) => (*action, resources.first()),
+        Right::Cache(usage) => (usage.action(), None),
     };
     let verb = match action {
         Action::Read => "read",
@@ -141,10 +142,10 @@ fn permission(right: &Right, token: TokenRule) -> String {
         Some(Resource::Service { .. }) => "services",
         Some(Resource::Config { .. }) => "configs",
         Some(Resource::Lock(_)) => "locks",
-        Some(Resource::Cache(_)) => "cache",
         Some(Resource::Namespaces) => "namespaces",
         Some(Resource::Password(_) | Resource::Accounts) => "users and roles",
         Some(Resource::Server) => "the server",
+        None if matches!(right, Right::Cache(_)) => "cache",
         None => "nothing",
     };
     format!("Requires permission to {verb} {object}.")

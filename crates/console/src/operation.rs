@@ -5,7 +5,7 @@ use crate::{ConsoleFacts, params::Params, problem::Problem, stream::Watch};
 use access::{Action, Principal, Resource};
 use base::{Consistency, Freshness, Now};
 use bytes::Bytes;
-use edge::{CallId, QuotaOwner, Views};
+use edge::{CacheUse, CallId, QuotaOwner, Views};
 use http::HeaderMap;
 use serde::{Serialize, de::DeserializeOwned};
 use std::{fmt::Debug, sync::Arc};
@@ -75,6 +75,8 @@ pub(crate) enum Right {
     To(Action, Resource),
     /// One action on each of these resources.
     ToAll(Action, Vec<Resource>),
+    /// The right to the corresponding command of Redis.
+    Cache(CacheUse),
 }
 
 /// Parsed request, ready to run.

@@ -318,7 +318,12 @@ impl Session {
                 self.fail(views, *call, Problem::unavailable(reason));
             }
             (PendingReply::Freshness(call), edge::Reply::Fresh(freshness)) => {
-                self.set_freshness(now, views, call, freshness);
+                // The fresh views may contain a reset that has ended the token.
+                let token = call.token.as_deref();
+                match token.map(|_| auth::authenticate(now, &self.facts, views, token)) {
+                    Some(Err(problem)) => self.fail(views, *call, problem),
+                    Some(Ok(_)) | None => self.set_freshness(now, views, call, freshness),
+                }
             }
             (PendingReply::Freshness(_), other) => crate::operation::unexpected_reply(&Some(other)),
             (PendingReply::Operation(mut call), reply) => {

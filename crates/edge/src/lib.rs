@@ -28,6 +28,7 @@ mod anonymous_client;
 mod archive;
 mod backup;
 mod cache;
+mod cache_rights;
 mod client;
 mod config_archive;
 mod config_transfer;
@@ -47,15 +48,16 @@ mod session;
 mod status;
 mod views;
 
+pub use self::cache::{
+    CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus, HotCacheKey, KeyOrSlot,
+    KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreState, WriteObstacle,
+};
 pub use anonymous_client::AnonymousClient;
 pub use archive::{
     ARCHIVE_FILES_MAX, ARCHIVE_INFLATED_BYTES_MAX, ARCHIVE_RATIO_MAX, Archive, ArchiveError, pack,
 };
 pub use backup::{Backup, BackupParts, BackupRefusal};
-pub use cache::{
-    CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus, HotCacheKey, KeyOrSlot,
-    KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreState, WriteObstacle,
-};
+pub use cache_rights::{CacheUse, UserAcl, cache_rights};
 pub use client::{CallId, ConnectedClient, HostPort, Login, MoveClients, QuotaOwner};
 pub use config_archive::{
     ArchiveFile, ArchiveFormat, ArchivedConfigs, EXPORT_BYTES_MAX, EXPORT_CONFIGS_MAX, ExportError,

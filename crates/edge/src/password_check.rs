@@ -73,7 +73,7 @@ impl PasswordCheck {
             // The result is valid even if it could not be recorded.
             (Some(matches), _) => self.last_step(matches),
             (None, Reply::Access(access::Reply::Proceed)) => {
-                let hash = views.access().password_hash(&self.attempt.user).map(Into::into);
+                let hash = views.access().login_hash(&self.attempt.user).map(Into::into);
                 let password = self.password.clone();
                 PasswordStep::Ask(HostRequest::Verify { password, hash }.into())
             }

@@ -125,6 +125,13 @@ pub enum HostRequest {
     },
     /// Hashes a new password on a worker thread.
     Hash(Password),
+    /// Like `Hash`, but the reply is `current` if that is a hash of the password. So an equal password changes nothing.
+    Rehash {
+        /// The new password.
+        password: Password,
+        /// The user's stored hash.
+        current: Arc<str>,
+    },
     /// Checks a zip archive on a worker thread.
     Inspect(Bytes),
     /// Makes a zip archive of names and contents on a worker thread.
@@ -157,5 +164,16 @@ pub enum HostRequest {
 impl From<HostRequest> for Request {
     fn from(request: HostRequest) -> Self {
         Self::Host(request)
+    }
+}
+
+impl HostRequest {
+    /// Requests the hash of a new password. `current` is the stored hash, if the user exists.
+    #[must_use]
+    pub fn hash(password: Password, current: Option<&str>) -> Self {
+        match current.filter(|hash| *hash != access::NO_PASSWORD) {
+            Some(current) => Self::Rehash { password, current: current.into() },
+            None => Self::Hash(password),
+        }
     }
 }

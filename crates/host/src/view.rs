@@ -529,7 +529,7 @@ impl Views for ViewStore {
 
     fn password_digest(&self, user: &str, password: &str) -> PasswordDigest {
         let access = self.access();
-        self.credentials.digest(access.password_hash(user), user, password)
+        self.credentials.digest(access.login_hash(user), user, password)
     }
 
     fn is_verified(&self, password: &PasswordDigest) -> bool {

@@ -38,7 +38,7 @@ pub(crate) enum WorkOwner {
 
 pub(crate) enum Task {
     Verify { password: String, hash: Option<Arc<str>> },
-    Hash { password: String, cost: u32, salt: [u8; 16] },
+    Hash { password: String, cost: u32, salt: [u8; 16], current: Option<Arc<str>> },
     Inspect(Bytes),
     Pack(Vec<(Arc<str>, Arc<str>)>),
     ReadBackup(Backup),
@@ -126,8 +126,10 @@ impl Work {
                 let right = bcrypt::verify(password.as_bytes(), hash).unwrap_or(false) && known;
                 TaskResult::Reply(HostReply::Verified(right))
             }
-            Task::Hash { password, cost, salt } => {
-                TaskResult::Reply(HostReply::Hashed(hash_password(&password, cost, salt)))
+            Task::Hash { password, cost, salt, current } => {
+                let equal = current.filter(|hash| bcrypt::verify(&password, hash).unwrap_or(false));
+                let hash = equal.unwrap_or_else(|| hash_password(&password, cost, salt));
+                TaskResult::Reply(HostReply::Hashed(hash))
             }
             Task::Inspect(bytes) => {
                 TaskResult::Reply(HostReply::Inspected(edge::Archive::inspect(bytes)))
@@ -191,7 +193,8 @@ mod tests {
     use super::*;
 
     fn hash(password: &str) -> Work {
-        let task = Task::Hash { password: password.to_owned(), cost: 4, salt: [0; 16] };
+        let task =
+            Task::Hash { password: password.to_owned(), cost: 4, salt: [0; 16], current: None };
         Work { owner: WorkOwner::Node, task }
     }
 

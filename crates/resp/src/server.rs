@@ -1,7 +1,7 @@
 //! State that all connections of one store share.
 
 use crate::{
-    accounts::{self, AccountRequest},
+    accounts::AccountRequest,
     cluster::Member,
     commands::Overrides,
     error_counts::ErrorCounts,
@@ -227,6 +227,6 @@ impl Server {
 
     /// Rights of a user. `None` if the user does not exist or is disabled.
     pub fn rights(&self, user: &str) -> Option<Arc<Rights>> {
-        accounts::rights(self.access.as_ref()?, user)
+        edge::cache_rights(self.access.as_ref()?, user)
     }
 }

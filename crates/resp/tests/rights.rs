@@ -34,7 +34,7 @@ impl Store {
         };
         let permission = |it: &&str| Permission { resource: (*it).into(), action: "rw".into() };
         for (name, resources) in [("ann", resources), ("bob", &["cache/*"])] {
-            view.users.insert(name.into(), User { password_hash: "hash".into() });
+            view.users.insert(name.into(), User::new("hash".into()));
             view.roles.insert(name.into(), [name.into()].into());
             view.permissions.insert(name.into(), resources.iter().map(permission).collect());
         }

@@ -51,7 +51,7 @@ fn signed(header: &[u8], claims: &[u8]) -> String {
 }
 
 fn view() -> View {
-    let user = User { password_hash: "".into() };
+    let user = User::new("".into());
     View {
         revision: Revision(1),
         token_key: Some(Secret::new(KEY.to_vec())),

@@ -110,7 +110,8 @@ impl Model {
                 unless(self.has_user(&name), Outcome::Exists("user"))?;
                 self.users.push((name, password_hash));
             }
-            Change::SetPassword { name, password_hash } => {
+            Change::SetPassword { name, password_hash }
+            | Change::ChangePassword { name, password_hash, .. } => {
                 let user = self.users.iter_mut().find(|(user, _)| *user == name);
                 user.ok_or(Outcome::Unknown("user"))?.1 = password_hash;
             }
@@ -177,7 +178,7 @@ impl Model {
         let mut view =
             View { revision: Revision(revision), token_key: self.key.clone(), ..View::empty() };
         for (name, password_hash) in self.users.iter().cloned() {
-            view.users.insert(name, crate::User { password_hash });
+            view.users.insert(name, crate::User::new(password_hash));
         }
         for (user, role) in self.roles.iter().cloned() {
             view.roles.entry(user).or_default().insert(role);
@@ -219,7 +220,10 @@ proptest! {
             prop_assert_eq!(&applied, &two.apply(LogIndex(index), &command));
             prop_assert_eq!(&applied.outcome, &outcome, "{:?}", command);
             prop_assert_eq!(applied.rows.is_empty(), outcome != Outcome::Changed);
-            prop_assert_eq!(one.view().as_ref(), &model.view(revision));
+            // The tests of tokens cover `tokens_since`.
+            let mut view = View::clone(one.view());
+            view.users.values_mut().for_each(|user| user.tokens_since = Revision(0));
+            prop_assert_eq!(&view, &model.view(revision));
             tables.write(applied.rows);
             two = restored(&tables, piece);
             prop_assert_eq!(one.view(), two.view());

@@ -2,7 +2,8 @@
 
 use super::{apply, company, hash, view};
 use crate::{
-    Change, Principal, TOKEN_BYTES_MAX, TOKEN_CLOCK_SKEW_MAX, TOKEN_TTL, TokenError, View,
+    CacheUser, Change, Principal, TOKEN_BYTES_MAX, TOKEN_CLOCK_SKEW_MAX, TOKEN_TTL, TokenError,
+    View,
 };
 use base::Duration;
 use base64::{
@@ -18,7 +19,7 @@ const NOW: u64 = NOW_MS / 1000;
 const HS256: &str = r#"{"alg":"HS256"}"#;
 
 fn claims(exp: impl std::fmt::Display) -> String {
-    format!(r#"{{"sub":"dev","exp":{exp}}}"#)
+    format!(r#"{{"sub":"dev","exp":{exp},"rev":4}}"#)
 }
 
 fn signed(key: &[u8], header: &str, claims: &str) -> String {
@@ -189,18 +190,69 @@ fn token_with_invalid_expiry_is_refused() {
     refused(view(&access), "no name", &nobody, TokenError::UnknownUser);
     // Unknown claims are ignored, even deeply nested ones.
     let (open, close) = ("[".repeat(900), "]".repeat(900));
-    let deep = format!(r#"{{"x":{open}{close},"sub":"dev","exp":1700000060}}"#);
+    let deep = format!(r#"{{"x":{open}{close},"sub":"dev","exp":1700000060,"rev":4}}"#);
     assert!(view(&access).authenticate(&ours(HS256, &deep), NOW_MS).is_ok());
 }
 
+fn change_password(seed: &str, keeps_tokens: bool, authorized_at: Option<u64>) -> Change {
+    let authorized_at = authorized_at.map(base::Revision);
+    Change::ChangePassword {
+        name: "app".into(),
+        password_hash: hash(seed),
+        keeps_tokens,
+        authorized_at,
+    }
+}
+
 #[test]
-fn new_password_and_second_initialize_keep_tokens_valid() {
+fn reset_disabling_and_removal_end_tokens() {
+    let set = |seed| Change::SetPassword { name: "app".into(), password_hash: hash(seed) };
+    let user = |rules: &str| Some(CacheUser { password_hash: hash("app"), rules: rules.into() });
+    let replace = |before, after| Change::ReplaceCacheUser { name: "app".into(), before, after };
+    let remove = Change::RemoveUser { name: "app".into() };
+    let create = Change::CreateUser { name: "app".into(), password_hash: hash("app") };
+    for (changes, expected) in [
+        (vec![set("new")], false),
+        (vec![set("new"), set("app")], false),
+        (vec![change_password("new", false, None)], false),
+        (vec![remove, create], false),
+        (vec![replace(user("on"), None), replace(None, user("on"))], false),
+        (vec![replace(user("on"), user("off")), replace(user("off"), user("on"))], false),
+        (vec![set("app")], true),
+        (vec![change_password("new", true, None)], true),
+        (vec![replace(user("on"), user("on +get"))], true),
+        (vec![Change::Initialize { token_key: super::key(8), password_hash: None }], true),
+    ] {
+        let mut access = company();
+        apply(&mut access, 9, replace(None, user("on")));
+        let behind = view(&access).clone();
+        let old = behind.issue("app", NOW_MS, TOKEN_TTL).expect("there is a key");
+        for (index, change) in (10..).zip(&changes) {
+            apply(&mut access, index, change.clone());
+        }
+        assert_eq!(view(&access).authenticate(&old, NOW_MS).is_ok(), expected, "{changes:?}");
+        let new = view(&access).issue("app", NOW_MS, TOKEN_TTL).expect("there is a key");
+        assert!(view(&access).authenticate(&new, NOW_MS).is_ok(), "{changes:?}");
+        assert!(behind.authenticate(&new, NOW_MS).is_ok(), "{changes:?}");
+    }
+}
+
+#[test]
+fn own_change_that_began_before_a_reset_is_refused() {
     let mut access = company();
-    let token = view(&access).issue("dev", NOW_MS, TOKEN_TTL).expect("there is a key");
-    apply(&mut access, 9, Change::SetPassword { name: "dev".into(), password_hash: hash("new") });
-    let token_key = super::key(8);
-    apply(&mut access, 10, Change::Initialize { token_key, password_hash: None });
-    assert!(view(&access).authenticate(&token, NOW_MS).is_ok());
+    apply(&mut access, 9, Change::CreateUser { name: "app".into(), password_hash: hash("app") });
+    apply(&mut access, 10, change_password("reset", false, None));
+    let late = apply(&mut access, 11, change_password("stolen", false, Some(9)));
+    assert_eq!(late.outcome, crate::Outcome::Conflict);
+    assert_eq!(view(&access).login_hash("app"), Some(&*hash("reset")));
+}
+
+#[test]
+fn disabled_user_cannot_log_in() {
+    let mut access = company();
+    let after = Some(CacheUser { password_hash: hash("app"), rules: "off +get".into() });
+    apply(&mut access, 9, Change::ReplaceCacheUser { name: "app".into(), before: None, after });
+    assert_eq!(view(&access).login_hash("app"), None);
 }
 
 proptest! {

@@ -28,6 +28,9 @@ pub(crate) enum Verb {
         /// File with the password; default: prompt, or standard input
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
+        /// Keep existing logins valid, for a planned rotation
+        #[arg(long)]
+        keep_tokens: bool,
     },
     /// Reset a lost administrator password; run this on a machine with the data directory of a node
     Reset(user_reset::Args),
@@ -44,6 +47,9 @@ pub(crate) enum Verb {
         /// File with the new password; default: prompt, or the next line of standard input
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
+        /// Keep existing logins valid, for a planned rotation
+        #[arg(long)]
+        keep_tokens: bool,
     },
 }
 
@@ -61,11 +67,11 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             output::write(format, &clients, || anonymous_rows(&clients.items));
             output::silent_nodes(&clients.silent);
         }
-        Verb::Put { name, password_file } => {
+        Verb::Put { name, password_file, keep_tokens } => {
             let prompt = format!("new password of {name}");
             let password = password::read_new(password_file.as_deref(), &prompt)?;
             let call = Call::new(Method::PUT, &["v1", "users", &name]);
-            let update = UserUpdate { password: Some(password), password_hash: None };
+            let update = UserUpdate { password: Some(password), password_hash: None, keep_tokens };
             let written: WriteResult = client.call(call.json(&update)).await?;
             service::print_write_result(format, &written, "saved", "nothing to change");
         }
@@ -75,13 +81,15 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let written: WriteResult = client.call(call).await?;
             service::print_write_result(format, &written, "removed", "there was nothing to remove");
         }
-        Verb::Password { old_password_file, password_file } => {
+        Verb::Password { old_password_file, password_file, keep_tokens } => {
             let old_password = password::read(old_password_file.as_deref(), "old password")?;
             let new_password = password::read_new(password_file.as_deref(), "new password")?;
-            let change = PasswordChange { old_password, new_password };
+            let change = PasswordChange { old_password, new_password, keep_tokens };
             let call = Call::new(Method::PUT, &["v1", "me", "password"]).json(&change);
             let written: WriteResult = client.call(call).await?;
-            service::print_write_result(format, &written, "changed", "nothing to change");
+            let changed =
+                if keep_tokens { "changed" } else { "changed; log in again with `trine login`" };
+            service::print_write_result(format, &written, changed, "nothing to change");
         }
     }
     Ok(())

@@ -103,6 +103,9 @@ pub struct UserUpdate {
     /// unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_hash: Option<Arc<str>>,
+    /// Whether the user's tokens stay valid, for a planned rotation. By default, a different password ends them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keep_tokens: bool,
 }
 
 /// Request to change one's own password.
@@ -114,6 +117,9 @@ pub struct PasswordChange {
     pub old_password: String,
     /// New password.
     pub new_password: String,
+    /// Whether the user's tokens stay valid, for a planned rotation. By default, a different password ends them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keep_tokens: bool,
 }
 
 impl fmt::Debug for UserUpdate {

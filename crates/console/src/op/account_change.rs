@@ -48,9 +48,13 @@ pub(super) fn request(change: Change) -> Next {
 }
 
 /// Asks the host to hash a new password. Fails if the password is too short or too long.
-pub(super) fn hash(cx: &Context<'_>, password: &Password) -> Result<Next, Problem> {
+pub(super) fn hash(cx: &Context<'_>, user: &str, password: &Password) -> Result<Next, Problem> {
     match access::check_new_password(&password.0, cx.facts.password_chars_min) {
-        Ok(()) => Ok(Next::Request(HostRequest::Hash(password.clone()).into())),
+        Ok(()) => {
+            let request =
+                HostRequest::hash(password.clone(), cx.views.access().password_hash(user));
+            Ok(Next::Request(request.into()))
+        }
         Err(why) => Err(Problem::invalid("nothing was changed", why, "use another password")),
     }
 }

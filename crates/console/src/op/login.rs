@@ -29,6 +29,7 @@ struct Login {
 
 impl Operation for Login {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
+        let access = cx.views.access();
         let result = match (&mut self.check, reply) {
             (Some(check), Some(reply)) => check.resume(cx.views, reply),
             (_, _) => {
@@ -42,7 +43,7 @@ impl Operation for Login {
         };
         match result {
             PasswordStep::Ask(request) => Ok(Next::Request(request)),
-            PasswordStep::Right(user) => token(cx, user),
+            PasswordStep::Right(user) => token(cx, &access, user),
             PasswordStep::Wrong => Err(self.wrong_password()),
             PasswordStep::TooManyFailures { retry_after } => {
                 Err(too_many_failures(&self.user, retry_after))
@@ -75,8 +76,9 @@ pub(super) fn too_many_failures(user: &Arc<str>, retry_after: Duration) -> Probl
     .denied(Denial::TooManyFailures, Arc::clone(user))
 }
 
-fn token(cx: &Context<'_>, username: Arc<str>) -> Result<Next, Problem> {
-    let issued = cx.views.access().issue(&username, cx.now.unix_ms, TOKEN_TTL);
+/// `access` is the view from before the check of the password, as `View::issue` requires.
+fn token(cx: &Context<'_>, access: &access::View, username: Arc<str>) -> Result<Next, Problem> {
+    let issued = access.issue(&username, cx.now.unix_ms, TOKEN_TTL);
     let token = issued.ok_or_else(|| {
         Problem::new(
             503,

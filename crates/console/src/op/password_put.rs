@@ -11,20 +11,25 @@ use crate::{
     problem::Problem,
 };
 use access::{Change, Denial, Principal};
+use base::Revision;
 use edge::{HostReply, Password, PasswordCheck, PasswordStep, Reply};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    let PasswordChange { old_password, new_password } =
+    let PasswordChange { old_password, new_password, keep_tokens } =
         request.secret_json("{\"old_password\": …, \"new_password\": …}")?;
     let (old, new) = (Password(old_password), Password(new_password));
-    Ok(Plan::new(Right::Everyone, PasswordPut { old, new, check: None }))
+    let change = PasswordPut { old, new, keep_tokens, authorized_at: None, check: None };
+    Ok(Plan::new(Right::Everyone, change))
 }
 
 #[derive(Debug)]
 struct PasswordPut {
     old: Password,
     new: Password,
+    keep_tokens: bool,
+    /// See `Change::ChangePassword`.
+    authorized_at: Option<Revision>,
     check: Option<PasswordCheck>,
 }
 
@@ -41,7 +46,8 @@ impl Operation for PasswordPut {
             None => {
                 // Only validates the new password, so that an unsuitable one is reported before the
                 // old one is checked. The returned hash request is discarded.
-                hash(cx, &self.new)?;
+                hash(cx, name, &self.new)?;
+                self.authorized_at = Some(cx.views.access().revision);
                 let address = Arc::clone(cx.address);
                 let step = match PasswordCheck::new(cx.views, address, name, &self.old.0) {
                     Some(check) => self.check.insert(check).begin(cx.views),
@@ -50,7 +56,12 @@ impl Operation for PasswordPut {
                 self.after_check(cx, name, step)
             }
             Some(Reply::Host(HostReply::Hashed(password_hash))) => {
-                Ok(request(Change::SetPassword { name: Arc::clone(name), password_hash }))
+                Ok(request(Change::ChangePassword {
+                    name: Arc::clone(name),
+                    password_hash,
+                    keeps_tokens: self.keep_tokens,
+                    authorized_at: self.authorized_at,
+                }))
             }
             Some(Reply::Access(access::Reply::Outcome(_) | access::Reply::Refused(_))) => {
                 respond(&access_outcome(reply)?)
@@ -73,7 +84,7 @@ impl PasswordPut {
     ) -> Result<Next, Problem> {
         match step {
             PasswordStep::Ask(request) => Ok(Next::Request(request)),
-            PasswordStep::Right(_) => hash(cx, &self.new),
+            PasswordStep::Right(_) => hash(cx, name, &self.new),
             // The status is not 401, because clients would take that for an expired token.
             PasswordStep::Wrong => Err(Problem::new(
                 403,

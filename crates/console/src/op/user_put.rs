@@ -11,17 +11,17 @@ use crate::{
     problem::Problem,
 };
 use access::{Action, Change, Resource};
-use base::Consistency;
+use base::{Consistency, Revision};
 use edge::{HostReply, Password, Reply};
 use std::{fmt, sync::Arc};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    let credential = match request.secret_json("{\"password\": …}")? {
-        UserUpdate { password: Some(password), password_hash: None } => {
-            Credential::Password(Password(password))
-        }
-        UserUpdate { password: None, password_hash: Some(hash) } => Credential::Hash(hash),
-        UserUpdate { .. } => {
+    let UserUpdate { password, password_hash, keep_tokens } =
+        request.secret_json("{\"password\": …}")?;
+    let credential = match (password, password_hash) {
+        (Some(password), None) => Credential::Password(Password(password)),
+        (None, Some(hash)) => Credential::Hash(hash),
+        _ => {
             return Err(Problem::invalid(
                 "nothing was changed",
                 "the body needs either `password` or `password_hash`",
@@ -29,7 +29,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
             ));
         }
     };
-    let user = UserPut { name: request.segment(0).into(), credential };
+    let user =
+        UserPut { name: request.segment(0).into(), credential, keep_tokens, authorized_at: None };
     let right = Right::To(Action::Write, Resource::Accounts);
     // The view tells whether to create or to change the user, so it must be current.
     Ok(Plan::new(right, user).with_consistency(Consistency::Linearizable))
@@ -45,6 +46,9 @@ pub(crate) fn parse_delete(request: &mut HttpRequest) -> Result<Plan, Problem> {
 struct UserPut {
     name: Arc<str>,
     credential: Credential,
+    keep_tokens: bool,
+    /// See `Change::ChangePassword`.
+    authorized_at: Option<Revision>,
 }
 
 /// New password of a user.
@@ -62,8 +66,11 @@ impl fmt::Debug for UserPut {
 
 impl Operation for UserPut {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<Reply>) -> Result<Next, Problem> {
+        if reply.is_none() && cx.principal.name() == &*self.name {
+            self.authorized_at = Some(cx.views.access().revision);
+        }
         match (reply, &self.credential) {
-            (None, Credential::Password(password)) => hash(cx, password),
+            (None, Credential::Password(password)) => hash(cx, &self.name, password),
             (None, Credential::Hash(password_hash)) => Ok(self.change(cx, password_hash)),
             (Some(Reply::Host(HostReply::Hashed(password_hash))), _) => {
                 Ok(self.change(cx, &password_hash))
@@ -77,7 +84,8 @@ impl UserPut {
     fn change(&self, cx: &Context<'_>, password_hash: &Arc<str>) -> Next {
         let (name, password_hash) = (Arc::clone(&self.name), Arc::clone(password_hash));
         account_change::request(if cx.views.access().users.contains_key(&name) {
-            Change::SetPassword { name, password_hash }
+            let (keeps_tokens, authorized_at) = (self.keep_tokens, self.authorized_at);
+            Change::ChangePassword { name, password_hash, keeps_tokens, authorized_at }
         } else {
             Change::CreateUser { name, password_hash }
         })

@@ -43,7 +43,7 @@ pub(super) fn key() -> ConfigKey {
 impl Fake {
     /// Users: `nacos` is administrator, `dev` may read and write in group `dev`, `guest` has no rights.
     pub(super) fn new() -> Self {
-        let user = || User { password_hash: "$2b$10$hash".into() };
+        let user = || User::new("$2b$10$hash".into());
         let permission = Permission { resource: "public:dev:*".into(), action: "rw".into() };
         let roles = |role: &str| BTreeSet::from([Arc::from(role)]);
         let access = View {

@@ -53,7 +53,7 @@ fn success(request: &Request) -> &'static str {
         Request::Status => "status",
         Request::Backup => "backup",
         Request::Host(HostRequest::Verify { .. }) => "right",
-        Request::Host(HostRequest::Hash(_)) => "hashed",
+        Request::Host(HostRequest::Hash(_) | HostRequest::Rehash { .. }) => "hashed",
         Request::Host(HostRequest::FindClients(_)) => "clients",
         Request::Host(HostRequest::Load) => "load",
         Request::Host(HostRequest::AnonymousClients) => "anonymous",
@@ -90,7 +90,7 @@ fn conversation() -> Conversation {
     views.cluster = Some(super::fake::three_nodes().into());
     let access: &mut View = Arc::make_mut(&mut views.access);
     for (user, action) in [("reader", "r"), ("writer", "rw")] {
-        access.users.insert(user.into(), User { password_hash: "$2b$10$hash".into() });
+        access.users.insert(user.into(), User::new("$2b$10$hash".into()));
         access.roles.insert(user.into(), BTreeSet::from([user.into()]));
         let permission =
             |resource: &str| Permission { resource: resource.into(), action: action.into() };

@@ -10,8 +10,9 @@ use crate::{
     work::{Task, WorkOwner},
 };
 use base::{Limit, RequestId};
-use edge::{HostReply, HostRequest, Reply, Request, SessionEvent, Unavailable};
+use edge::{HostReply, HostRequest, Password, Reply, Request, SessionEvent, Unavailable};
 use node::Input;
+use std::sync::Arc;
 
 impl Host {
     /// Passes a request to the node, or handles it in the host if it is a `Request::Host`. The session receives exactly one
@@ -30,12 +31,8 @@ impl Host {
             HostRequest::Pack(files) => Task::Pack(files),
             HostRequest::ReadBackup(backup) => Task::ReadBackup(backup),
             HostRequest::Compare(pairs) => Task::Compare(pairs),
-            HostRequest::Hash(password) => {
-                let cost = self.settings.bcrypt_cost;
-                let mut salt = [0; 16];
-                lock(&self.salts).fill(&mut salt);
-                Task::Hash { password: password.0, cost, salt }
-            }
+            HostRequest::Hash(password) => self.hash_task(password, None),
+            HostRequest::Rehash { password, current } => self.hash_task(password, Some(current)),
             HostRequest::NewId => {
                 let reply = HostReply::NewId(uuid(&mut lock(&self.salts)).into());
                 return slot.post(SessionEvent::Reply { id, reply: reply.into() });
@@ -69,6 +66,12 @@ impl Host {
         if self.push_work(Some(source), Work { owner, task }).is_err() {
             self.overloaded(slot, id, limits::PASSWORD_CHECKS);
         }
+    }
+
+    fn hash_task(&self, password: Password, current: Option<Arc<str>>) -> Task {
+        let mut salt = [0; 16];
+        lock(&self.salts).fill(&mut salt);
+        Task::Hash { password: password.0, cost: self.settings.bcrypt_cost, salt, current }
     }
 
     /// Queues a request for the node. If its lane is full, the request is rejected immediately, without taking the node's

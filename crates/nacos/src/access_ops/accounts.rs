@@ -15,7 +15,7 @@ use crate::{
     response::Response,
 };
 use access::{Change, Outcome, Permission, Resource};
-use base::Consistency;
+use base::{Consistency, Revision};
 use edge::Password;
 use serde::Serialize;
 use std::sync::Arc;
@@ -33,13 +33,12 @@ enum PendingChange {
     /// A change that needs no password hash, and so can be requested at once.
     Direct(Change),
     /// Creates a user, after the password was hashed.
-    Create {
-        name: Arc<str>,
-        password: Password,
-    },
+    Create { name: Arc<str>, password: Password },
     SetPassword {
         name: Arc<str>,
         password: Password,
+        /// See `Change::ChangePassword`.
+        authorized_at: Option<Revision>,
     },
 }
 
@@ -71,7 +70,7 @@ impl ChangeAccount {
     pub(crate) fn set_password(form: &Form) -> Result<Operation, ApiError> {
         let name = required(form, "username")?;
         let password = password(form, "newPassword");
-        let change = PendingChange::SetPassword { name, password };
+        let change = PendingChange::SetPassword { name, password, authorized_at: None };
         Ok(Self { change, success_text: "update user ok!" }.into())
     }
 
@@ -115,12 +114,16 @@ impl Operate for ChangeAccount {
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
-        match &self.change {
+        match &mut self.change {
             PendingChange::Direct(change) => {
                 Step::Request(edge::Request::Access(access::Request::Change(change.clone())))
             }
-            PendingChange::Create { password, .. }
-            | PendingChange::SetPassword { password, .. } => hash(password, context),
+            PendingChange::Create { password, .. } => hash(password, None, context),
+            PendingChange::SetPassword { name, password, authorized_at } => {
+                let access = context.views.access();
+                *authorized_at = (context.principal.name() == &**name).then_some(access.revision);
+                hash(password, access.password_hash(name), context)
+            }
         }
     }
 
@@ -130,9 +133,12 @@ impl Operate for ChangeAccount {
                 PendingChange::Create { name, .. } => {
                     Change::CreateUser { name: name.clone(), password_hash }
                 }
-                PendingChange::SetPassword { name, .. } => {
-                    Change::SetPassword { name: name.clone(), password_hash }
-                }
+                PendingChange::SetPassword { name, authorized_at, .. } => Change::ChangePassword {
+                    name: name.clone(),
+                    password_hash,
+                    keeps_tokens: false,
+                    authorized_at: *authorized_at,
+                },
                 PendingChange::Direct(change) => change.clone(),
             };
             return Step::Request(edge::Request::Access(access::Request::Change(change)));

@@ -26,11 +26,11 @@ pub(super) fn password(form: &Form, name: &str) -> Password {
     Password(form.get(name).unwrap_or_default().to_owned())
 }
 
-/// Checks a new password and requests its hash.
-pub(super) fn hash(password: &Password, context: &Context<'_>) -> Step {
+/// Checks a new password and requests its hash. `current` is the user's stored hash, if the user exists.
+pub(super) fn hash(password: &Password, current: Option<&str>, context: &Context<'_>) -> Step {
     let chars_min = context.facts.limits.password_chars_min;
     match access::check_new_password(&password.0, chars_min) {
-        Ok(()) => Step::Request(edge::HostRequest::Hash(password.clone()).into()),
+        Ok(()) => Step::Request(edge::HostRequest::hash(password.clone(), current).into()),
         Err(problem) => Step::Fail(ApiError::caused(problem)),
     }
 }
@@ -56,7 +56,7 @@ impl Operate for CreateAdministrator {
     fn run(&mut self, context: &mut Context<'_>) -> Step {
         let exists = context.views.access().administrators().next().is_some();
         // Check this before hashing the password, because hashing is expensive and this path is open to everyone.
-        if exists { conflict(context.transport.api()) } else { hash(&self.password, context) }
+        if exists { conflict(context.transport.api()) } else { hash(&self.password, None, context) }
     }
 
     fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {

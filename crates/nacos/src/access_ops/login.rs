@@ -34,11 +34,16 @@ impl LogIn {
         &self.user
     }
 
-    fn continue_after_check(&self, context: &Context<'_>, step: PasswordStep) -> Step {
+    /// `access` is the view from before the step, as `View::issue` requires.
+    fn continue_after_check(
+        &self,
+        context: &Context<'_>,
+        access: &access::View,
+        step: PasswordStep,
+    ) -> Step {
         match step {
             PasswordStep::Ask(request) => Step::Request(request),
             PasswordStep::Right(_) => {
-                let access = context.views.access();
                 match access.issue(&self.user, context.now.unix_ms, TOKEN_TTL) {
                     Some(token) => self.token_response(&token, access.is_administrator(&self.user)),
                     None => {
@@ -86,19 +91,21 @@ impl Operate for LogIn {
     }
 
     fn run(&mut self, context: &mut Context<'_>) -> Step {
+        let access = context.views.access();
         let address = context.address().into();
         let check = PasswordCheck::new(context.views, address, &self.user, &self.password.0);
         let step = match check {
             Some(check) => self.check.insert(check).begin(context.views),
             None => PasswordStep::Wrong,
         };
-        self.continue_after_check(context, step)
+        self.continue_after_check(context, &access, step)
     }
 
     fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
         let Event::Reply(reply) = event else { return fail(event) };
         let check = self.check.as_mut().expect("only the check sends requests");
+        let access = context.views.access();
         let step = check.resume(context.views, reply);
-        self.continue_after_check(context, step)
+        self.continue_after_check(context, &access, step)
     }
 }

@@ -80,7 +80,6 @@ fn permitted_users(need: &Requirement) -> String {
         Some(Resource::Service { .. }) => format!("{action} service"),
         Some(Resource::Config { .. }) => format!("{action} config"),
         Some(Resource::Lock(_)) => format!("{action} lock"),
-        Some(Resource::Cache(_)) => format!("{action} cache"),
         Some(Resource::Namespaces | Resource::Server) if action == "read" => "any user".into(),
         Some(Resource::Password(_)) => "oneself".into(),
         Some(Resource::Namespaces | Resource::Server | Resource::Accounts) => {

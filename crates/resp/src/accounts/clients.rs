@@ -1,6 +1,6 @@
 //! Applies account replies and user updates from the node to the connections of a store.
 
-use super::{AccountReply, AccountRequest, DEFAULT_USER, STARTING, is_disabled};
+use super::{AccountReply, AccountRequest, DEFAULT_USER, STARTING};
 use crate::{
     Clients, commands,
     server::Server,
@@ -112,8 +112,10 @@ impl Session {
 
 /// Rights of a user whose password was correct at `revision`. `None` if the user is disabled, or was removed since then.
 fn rights_at_login(server: &Server, user: &str, revision: Revision) -> Option<Arc<Rights>> {
+    let is_disabled =
+        |view: &access::View| view.users.contains_key(user) && server.rights(user).is_none();
     match &server.access {
-        Some(view) if view.revision >= revision || is_disabled(view, user) => server.rights(user),
+        Some(view) if view.revision >= revision || is_disabled(view) => server.rights(user),
         // The store's view is older than the login, and may not contain the user yet. The login
         // still succeeds; `Clients::set_access` sets the rights when the newer view arrives.
         Some(_) | None => Some(server.rights(user).unwrap_or_default()),

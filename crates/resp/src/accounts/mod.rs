@@ -4,12 +4,10 @@
 //! [`AccountRequest`] to the node, where an [`AccountSession`] checks a password or changes a user. Another such session sends
 //! all users and permissions to the store whenever they change.
 
-mod acl;
 mod clients;
 mod session;
 mod user_change;
 
-pub(crate) use acl::{UserAcl, is_disabled, rights};
 pub use session::{AccountInput, AccountOutput, AccountSession};
 
 use cache::ClientId;

@@ -4,10 +4,10 @@
 //! view of the users, and proposes the new state as a compare-and-swap. After a conflict with
 //! another change, it retries with the newer view.
 
-use super::{AccountReply, UserAcl};
+use super::AccountReply;
 use access::{CacheUser, Change, NO_PASSWORD, Outcome};
 use base::Consistency;
-use edge::{HostReply, HostRequest, Password, Reply, Request, Unavailable};
+use edge::{HostReply, HostRequest, Password, Reply, Request, Unavailable, UserAcl};
 use std::{collections::VecDeque, sync::Arc};
 
 /// Maximum number of retries after conflicts with other changes. At the next conflict, the client
@@ -137,7 +137,7 @@ impl UserChange {
             self.update.as_ref().map(|it| it.apply_rules(before.as_ref())).transpose()?;
         let password = self.update.as_ref().and_then(|update| update.password.clone());
         if let (Some(user), Some(password)) = (&mut after, password)
-            && let Some(request) = self.add_password(user, password)
+            && let Some(request) = self.add_password(user, password, before.as_ref())
         {
             return Ok(Step::send(request.into()));
         }
@@ -150,10 +150,18 @@ impl UserChange {
     ///
     /// The change fails if the user already has a different password. Redis would keep both
     /// passwords, so the client expects the old one to stay valid, but Trine stores only one.
-    fn add_password(&mut self, user: &mut CacheUser, password: Password) -> Option<HostRequest> {
+    fn add_password(
+        &mut self,
+        user: &mut CacheUser,
+        password: Password,
+        before: Option<&CacheUser>,
+    ) -> Option<HostRequest> {
         match (&*user.password_hash, &self.matching_hash) {
             (NO_PASSWORD, Some(hash)) => user.password_hash = hash.clone(),
-            (NO_PASSWORD, None) => return Some(HostRequest::Hash(password)),
+            (NO_PASSWORD, None) => {
+                let current = before.map(|user| &*user.password_hash);
+                return Some(HostRequest::hash(password, current));
+            }
             (stored, Some(hash)) if stored == &**hash => {}
             _ => {
                 self.compared_hash = Some(user.password_hash.clone());

@@ -71,7 +71,7 @@ async fn default_passwords_are_refused_and_throttled() {
 /// Several programs share one address, and one of them uses an old password.
 #[tokio::test]
 async fn old_password_locks_out_nobody_else() {
-    let target = Target::start().await;
+    let mut target = Target::start().await;
     let right = PASSWORD.replace(' ', "+");
     for _ in 0..30 {
         let reply = ask(target.api, "POST", LOGIN, "username=nacos&password=old").await;
@@ -99,6 +99,7 @@ async fn old_password_locks_out_nobody_else() {
     let change = "username=nacos&newPassword=another-password";
     assert_eq!(target.normal("PUT", "/nacos/v1/auth/users", change).await.status, 200);
     assert_eq!(ask(target.api, "POST", LOGIN, &body).await.status, 403);
+    target.token = target.log_in("another-password").await;
     target.check_and_stop().await;
 }
 

@@ -35,7 +35,7 @@ impl Target {
         tokio::time::timeout(PATIENCE, running.ready()).await.expect("ready");
         let (api, grpc) = (running.api.expect("open"), running.grpc.expect("open"));
         let mut target = Self { running, api, grpc, token: String::new() };
-        target.token = target.log_in().await;
+        target.token = target.log_in(PASSWORD).await;
         target.until_connections(0).await;
         target
     }
@@ -44,8 +44,8 @@ impl Target {
         [self.api, self.grpc]
     }
 
-    async fn log_in(&self) -> String {
-        let body = format!("username=nacos&password={}", PASSWORD.replace(' ', "+"));
+    pub async fn log_in(&self, password: &str) -> String {
+        let body = format!("username=nacos&password={}", password.replace(' ', "+"));
         let reply = ask(self.api, "POST", "/nacos/v1/auth/login", &body).await;
         assert_eq!(reply.status, 200, "{}", reply.text());
         let json: serde_json::Value = serde_json::from_slice(&reply.body).expect("JSON");

@@ -147,7 +147,7 @@ fn write(source: &Inventory, item: &Item) -> Call {
         }
         Item::User(name) => {
             let password_hash = source.users[name].password_hash.clone();
-            let update = UserUpdate { password: None, password_hash };
+            let update = UserUpdate { password_hash, ..UserUpdate::default() };
             Call::new(Method::PUT, &["v1", "users", name]).json(&update)
         }
         Item::Grant(Grant { user, role }) => {

@@ -8,13 +8,12 @@ use crate::{
     operation::{Context, HttpRequest, HttpResponse, Next, Plan, Right},
     problem::Problem,
 };
-use access::{Action, Resource};
-use edge::{CacheReply, CacheRequest, KeyRedirect, NodeResponse, StoreDescription};
+use edge::{CacheReply, CacheRequest, CacheUse, KeyRedirect, NodeResponse, StoreDescription};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let key: Arc<str> = request.segment(0).into();
-    let right = Right::To(Action::Read, Resource::Cache(key.clone()));
+    let right = Right::Cache(CacheUse::Read(key.clone()));
     Ok(super::read(request, right, ReadKey { key }))
 }
 

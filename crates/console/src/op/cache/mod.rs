@@ -20,9 +20,8 @@ use crate::{
     operation::{Context, HttpRequest, Next, Operation, Plan, Right, unexpected_reply},
     problem::Problem,
 };
-use access::{Action, Resource};
 use base::{LogIndex, NodeId};
-use edge::{CacheReply, CacheRequest, HostReply, HostRequest, NodeRead, NodeResponse};
+use edge::{CacheReply, CacheRequest, CacheUse, HostReply, HostRequest, NodeRead, NodeResponse};
 use serde::de::DeserializeOwned;
 use std::{fmt::Debug, sync::Arc};
 
@@ -167,7 +166,7 @@ fn read_at(cx: &Context<'_>, node: NodeId, uri: Arc<str>) -> ReadElsewhere {
 }
 
 fn all_keys() -> Right {
-    Right::To(Action::Read, Resource::Cache("*".into()))
+    Right::Cache(CacheUse::List)
 }
 
 fn no_cache(why: String) -> Problem {

@@ -13,8 +13,7 @@ use crate::{
     },
     problem::Problem,
 };
-use access::{Action, Resource};
-use edge::{CacheReply, CacheRequest, HostReply, KeyRedirect};
+use edge::{CacheReply, CacheRequest, CacheUse, HostReply, KeyRedirect};
 use std::sync::Arc;
 
 const NOT_STORED: &str = "nothing was stored";
@@ -22,7 +21,7 @@ const NOT_STORED: &str = "nothing was stored";
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let key: Arc<str> = request.segment(0).into();
     let CacheValue { value, ttl_ms } = request.json()?;
-    let right = Right::To(Action::Write, Resource::Cache(key.clone()));
+    let right = Right::Cache(CacheUse::Write(key.clone()));
     let request = CacheRequest::Set { key, value: value.into(), ttl_ms };
     Ok(Plan::new(right, SetKey { request, redirect: None }))
 }

@@ -43,7 +43,7 @@ impl TestViews {
     }
 
     pub(in crate::tests) fn user(&mut self, name: &str, role: &str) {
-        let user = access::User { password_hash: format!("hash-of-{name}").into() };
+        let user = access::User::new(format!("hash-of-{name}").into());
         self.access.users.insert(name.into(), user);
         self.access.roles.entry(name.into()).or_default().insert(role.into());
     }

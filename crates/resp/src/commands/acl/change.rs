@@ -1,12 +1,13 @@
 //! `ACL SETUSER`, `ACL DELUSER` and `ACL SAVE`. The store validates the arguments, and the node commits the change.
 
 use crate::{
-    accounts::{AccountOperation, DEFAULT_USER, UserAcl},
+    accounts::{AccountOperation, DEFAULT_USER},
     commands::{Context, login::send_to_node, shown},
     session::Waits,
 };
 use cache::CommandError;
 use edge::Password;
+use edge::UserAcl;
 
 /// Maximum number of rules in one `ACL SETUSER`, and of users in one `ACL DELUSER`.
 const ARGUMENTS_MAX: usize = 256;

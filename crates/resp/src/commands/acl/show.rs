@@ -1,7 +1,7 @@
 //! The read-only subcommands of `ACL`. Their replies also show a user's `cache/PATTERN` permissions, converted to ACL rules.
 
 use crate::{
-    accounts::{self, DEFAULT_USER, UserAcl},
+    accounts::{self, DEFAULT_USER},
     commands::{self, Context, shown},
 };
 use access::View;
@@ -9,6 +9,7 @@ use cache::{
     CommandError, OwnedArguments, Reply, Selector,
     command::{self, CATEGORIES},
 };
+use edge::UserAcl;
 use std::sync::Arc;
 
 /// `ACL WHOAMI`
@@ -100,7 +101,7 @@ pub(super) fn dry_run(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     if !command.accepts(call.borrow().len()) {
         return Err(CommandError::Arity(command.name));
     }
-    match accounts::rights(&view, &name).unwrap_or_default().check(command, call.borrow()) {
+    match edge::cache_rights(&view, &name).unwrap_or_default().check(command, call.borrow()) {
         Ok(()) => context.reply.ok(),
         Err(error) => {
             context.reply.bulk(error.to_string().trim_start_matches("NOPERM ").as_bytes())
@@ -118,7 +119,7 @@ fn read_accounts(context: &Context<'_, '_>) -> Result<Arc<View>, CommandError> {
 /// additional selectors.
 fn describe(view: &View, name: &str) -> (UserAcl, Vec<Selector>) {
     let parse = |rules| UserAcl::parse(rules).unwrap_or_default();
-    match accounts::rights(view, name) {
+    match edge::cache_rights(view, name) {
         Some(rights) if rights.is_administrator => (parse("on ~* &* +@all"), Vec::new()),
         Some(rights) => {
             let mut selectors = rights.selectors.iter().cloned();

@@ -1,5 +1,5 @@
-//! Types that all other crates share: typed ids, time and randomness as values, and a bounded
-//! queue.
+//! Types that all other crates share: typed ids, time and randomness as values, a bounded
+//! queue, and budgets of memory.
 //!
 //! This crate has no access to clocks, sockets or system randomness; `no_std` makes any use a
 //! compile error. So every run can be replayed from its seed.
@@ -9,6 +9,7 @@ extern crate alloc;
 #[cfg(test)]
 extern crate std;
 
+mod budget;
 mod freshness;
 mod hybrid_clock;
 mod ids;
@@ -23,6 +24,7 @@ mod rng;
 mod row;
 mod time;
 
+pub use budget::{Budget, Reservation};
 pub use core::time::Duration;
 pub use freshness::{BOUND_MAX, Consistency, Freshness};
 pub use hybrid_clock::{CLOCK_SKEW_MAX, HybridClock, HybridTime};

@@ -10,6 +10,7 @@ use http::HeaderMap;
 use serde::{Serialize, de::DeserializeOwned};
 use std::{fmt::Debug, sync::Arc};
 
+pub(crate) const JSON: &str = "application/json";
 /// Media type of zip archives.
 pub(crate) const ARCHIVE: &str = "application/zip";
 /// Media type of server-sent events.
@@ -130,6 +131,8 @@ impl Context<'_> {
 #[derive(Debug)]
 pub(crate) enum Next {
     Respond(HttpResponse),
+    /// Like `Respond`, for a body that counts against the output budget already. `None` if there was no room for it.
+    RespondCounted(Option<HttpResponse>),
     /// Send the response of another node unchanged.
     Relay(edge::NodeResponse),
     Request(edge::Request),
@@ -160,12 +163,12 @@ pub(crate) struct HttpResponse {
 impl HttpResponse {
     /// Response with status 200 and JSON.
     pub(crate) fn json(value: &impl Serialize) -> Next {
-        Next::Respond(Self::of(200, "application/json", value))
+        Next::Respond(Self::of(200, JSON, value))
     }
 
     /// Response with status 200, JSON and an entity tag.
     pub(crate) fn tagged(value: &impl Serialize, etag: &str) -> Next {
-        let mut response = Self::of(200, "application/json", value);
+        let mut response = Self::of(200, JSON, value);
         response.etag = Some(etag.to_owned());
         Next::Respond(response)
     }

@@ -138,11 +138,18 @@ impl Problem {
         Self::new(status, code, what, why, next)
     }
 
+    /// The response does not fit into the output budget.
+    pub(crate) fn no_room() -> Self {
+        let why = "too many large responses are not read yet";
+        Self::new(503, "overloaded", "nothing was sent", why, "try again in a moment")
+    }
+
     /// Converts the problem to the API type. `location` names the request and the node.
     pub(crate) fn describe(&self, location: &str) -> api::Problem {
-        let (what, why, next) = (&*self.what, &*self.why, &*self.next);
+        let [what, why, next] =
+            [&self.what, &self.why, &self.next].map(|it| edge::shorten_error((**it).into()));
         let oldest = self.oldest_ms.map(|ms| rfc3339(ms.get()));
-        let problem = api::Problem::new(self.status, self.code, what, why, next, location);
+        let problem = api::Problem::new(self.status, self.code, &*what, &*why, &*next, location);
         api::Problem { oldest, ..problem }
     }
 

@@ -13,7 +13,7 @@ use crate::{
     route,
     stream::Stream,
 };
-use access::{DeniedRequest, Principal};
+use access::{Action, DeniedRequest, Principal};
 use base::{Consistency, Duration, Freshness, Instant, Limit, LogIndex, Now, RequestId};
 use bytes::Bytes;
 use edge::{
@@ -377,7 +377,11 @@ impl Session {
                 }
                 self.send_request(request, PendingReply::Operation(call));
             }
-            Ok(Next::Respond(response)) => self.respond(views, &call, response),
+            Ok(Next::Respond(response)) => {
+                let counted = count_output(views, &call, response);
+                self.respond_counted(views, *call, counted);
+            }
+            Ok(Next::RespondCounted(counted)) => self.respond_counted(views, *call, counted),
             Ok(Next::Relay(response)) => self.relay(views, &call, response),
             Ok(Next::Watch(watch)) => self.watch(now, views, *call, watch),
             Err(problem) => self.fail(views, *call, problem),
@@ -392,6 +396,14 @@ impl Session {
         self.last_id = self.last_id.next();
         self.pending.insert(self.last_id, pending);
         self.outputs.push_back(Output::Request { id: self.last_id, request });
+    }
+
+    fn respond_counted(&mut self, views: &dyn Views, call: Call, response: Option<HttpResponse>) {
+        let Some(response) = response else {
+            self.rejected = Some(edge::limits::OUTPUT);
+            return self.fail(views, call, Problem::no_room());
+        };
+        self.respond(views, &call, response);
     }
 
     fn respond(&mut self, views: &dyn Views, call: &Call, response: HttpResponse) {
@@ -473,6 +485,19 @@ impl Session {
         edge::add_freshness(head.headers_mut().expect("the head is valid"), &freshness);
         head
     }
+}
+
+/// Counts a response against the output budget. `None` if the call is a read, and its response does not fit.
+fn count_output(
+    views: &dyn Views,
+    call: &Call,
+    mut response: HttpResponse,
+) -> Option<HttpResponse> {
+    let is_write =
+        matches!(call.right, Right::To(Action::Write, _) | Right::ToAll(Action::Write, _));
+    let (output, body) = (views.output(), response.body);
+    response.body = if is_write { output.count(body) } else { output.admit(body)? };
+    Some(response)
 }
 
 fn is_registry_right(right: &Right) -> bool {

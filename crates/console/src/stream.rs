@@ -86,15 +86,24 @@ impl ServerEvent {
         Self { id: Some(id.to_string()), ..self }
     }
 
-    pub(crate) fn without_id(self) -> Self {
-        Self { id: None, ..self }
-    }
-
     /// Encodes the event. JSON contains no raw line breaks, so it fits into one `data` line.
     pub(crate) fn encode(&self) -> Bytes {
         let Self { name, id, data } = self;
         let id = id.as_ref().map(|id| format!("id: {id}\n")).unwrap_or_default();
         format!("event: {name}\n{id}data: {data}\n\n").into()
+    }
+}
+
+/// Whether events have ids of their own. In a stream of several topics, ids are positions in the journal instead.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum EventIds {
+    Own,
+    None,
+}
+
+impl EventIds {
+    fn encode(self, event: ServerEvent, id: u64) -> Bytes {
+        if self == Self::Own { event.with_id(id) } else { event }.encode()
     }
 }
 
@@ -127,8 +136,12 @@ impl Watch {
 
     /// Next event, if the client has not received the newest state. Always `None` for a task, whose events come from
     /// `RunningTask::take_events`.
-    pub(crate) fn next_event(&mut self, views: &dyn Views) -> Option<ServerEvent> {
+    ///
+    /// The event counts against the output budget. Without room for it, the result is `None`, and the caller must try again.
+    pub(crate) fn next_event(&mut self, views: &dyn Views, ids: EventIds) -> Option<Bytes> {
+        let output = views.output();
         match self {
+            Self::Service { .. } | Self::Namespaces { .. } if output.budget().is_full() => None,
             Self::Service { clusters, newest, sent, key: _ } => {
                 let view = newest.take()?;
                 // Skips a version that was already sent. The first view is read after subscribing,
@@ -138,7 +151,7 @@ impl Watch {
                 }
                 *sent = Some(view.version);
                 let service = api::Service::of(&view, clusters);
-                Some(ServerEvent::new("service", &service).with_id(view.version))
+                Some(output.count(ids.encode(ServerEvent::new("service", &service), view.version)))
             }
             Self::Config { key, changed, sent } => {
                 if !std::mem::take(changed) {
@@ -149,12 +162,15 @@ impl Watch {
                 if *sent == Some(revision) {
                     return None;
                 }
-                *sent = Some(revision);
-                Some(match entry {
-                    Some(entry) => ServerEvent::new("config", &api::Config::from(&*entry))
-                        .with_id(entry.revision.0),
-                    None => ServerEvent::new("absent", &ConfigName::from(&*key)),
-                })
+                let event = match entry {
+                    Some(entry) => config_event(views, &entry, ids),
+                    None => Some(ServerEvent::new("absent", &ConfigName::from(&*key)).encode()),
+                };
+                match event {
+                    Some(_) => *sent = Some(revision),
+                    None => *changed = true,
+                }
+                event
             }
             Self::Namespaces { changed, sent } => {
                 if !std::mem::take(changed) {
@@ -165,21 +181,27 @@ impl Watch {
                 if sent.as_ref() == Some(&newest) {
                     return None;
                 }
-                let event = ServerEvent::new("namespaces", &newest).with_id(access.revision.0);
+                let event = ids.encode(ServerEvent::new("namespaces", &newest), access.revision.0);
                 *sent = Some(newest);
-                Some(event)
+                Some(output.count(event))
             }
             Self::Task(_) => None,
         }
     }
 }
 
+fn config_event(views: &dyn Views, entry: &config::Entry, ids: EventIds) -> Option<Bytes> {
+    let format = if ids == EventIds::Own { "event" } else { "event without id" };
+    let event = || ServerEvent::new("config", &api::Config::from(entry));
+    views.output().share(entry, format, || ids.encode(event(), entry.revision.0))
+}
+
 impl Stream {
     /// Next events, if there are any to send.
     pub(crate) fn next_chunk(&mut self, views: &dyn Views) -> Option<Bytes> {
         match &mut self.watch {
-            Watch::Task(running) => running.take_events(),
-            watch => watch.next_event(views).map(|event| event.encode()),
+            Watch::Task(running) => running.take_events(views),
+            watch => watch.next_event(views, EventIds::Own),
         }
     }
 

@@ -32,6 +32,9 @@ pub(crate) enum Await {
     Time(Instant),
     /// The client having received all events so far.
     Sent,
+    /// Like `Sent`, after one more event, which counts against the output budget already. It is sent as a chunk of its own,
+    /// because other clients share its bytes.
+    Shared(Bytes),
     /// Nothing: the task has ended.
     Nothing,
 }
@@ -41,6 +44,8 @@ pub(crate) enum Await {
 pub(crate) struct RunningTask {
     task: Box<dyn Task>,
     events: BytesMut,
+    /// Event that follows `events`; see [`Await::Shared`].
+    shared: Option<Bytes>,
     /// Media type of the response.
     pub(crate) media_type: &'static str,
     /// Time of the next step, if the task waits for it.
@@ -55,6 +60,7 @@ impl RunningTask {
         Self {
             task: Box::new(task),
             events: BytesMut::new(),
+            shared: None,
             media_type: EVENTS,
             due: None,
             awaits_client: false,
@@ -80,14 +86,19 @@ impl RunningTask {
             Await::Reply(request) => return Some(*request),
             Await::Time(due) => self.due = Some(due),
             Await::Sent => self.awaits_client = true,
+            Await::Shared(event) => (self.shared, self.awaits_client) = (Some(event), true),
             Await::Nothing => self.is_done = true,
         }
         None
     }
 
-    /// Takes the events that were not sent yet.
-    pub(crate) fn take_events(&mut self) -> Option<Bytes> {
-        (!self.events.is_empty()).then(|| self.events.split().freeze())
+    /// Takes the events that were not sent yet, counted against the output budget.
+    pub(crate) fn take_events(&mut self, views: &dyn Views) -> Option<Bytes> {
+        if self.events.is_empty() {
+            return self.shared.take();
+        }
+        // `split` would keep the memory of the buffer for as long as the task runs.
+        Some(views.output().count(std::mem::take(&mut self.events).freeze()))
     }
 
     /// Time of the next step, if the task waits for it.

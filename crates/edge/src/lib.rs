@@ -40,6 +40,7 @@ pub mod limits;
 mod load;
 mod names;
 mod node_read;
+mod output;
 mod password;
 mod password_check;
 mod reply;
@@ -73,8 +74,12 @@ pub use freshness::{
     CONSISTENCY_HEADER, FRESHNESS_HEADERS, INDEX_HEADER, add_freshness, add_log_index,
 };
 pub use load::{Load, LoadMinute};
-pub use names::{NameRule, is_invisible};
+pub use names::{NameRule, is_invisible, shorten_error};
 pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse};
+pub use output::{
+    COUNTED_BYTES_MIN, OutputBudget, ReadProgress, Room, SLOW_CHECK_INTERVAL,
+    SMALL_OUTPUT_BYTES_MAX, count_bytes, slowest,
+};
 pub use password::Password;
 pub use password_check::{PasswordCheck, PasswordStep};
 pub use reply::{HostReply, Reloaded, Reply, Unavailable};

@@ -6,3 +6,5 @@ use base::Limit;
 pub const CALLS: Limit = Limit::new("calls");
 /// Writes in progress.
 pub const WRITES_PENDING: Limit = Limit::new("writes_pending");
+/// Large responses that do not fit into the [`crate::OutputBudget`].
+pub const OUTPUT: Limit = Limit::new("output");

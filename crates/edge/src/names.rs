@@ -1,5 +1,7 @@
 //! Nacos's rules for names. All edges enforce them, so that every client can read what another one writes.
 
+use std::borrow::Cow;
+
 /// Rule for one kind of name.
 pub struct NameRule {
     /// Maximum length in characters.
@@ -65,4 +67,17 @@ pub fn is_invisible(c: char) -> bool {
         | '\u{2060}'..='\u{206f}' | '\u{3164}' | '\u{fe00}'..='\u{fe0f}' | '\u{feff}' | '\u{ffa0}'
         | '\u{fff0}'..='\u{fff8}' | '\u{1bca0}'..='\u{1bca3}' | '\u{1d173}'..='\u{1d17a}'
         | '\u{e0000}'..='\u{e0fff}')
+}
+
+/// Maximum length of the text of an error response, in bytes.
+const ERROR_BYTES_MAX: usize = 2048;
+
+/// Shortens the text of an error, which can quote input that has passed no check.
+#[must_use]
+pub fn shorten_error(text: Cow<'_, str>) -> Cow<'_, str> {
+    if text.len() <= ERROR_BYTES_MAX {
+        return text;
+    }
+    let end = (0..=ERROR_BYTES_MAX).rfind(|end| text.is_char_boundary(*end)).unwrap_or(0);
+    format!("{}…", &text[..end]).into()
 }

@@ -1,6 +1,6 @@
 //! Read access without a request.
 
-use crate::ServerInfo;
+use crate::{OutputBudget, ServerInfo};
 use access::PasswordDigest;
 use base::{Consistency, Freshness, LogIndex, Now};
 use bytes::Bytes;
@@ -70,6 +70,8 @@ pub trait Views {
     fn readiness(&self) -> Vec<ReadinessCheck>;
     /// Facts about the server.
     fn server(&self) -> ServerInfo;
+    /// The budget against which sessions count their output.
+    fn output(&self) -> &OutputBudget;
 
     /// A service, if it exists.
     fn service(&self, key: &ServiceKey) -> Option<Arc<ServiceView>>;

@@ -142,8 +142,6 @@ pub struct Host {
     last_client: AtomicU64,
     /// Sessions that ended in a panic. Each one is a bug.
     sessions_broken: AtomicU64,
-    /// Unsent bytes on the streams of all connections.
-    streams_bytes: Arc<AtomicUsize>,
     clients: session::Clients,
     load: Mutex<load::LoadHistory>,
     /// Sessions that are notified about changes of the access tables.

@@ -127,7 +127,7 @@ impl Host {
             counters: *status.counters,
             namespaces: self.views.namespaces(NAMESPACES_SHOWN_MAX),
             pushes_in_flight: self.counters.in_flight.load(std::sync::atomic::Ordering::Relaxed),
-            streams_bytes: self.streams_bytes.load(std::sync::atomic::Ordering::Relaxed),
+            streams_bytes: self.output_budget().used(),
             links,
             link_counts: self.counters.links.counts(),
             udp_refused: self.udp.refused_count(),

@@ -157,7 +157,6 @@ impl Host {
             connections_open,
             last_client: 0.into(),
             sessions_broken: 0.into(),
-            streams_bytes: Arc::default(),
             clients: crate::session::Clients::default(),
             load: Mutex::default(),
             access_watchers: Mutex::default(),
@@ -258,8 +257,7 @@ fn make_views(
 ) -> ViewStore {
     let mut key = [0; 32];
     rng.fill(&mut key);
-    let rendered_bytes_max = settings.limits.rendered_bytes_max;
-    ViewStore::new(id, boot, Credentials::new(key), rendered_bytes_max, server)
+    ViewStore::new(id, boot, Credentials::new(key), &settings.limits, server)
 }
 
 /// Returns two hybrid times: the start time of this run of the node, and the ceiling, which is an upper bound for the times

@@ -10,13 +10,13 @@ mod rendered;
 
 pub(crate) use credentials::Credentials;
 
-use crate::{NamespaceCounts, Settings, mutex::lock};
+use crate::{Limits, NamespaceCounts, Settings, mutex::lock};
 use access::{PasswordDigest, View as AccessView};
 use base::{Consistency, Duration, Freshness, HybridTime, LogIndex, NodeId, Now};
 use bytes::Bytes;
 use cluster::{Formation, Role, Stranger};
 use config::{ConfigKey, Entry, Grays};
-use edge::{Format, NodePhase, Page, ReadinessCheck, ServerInfo, Views};
+use edge::{Format, NodePhase, OutputBudget, Page, ReadinessCheck, ServerInfo, Views};
 use naming::{ClusterNames, ServiceKey, ServiceView, Switches};
 use node::{ReadStatus, ViewUpdate};
 use past_lists::PastLists;
@@ -43,6 +43,7 @@ pub(crate) struct ViewStore {
     draining: AtomicBool,
     last_version: AtomicU64,
     rendered: RenderedBytes,
+    output: OutputBudget,
     pub(crate) credentials: Credentials,
     server: ServerFacts,
 }
@@ -110,7 +111,7 @@ impl ViewStore {
         node: NodeId,
         boot: HybridTime,
         credentials: Credentials,
-        rendered_bytes_max: usize,
+        limits: &Limits,
         server: ServerFacts,
     ) -> Self {
         let read_status = ReadStatus::default();
@@ -122,7 +123,8 @@ impl ViewStore {
             // Starts at the boot time, which exceeds all list versions of earlier runs. This is necessary because an SDK
             // ignores a service list whose version is older than that of its current list.
             last_version: AtomicU64::new(boot.unix_ms()),
-            rendered: RenderedBytes::new(rendered_bytes_max),
+            rendered: RenderedBytes::new(limits.rendered_bytes_max),
+            output: OutputBudget::new(limits.streams.all_bytes_max),
             credentials,
             server,
         }
@@ -534,6 +536,10 @@ impl Views for ViewStore {
 
     fn is_verified(&self, password: &PasswordDigest) -> bool {
         self.credentials.remembers(password)
+    }
+
+    fn output(&self) -> &OutputBudget {
+        &self.output
     }
 
     fn rendered(

@@ -12,6 +12,7 @@ use crate::{
 };
 use access::{Action, Denial, DeniedRequest, Principal, Resource};
 use base::{Consistency, Freshness, Instant, LogIndex, Now};
+use bytes::Bytes;
 use edge::{CallId, Login, NODE_RESPONSE_BYTES_MAX, NodePhase, PasswordCheck, PasswordStep, Views};
 use http::StatusCode;
 use std::{net::IpAddr, sync::Arc};
@@ -274,6 +275,19 @@ impl Call {
             }
             response => response,
         }
+    }
+
+    /// Counts the body of the response against the output budget. Returns `false` if the call is a read, and the body does
+    /// not fit.
+    pub(crate) fn count_output(&self, views: &dyn Views, body: &mut Bytes) -> bool {
+        let (output, rendered) = (views.output(), std::mem::take(body));
+        let counted = match self.requirement {
+            Requirement::Permission { action: Action::Write, .. } => Some(output.count(rendered)),
+            Requirement::Permission { .. } | Requirement::Ready | Requirement::None => {
+                output.admit(rendered)
+            }
+        };
+        counted.map(|counted| *body = counted).is_some()
     }
 
     fn is_node_read(&self) -> bool {

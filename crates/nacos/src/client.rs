@@ -51,7 +51,7 @@ impl Client {
         self.last_request_id
     }
 
-    /// Returns all payloads that can be sent on the stream now.
+    /// Returns all payloads that can be sent on the stream now, counted against the output budget.
     pub(crate) fn sendable(&mut self, now: Now, views: &dyn Views) -> Vec<Payload> {
         let Self {
             subscriptions,
@@ -67,10 +67,14 @@ impl Client {
             *last_request_id
         };
         let mut payloads = subscriptions.send(now, views, &mut next_request);
+        let pushes = payloads.len();
         payloads.extend(listening.send(now, &mut next_request));
         payloads.extend(watched_services.send(now, &mut next_request));
         payloads.extend(watched_configs.send(now, &mut next_request));
         payloads.extend(lock_waits.send(now.instant, &mut next_request));
+        for payload in &mut payloads[pushes..] {
+            *payload = std::mem::take(payload).map_body(|body| views.output().count(body));
+        }
         payloads
     }
 }

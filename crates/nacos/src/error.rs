@@ -120,7 +120,7 @@ impl ApiError {
             format,
             status,
             grpc_code,
-            text: text.into(),
+            text: edge::shorten_error(text.into()),
             code: None,
             missing: None,
             limit: None,
@@ -240,5 +240,14 @@ impl From<Unavailable> for ApiError {
             | Unavailable::Stopping => StatusCode::SERVICE_UNAVAILABLE,
         };
         Self::new(ErrorFormat::Plain, status, code, why.to_string())
+    }
+}
+
+impl ApiError {
+    /// The response does not fit into the output budget.
+    pub(crate) fn no_room() -> Self {
+        let text = "too many large responses are not read yet: try again in a moment";
+        Self::new(ErrorFormat::Plain, StatusCode::SERVICE_UNAVAILABLE, 503, text)
+            .at_limit(edge::limits::OUTPUT)
     }
 }

@@ -22,6 +22,9 @@ pub(crate) const DEFAULT_GROUP: &str = "DEFAULT_GROUP";
 pub(crate) const DEFAULT_CLUSTER: &str = "DEFAULT";
 /// Maximum number of parameters in one request.
 pub(crate) const PARAMETERS_MAX: usize = 1_000;
+const NAMESPACE_PARAMETERS: [&str; 2] = ["namespaceId", "tenant"];
+/// Maximum number of cluster names in a query or subscription. Each push repeats them.
+const CLUSTER_NAMES_MAX: usize = 100;
 /// Initial capacity of the parameter list; enough for most requests.
 const PARAMETERS_USUAL: usize = 16;
 /// Default number of entries per page in all lists of v3.
@@ -116,7 +119,7 @@ impl Form {
     /// for a `GET` request to the config center.
     pub(crate) fn filter(&self, reads_configs: bool) -> Result<(), ApiError> {
         if !reads_configs || self.non_blank("search") != Some("blur") {
-            for name in ["namespaceId", "tenant"] {
+            for name in NAMESPACE_PARAMETERS {
                 self.non_blank(name).map_or(Ok(()), check::namespace)?;
             }
             self.non_blank("dataId").map_or(Ok(()), check::data_id)?;
@@ -223,6 +226,9 @@ fn add(
     if parameters.len() >= PARAMETERS_MAX {
         return Err(too_many_parameters());
     }
+    // Names are checked without the spaces around them. Responses can repeat a name for each item, so the spaces must go.
+    let value =
+        if NAMESPACE_PARAMETERS.contains(&&*name) { value.trim().to_owned() } else { value };
     parameters.push((name, value));
     Ok(())
 }
@@ -276,14 +282,15 @@ pub(crate) fn canonical(namespace: Option<&str>) -> Arc<str> {
     if means_public(id) { PUBLIC_NAMESPACE.into() } else { id.into() }
 }
 
-/// Parses a comma-separated list of cluster names.
-pub(crate) fn clusters(list: Option<&str>) -> naming::ClusterNames {
-    list.unwrap_or_default()
-        .split(',')
-        .map(str::trim)
-        .filter(|name| !name.is_empty())
-        .map(Arc::from)
-        .collect()
+/// Parses and checks a comma-separated list of cluster names.
+pub(crate) fn clusters(list: Option<&str>) -> Result<naming::ClusterNames, ApiError> {
+    let names = list.unwrap_or_default().split(',').map(str::trim).filter(|name| !name.is_empty());
+    if names.clone().count() > CLUSTER_NAMES_MAX {
+        let text =
+            format!("more than {CLUSTER_NAMES_MAX} cluster names: name fewer, or none for all");
+        return Err(ApiError::plain(text).at_limit(limits::PARAMETERS));
+    }
+    names.map(|name| check::cluster(name).map(|()| Arc::from(name))).collect()
 }
 
 /// Parses metadata in JSON, or as `k=v,k=v`.

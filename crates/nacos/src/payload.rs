@@ -17,6 +17,17 @@ pub struct Payload {
     pub body: Option<Any>,
 }
 
+impl Payload {
+    /// Replaces the JSON of the body.
+    #[must_use]
+    pub fn map_body(mut self, replace: impl FnOnce(bytes::Bytes) -> bytes::Bytes) -> Self {
+        if let Some(body) = &mut self.body {
+            body.value = replace(std::mem::take(&mut body.value));
+        }
+        self
+    }
+}
+
 #[derive(Clone, PartialEq, Message)]
 pub struct Metadata {
     /// Java class name of the message, without the package. No other field identifies the message type.

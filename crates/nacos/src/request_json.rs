@@ -20,6 +20,8 @@ use serde::{
 use std::{borrow::Cow, fmt, marker::PhantomData};
 
 const REQUEST_ID: &str = "requestId";
+/// Maximum length of a request id. Even the response to a client without a login repeats it.
+const REQUEST_ID_BYTES_MAX: usize = 256;
 
 pub(crate) struct RequestJson<'a> {
     json: &'a [u8],
@@ -35,6 +37,9 @@ impl<'a> RequestJson<'a> {
     /// Parses the fields of a request type.
     pub(crate) fn read<T: DeserializeOwned>(&mut self) -> Result<T, ApiError> {
         let WithRequestId { request_id, fields } = json::read(self.json).map_err(parse_error)?;
+        if request_id.0.as_ref().is_some_and(|id| id.len() > REQUEST_ID_BYTES_MAX) {
+            return Err(ApiError::deserialize().at_limit(plane::limits::NAME_LENGTH));
+        }
         self.request_id = Some(request_id);
         Ok(fields)
     }

@@ -187,6 +187,13 @@ pub(crate) fn add_payload_freshness(payload: &mut Payload, freshness: &Freshness
 }
 
 impl Response {
+    pub(crate) fn body_mut(&mut self) -> &mut Bytes {
+        match self {
+            Self::Http(response) => response.body_mut(),
+            Self::Grpc(payload) => &mut payload.body.get_or_insert_default().value,
+        }
+    }
+
     pub(crate) fn text(text: impl Into<Bytes>) -> Self {
         Self::Http(http(StatusCode::OK, Some(TEXT), text))
     }

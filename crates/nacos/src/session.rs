@@ -457,6 +457,9 @@ impl Session {
             }
             Step::Respond(rendered) => {
                 let mut rendered = call.wrap(rendered, now);
+                if !call.count_output(views, rendered.body_mut()) {
+                    return self.follow(now, views, id, call, Step::Fail(ApiError::no_room()));
+                }
                 match (&mut rendered, &call.freshness) {
                     (Response::Http(response), _) => self.stamp(now, views, &call, response),
                     (Response::Grpc(payload), Some(fresh)) if call.is_staler_than_default() => {

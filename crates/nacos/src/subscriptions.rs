@@ -122,7 +122,7 @@ impl Subscriptions {
         }
     }
 
-    /// Returns the pushes to send now.
+    /// Returns the pushes to send now. A push that does not fit into the output budget waits.
     pub(crate) fn send(
         &mut self,
         now: Now,
@@ -137,8 +137,17 @@ impl Subscriptions {
             let (clusters, view) =
                 subscription.unsent.take().expect("a ready subscription has an unsent view");
             let view = service_info::newest(views, view);
+            let info =
+                service_info::encode_cached(views, &view, Format::Grpc, &Selection::of(&clusters));
+            let Some(_room) = views.output().reserve(info.len()) else {
+                let retry_at = now.instant.after(RESEND_DELAY);
+                (subscription.unsent, subscription.not_before) =
+                    (Some((clusters, view)), Some(retry_at));
+                self.timers.insert((retry_at, service));
+                continue;
+            };
             let (request, due) = (next_request(), now.instant.after(ACK_TIMEOUT));
-            payloads.push(notification(views, &view, &clusters, request));
+            payloads.push(notification(&info, request).map_body(|body| views.output().count(body)));
             subscription.sent = Some(InFlightPush { request, clusters, view, due });
             self.in_flight.insert(request, service.clone());
             self.timers.insert((due, service));
@@ -186,16 +195,10 @@ impl Subscriptions {
     }
 }
 
-fn notification(
-    views: &dyn Views,
-    view: &Arc<ServiceView>,
-    clusters: &ClusterNames,
-    request: u64,
-) -> Payload {
-    let info = service_info::encode_cached(views, view, Format::Grpc, &Selection::of(clusters));
+fn notification(info: &[u8], request: u64) -> Payload {
     let head = format!("{{\"headers\":{{}},\"requestId\":\"{request}\",\"serviceInfo\":");
     response::payload(
         "NotifySubscriberRequest",
-        response::splice(&head, &info, ",\"module\":\"naming\"}"),
+        response::splice(&head, info, ",\"module\":\"naming\"}"),
     )
 }

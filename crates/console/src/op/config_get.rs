@@ -7,7 +7,9 @@ use super::{
 };
 use crate::{
     api::Config,
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    operation::{
+        Context, HttpRequest, HttpResponse, JSON, Next, Operation, Plan, unexpected_reply,
+    },
     past::cannot_be_watched,
     problem::Problem,
     stream::Watch,
@@ -56,7 +58,11 @@ impl Operation for ConfigGet {
                 Problem::unavailable(Unavailable::Starting)
             });
         };
-        Ok(HttpResponse::tagged(&Config::from(&*entry), &entry.md5))
+        let render = || HttpResponse::of(200, JSON, &Config::from(&*entry)).body;
+        Ok(Next::RespondCounted(cx.views.output().share(&entry, "response", render).map(|body| {
+            let etag = Some(entry.md5.to_string());
+            HttpResponse { status: 200, content_type: JSON, body, etag, allow: None }
+        })))
     }
 }
 

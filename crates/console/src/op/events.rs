@@ -6,8 +6,8 @@
 //! after the client has received all earlier events. So a slow client misses intermediate states,
 //! but never the last one.
 //!
-//! Config contents can be large, so a round of polling pauses once its unsent events reach
-//! `EVENTS_BYTES_MAX`.
+//! A round of polling pauses after a large event, once its unsent events reach `EVENTS_BYTES_MAX`, and
+//! while the output budget of the node is full.
 
 mod journal;
 mod topic;
@@ -107,6 +107,9 @@ impl Task for TopicsTask {
         events: &mut BytesMut,
     ) -> Await {
         let next = Await::Time(now.instant.after(INTERVAL));
+        if reply.is_none() && views.output().budget().is_full() {
+            return next;
+        }
         if reply.is_none() && self.current >= self.topics.len() {
             self.current = 0;
         }
@@ -122,7 +125,10 @@ impl Task for TopicsTask {
                 {
                     return Await::Reply(Box::new(request));
                 }
-                topic.update(&reader, reply.take(), events);
+                if let Some(event) = topic.update(&reader, reply.take(), events) {
+                    self.current += 1;
+                    return Await::Shared(event);
+                }
             }
             let is_full = events.len() >= EVENTS_BYTES_MAX;
             if is_full || !topic.has_more() {

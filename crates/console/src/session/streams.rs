@@ -173,7 +173,8 @@ impl Session {
         }
     }
 
-    /// Sends the next event, unless a chunk is in flight.
+    /// Sends the next event, unless a chunk is in flight. An event that finds no room in the output budget follows the next
+    /// keep-alive comment.
     pub(super) fn flush(&mut self, now: Now, views: &dyn Views, call: CallId) {
         if self.streams.get(&call).is_none_or(|stream| stream.sending)
             || !self.is_still_authorized(now, views, call)

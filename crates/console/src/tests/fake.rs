@@ -22,6 +22,7 @@ pub(super) const CONNECTION: ConnectionId =
 
 pub(super) struct Fake {
     pub(super) state: NodePhase,
+    pub(super) output: edge::OutputBudget,
     pub(super) service: Option<Arc<ServiceView>>,
     /// The same service at a past time.
     pub(super) past_service: Option<Arc<ServiceView>>,
@@ -60,6 +61,7 @@ impl Fake {
         };
         Self {
             state: NodePhase::Ready,
+            output: edge::OutputBudget::default(),
             service: None,
             past_service: None,
             lock: None,
@@ -367,6 +369,10 @@ impl Views for Fake {
 
     fn last_version(&self) -> u64 {
         self.service.as_ref().map_or(1, |view| view.version)
+    }
+
+    fn output(&self) -> &edge::OutputBudget {
+        &self.output
     }
 
     fn rendered(

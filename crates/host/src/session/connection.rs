@@ -2,7 +2,7 @@
 
 use super::streams::{StreamLimits, Streams};
 use crate::{Signal, mutex::lock};
-use base::{NodeId, Now};
+use base::{Budget, NodeId, Now};
 use bytes::Bytes;
 use cache::ClientId;
 use edge::{CallId, Login};
@@ -14,7 +14,7 @@ use std::{
     net::{IpAddr, SocketAddr},
     sync::{
         Arc, Mutex, MutexGuard, OnceLock,
-        atomic::{AtomicBool, AtomicUsize, Ordering},
+        atomic::{AtomicBool, Ordering},
     },
 };
 
@@ -84,6 +84,8 @@ pub(crate) struct Connection {
     pub(crate) facts: ConnectionFacts,
     outbox: Mutex<VecDeque<Sending>>,
     streams: Mutex<Streams>,
+    /// Size of the responses and chunks for this client that are still in memory.
+    held: Budget,
     pub(crate) signal: Signal,
     /// Set when the connection must close; it accepts no further data.
     closing: AtomicBool,
@@ -94,16 +96,12 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    /// Creates a connection. `streams_bytes` is the shared counter of the unsent bytes of all connections.
-    pub(crate) fn new(
-        facts: ConnectionFacts,
-        limits: StreamLimits,
-        streams_bytes: Arc<AtomicUsize>,
-    ) -> Self {
+    pub(crate) fn new(facts: ConnectionFacts, limits: StreamLimits) -> Self {
         Self {
             facts,
             outbox: Mutex::default(),
-            streams: Mutex::new(Streams::new(limits, streams_bytes)),
+            streams: Mutex::new(Streams::new(limits)),
+            held: Budget::default(),
             signal: Signal::default(),
             closing: AtomicBool::new(false),
             close_reason: OnceLock::new(),
@@ -113,12 +111,8 @@ impl Connection {
 
     /// Creates a connection without a socket, to answer a read that another node has forwarded. The connection ends once
     /// the response is produced.
-    pub(crate) fn of_node_read(
-        facts: ConnectionFacts,
-        streams_bytes: Arc<AtomicUsize>,
-        query: (NodeId, QueryId),
-    ) -> Self {
-        Self { answers: Some(query), ..Self::new(facts, StreamLimits::default(), streams_bytes) }
+    pub(crate) fn of_node_read(facts: ConnectionFacts, query: (NodeId, QueryId)) -> Self {
+        Self { answers: Some(query), ..Self::new(facts, StreamLimits::default()) }
     }
 
     pub(crate) fn is_closing(&self) -> bool {
@@ -127,6 +121,15 @@ impl Connection {
 
     pub(crate) fn send(&self, sending: Sending) {
         lock(&self.outbox).push_back(sending);
+    }
+
+    /// Attributes output to this client until its memory is freed.
+    pub(crate) fn hold(&self, output: Bytes) -> Bytes {
+        edge::count_bytes(&self.held, output)
+    }
+
+    pub(crate) fn held_bytes(&self) -> usize {
+        self.held.used()
     }
 
     pub(crate) fn take_sending(&self) -> Option<Sending> {

@@ -42,11 +42,10 @@ impl HostedSession for Session {
                     slot.connection().send(Sending::Events { call, response: head });
                 }
                 Output::StreamChunk { call, chunk } => {
+                    let chunk = slot.connection().hold(chunk);
                     host.push_chunk(now, slot, StreamId::Events(call), Chunk::Bytes(chunk));
                 }
-                Output::StreamEnd(call) => {
-                    slot.connection().streams().end(StreamId::Events(call));
-                }
+                Output::StreamEnd(call) => host.end_stream(now, slot, StreamId::Events(call)),
                 Output::Request { id, request } => host.request(slot, id, request),
                 Output::Open => host.announce(slot, state),
                 Output::Acknowledged { service, version } => {

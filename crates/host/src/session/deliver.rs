@@ -93,7 +93,7 @@ impl Host {
     fn open_connection(&self, facts: ConnectionFacts) -> TransportId {
         let transport = TransportId(self.connections_opened.fetch_add(1, Ordering::Relaxed) + 1);
         let limits = self.settings.limits.streams;
-        let connection = Arc::new(Connection::new(facts, limits, self.streams_bytes.clone()));
+        let connection = Arc::new(Connection::new(facts, limits));
         let open = OpenConnection { connection, sessions: Sessions::default() };
         lock(&self.connections).insert(transport, open);
         if facts.is_client {

@@ -63,9 +63,11 @@ impl HostedSession for Session {
             match output {
                 Output::Http { call, response } => host.send_http(slot, call, response),
                 Output::Unary { call, payload } => {
+                    let payload = payload.map_body(|body| slot.connection().hold(body));
                     slot.connection().send(Sending::Unary { call, payload });
                 }
                 Output::Stream(payload) => {
+                    let payload = payload.map_body(|body| slot.connection().hold(body));
                     host.push_chunk(now, slot, StreamId::Grpc, Chunk::Payload(payload));
                 }
                 Output::Request { id, request } => host.request(slot, id, request),

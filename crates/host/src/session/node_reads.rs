@@ -29,7 +29,7 @@ impl Host {
             login: Login::Required,
             is_client: false,
         };
-        let connection = Connection::of_node_read(facts, Arc::clone(&self.streams_bytes), query);
+        let connection = Connection::of_node_read(facts, query);
         let call = CallId(1);
         if nacos::serves(&read.uri) {
             self.run_once::<nacos::Session>(now, connection, nacos::Input::NodeRead { call, read });
@@ -61,7 +61,10 @@ impl Host {
     ) {
         match slot.connection().answers {
             Some(query) => self.end_node_read(slot.id(), query, &response),
-            None => slot.connection().send(Sending::Http { call, response }),
+            None => {
+                let response = response.map(|body| slot.connection().hold(body));
+                slot.connection().send(Sending::Http { call, response });
+            }
         }
     }
 

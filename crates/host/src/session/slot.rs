@@ -160,6 +160,7 @@ impl<S: HostedSession> AnySlot for Slot<S> {
             S::update_metrics(host, &mut state);
         }
         drop(state);
+        host.watch_output(now);
         self.connection.signal.raise();
     }
 

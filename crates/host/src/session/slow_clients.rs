@@ -3,26 +3,36 @@
 use super::{
     connection::{Connection, TransportId},
     slot::AnySlot,
-    streams::{Backlog, Chunk, StreamId},
+    streams::{Chunk, StreamId},
 };
 use crate::{Host, limits, mutex::lock};
-use base::{Instant, Now};
-use std::sync::{Arc, atomic::Ordering};
+use base::{Budget, Instant, Now};
+use edge::{SLOW_CHECK_INTERVAL, Views};
+use std::sync::Arc;
 
 impl Host {
-    /// Counts the bytes of a large HTTP response as unsent data, until `response_sent` is called.
-    pub fn response_begins(&self, now: Now, transport: TransportId, bytes: usize) {
+    /// The budget for output that clients have not read, on all ports.
+    #[must_use]
+    pub fn output_budget(&self) -> &Budget {
+        self.views.output().budget()
+    }
+
+    /// Records that the transport has sent `bytes` more bytes of a long response.
+    pub fn sent_response_part(&self, transport: TransportId, bytes: usize) {
         if let Some(connection) = self.connection(transport) {
-            let next_check = connection.streams().add_response(now.instant, bytes);
-            self.plan_check(next_check);
+            connection.streams().progress.add(bytes);
         }
     }
 
-    /// Stops counting a response as unsent. Counterpart of `response_begins`.
-    pub fn response_sent(&self, transport: TransportId, bytes: usize) {
-        if let Some(connection) = self.connection(transport) {
-            connection.streams().remove_response(bytes);
-        }
+    /// Starts the search for slow clients, if the output budget is short.
+    pub(super) fn watch_output(&self, now: Now) {
+        let is_short = self.output_budget().shortage() > 0;
+        self.plan_check(is_short.then(|| now.instant.after(SLOW_CHECK_INTERVAL)));
+    }
+
+    pub(super) fn end_stream(&self, now: Now, slot: &dyn AnySlot, id: StreamId) {
+        let next_check = slot.connection().streams().end(now.instant, id);
+        self.plan_check(next_check);
     }
 
     /// Queues a chunk on a stream.
@@ -39,39 +49,31 @@ impl Host {
         }
     }
 
-    /// Disconnects the clients whose unsent data has been above the limit per client for too long. If the unsent data of
-    /// all clients together exceeds `all_bytes_max`, also disconnects the slowest clients.
+    /// Disconnects the clients whose unsent data has been above the limit per client for too long. If the output budget is
+    /// short, also disconnects the slowest clients.
     pub(crate) fn close_slow_clients(&self, now: Now) {
-        let limits = self.settings.limits.streams;
-        let mut next_check: Option<Instant> = None;
-        for (backlog, connection) in self.backlogs() {
-            let patience_ends = backlog.over_since.map(|since| since.after(limits.patience));
-            let limit = if patience_ends.is_some_and(|at| at <= now.instant) {
-                limits::PUSH_BYTES
-            } else if self.streams_bytes.load(Ordering::Relaxed) > limits.all_bytes_max {
-                limits::PUSH_BYTES_ALL
-            } else {
-                next_check = next_check.into_iter().chain(patience_ends).min();
+        let connections: Vec<Arc<Connection>> =
+            lock(&self.connections).values().map(|open| Arc::clone(&open.connection)).collect();
+        let (mut next_check, mut holders) = (None, Vec::new());
+        for connection in connections {
+            let patience_ends = connection.streams().patience_ends();
+            if patience_ends.is_some_and(|at| at <= now.instant) {
+                self.counters.reject(limits::PUSH_BYTES);
+                connection.abort(now);
                 continue;
-            };
-            self.counters.reject(limit);
+            }
+            next_check = next_check.into_iter().chain(patience_ends).min();
+            let bytes = connection.held_bytes();
+            if bytes > 0 {
+                let stalled = connection.streams().progress.check(now.instant);
+                holders.push((connection, stalled, bytes));
+            }
+        }
+        for connection in edge::slowest(self.output_budget(), holders) {
+            self.counters.reject(limits::PUSH_BYTES_ALL);
             connection.abort(now);
         }
         self.plan_check(next_check);
-    }
-
-    /// Clients with unsent data, slowest first.
-    fn backlogs(&self) -> Vec<(Backlog, Arc<Connection>)> {
-        let connections: Vec<Arc<Connection>> = {
-            let connections = lock(&self.connections);
-            connections.values().map(|open| Arc::clone(&open.connection)).collect()
-        };
-        let backlogs = connections.into_iter().filter_map(|connection| {
-            let backlog = connection.streams().backlog()?;
-            Some((backlog, connection))
-        });
-        let mut backlogs: Vec<_> = backlogs.collect();
-        backlogs.sort_by_key(|(backlog, _)| *backlog);
-        backlogs
+        self.watch_output(now);
     }
 }

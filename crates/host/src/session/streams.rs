@@ -5,15 +5,10 @@
 
 use base::{Duration, Instant};
 use bytes::Bytes;
-use edge::CallId;
+use edge::{CallId, ReadProgress};
 use nacos::Payload;
 use std::{
-    cmp::Reverse,
     collections::{BTreeMap, VecDeque},
-    sync::{
-        Arc,
-        atomic::{AtomicUsize, Ordering},
-    },
     task::{Poll, Waker},
 };
 
@@ -23,7 +18,7 @@ use std::{
 pub const STREAM_BYTES_MAX: usize = 1024 * 1024;
 /// Time within which a client must read `STREAM_BYTES_MAX` bytes while its unsent data is above that limit.
 pub const STREAM_PATIENCE: Duration = Duration::from_secs(10);
-/// Maximum size of the unsent data of all clients together. Above it, the slowest clients are disconnected immediately.
+/// Default size of the `edge::OutputBudget`: the unsent data of all clients together.
 pub const ALL_STREAMS_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// Limits of the unsent data of clients.
@@ -75,18 +70,15 @@ impl Chunk {
     }
 }
 
-/// Streams of one connection. Invariant: `bytes` is the size of all unsent chunks. `all` is the total of all
-/// connections, and includes `bytes` and `response_bytes`.
+/// Streams of one connection. Invariant: `bytes` is the size of all unsent chunks.
 #[derive(Debug)]
 pub(crate) struct Streams {
     limits: StreamLimits,
     bytes: usize,
-    /// Unsent bytes of long responses. They count only against the limit for all clients together, not against the
-    /// limit per client.
-    response_bytes: usize,
-    all: Arc<AtomicUsize>,
-    /// Set while `bytes` exceeds the limit.
+    /// Set while `bytes` exceeds the limit, or an ended stream has unsent data.
     excess: Option<Excess>,
+    /// Progress with chunks and with long responses.
+    pub(crate) progress: ReadProgress,
     queues: BTreeMap<StreamId, Queue>,
 }
 
@@ -107,19 +99,10 @@ struct Queue {
     reader: Option<Waker>,
 }
 
-/// Unsent data of a client. Values sort in the order in which clients are disconnected. Clients above their limit come
-/// first, starting with the client that has been above it for the longest time. Ties and all other clients are sorted by
-/// their unsent bytes, largest first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Backlog {
-    within_limit: bool,
-    pub(crate) over_since: Option<Instant>,
-    bytes: Reverse<usize>,
-}
-
 impl Streams {
-    pub(crate) fn new(limits: StreamLimits, all: Arc<AtomicUsize>) -> Self {
-        Self { limits, bytes: 0, response_bytes: 0, all, excess: None, queues: BTreeMap::new() }
+    pub(crate) fn new(limits: StreamLimits) -> Self {
+        let progress = ReadProgress::default();
+        Self { limits, bytes: 0, excess: None, progress, queues: BTreeMap::new() }
     }
 
     /// Opens a stream. It replaces an earlier one with the same id.
@@ -141,24 +124,31 @@ impl Streams {
     pub(crate) fn push(&mut self, now: Instant, id: StreamId, chunk: Chunk) -> Option<Instant> {
         let queue = self.queues.get_mut(&id)?;
         self.bytes += chunk.len();
-        let all = self.all.fetch_add(chunk.len(), Ordering::Relaxed) + chunk.len();
         queue.chunks.push_back(chunk);
         wake(queue.reader.take());
-        let is_new_excess = self.bytes > self.limits.bytes_max && self.excess.is_none();
-        if is_new_excess {
-            self.excess = Some(Excess { since: now, accepted: 0 });
-        }
-        if all > self.limits.all_bytes_max {
-            return Some(now);
-        }
-        is_new_excess.then(|| now.after(self.limits.patience))
+        self.begin_excess(now)
     }
 
-    pub(crate) fn end(&mut self, id: StreamId) {
-        if let Some(queue) = self.queues.get_mut(&id) {
-            queue.ended = true;
-            wake(queue.reader.take());
+    /// Ends a stream after its unsent data. If the client must read that data in time, returns the time of the check.
+    pub(crate) fn end(&mut self, now: Instant, id: StreamId) -> Option<Instant> {
+        let queue = self.queues.get_mut(&id)?;
+        queue.ended = true;
+        wake(queue.reader.take());
+        self.begin_excess(now)
+    }
+
+    fn begin_excess(&mut self, now: Instant) -> Option<Instant> {
+        if self.excess.is_some() || !self.must_read() {
+            return None;
         }
+        self.excess = Some(Excess { since: now, accepted: 0 });
+        Some(now.after(self.limits.patience))
+    }
+
+    fn must_read(&self) -> bool {
+        let is_closing =
+            |queue: &Queue| queue.ended && (queue.in_transit.is_some() || !queue.chunks.is_empty());
+        self.bytes > self.limits.bytes_max || self.queues.values().any(is_closing)
     }
 
     pub(crate) fn end_all(&mut self) {
@@ -168,23 +158,8 @@ impl Streams {
         }
     }
 
-    /// Counts a large HTTP response as unsent. If the total of all clients then exceeds its limit, returns `now` as the
-    /// time of the next check for slow clients.
-    pub(crate) fn add_response(&mut self, now: Instant, bytes: usize) -> Option<Instant> {
-        self.response_bytes += bytes;
-        let all = self.all.fetch_add(bytes, Ordering::Relaxed) + bytes;
-        (all > self.limits.all_bytes_max).then_some(now)
-    }
-
-    pub(crate) fn remove_response(&mut self, bytes: usize) {
-        let bytes = bytes.min(self.response_bytes);
-        self.response_bytes -= bytes;
-        self.all.fetch_sub(bytes, Ordering::Relaxed);
-    }
-
-    /// Drops all streams with their unsent data, and no longer counts the responses.
+    /// Drops all streams with their unsent data.
     pub(crate) fn clear(&mut self, now: Instant) {
-        self.remove_response(self.response_bytes);
         for id in self.queues.keys().copied().collect::<Vec<_>>() {
             self.remove(now, id);
         }
@@ -223,17 +198,15 @@ impl Streams {
         taken.is_some()
     }
 
-    /// Unsent data of the client, if there is any.
-    pub(crate) fn backlog(&self) -> Option<Backlog> {
-        let over_since = self.excess.map(|excess| excess.since);
-        let (within_limit, bytes) = (over_since.is_none(), self.bytes + self.response_bytes);
-        (bytes > 0).then_some(Backlog { within_limit, over_since, bytes: Reverse(bytes) })
+    /// Time at which the client is disconnected, unless it reads more.
+    pub(crate) fn patience_ends(&self) -> Option<Instant> {
+        self.excess.map(|excess| excess.since.after(self.limits.patience))
     }
 
     fn give_back(&mut self, now: Instant, bytes: usize) {
         self.bytes -= bytes;
-        self.all.fetch_sub(bytes, Ordering::Relaxed);
-        if self.bytes <= self.limits.bytes_max {
+        self.progress.add(bytes);
+        if !self.must_read() {
             self.excess = None;
         } else if let Some(excess) = &mut self.excess {
             excess.accepted += bytes;
@@ -241,12 +214,6 @@ impl Streams {
                 *excess = Excess { since: now, accepted: 0 };
             }
         }
-    }
-}
-
-impl Drop for Streams {
-    fn drop(&mut self) {
-        self.all.fetch_sub(self.bytes + self.response_bytes, Ordering::Relaxed);
     }
 }
 
@@ -271,59 +238,45 @@ mod tests {
         Instant::from_nanos(second * 1_000_000_000)
     }
 
-    fn streams(all: usize) -> (Streams, Arc<AtomicUsize>) {
-        let all = Arc::new(AtomicUsize::new(all));
-        let mut streams = Streams::new(LIMITS, all.clone());
+    fn streams() -> Streams {
+        let mut streams = Streams::new(LIMITS);
         streams.open(at(0), StreamId::Grpc);
-        (streams, all)
+        streams
     }
 
     #[test]
     fn chunk_counts_until_transport_has_sent_it() {
-        let (mut streams, all) = streams(0);
-        let id = StreamId::Grpc;
+        let (mut streams, id) = (streams(), StreamId::Grpc);
         assert_eq!(streams.push(at(0), id, chunk(60)), None);
         assert!(streams.poll(id, Waker::noop()).is_ready());
         assert_eq!(streams.push(at(1), id, chunk(60)), Some(at(11)), "two chunks are unsent");
         streams.accept(at(2), id, 50);
-        assert_eq!(all.load(Ordering::Relaxed), 70);
+        assert_eq!(streams.bytes, 70);
         assert!(streams.accept_rest(at(3), id));
         assert!(!streams.accept_rest(at(3), id), "nothing is in transit");
-        assert_eq!(all.load(Ordering::Relaxed), 60);
-        drop(streams);
-        assert_eq!(all.load(Ordering::Relaxed), 0);
+        assert_eq!(streams.bytes, 60);
     }
 
     #[test]
     fn client_over_limit_must_accept_data_in_time() {
-        let (mut streams, _) = streams(0);
-        let id = StreamId::Grpc;
-        let over_since = |streams: &Streams| streams.backlog().and_then(|it| it.over_since);
+        let (mut streams, id) = (streams(), StreamId::Grpc);
         assert_eq!(streams.push(at(1), id, chunk(400)), Some(at(11)));
         assert!(streams.poll(id, Waker::noop()).is_ready());
         streams.accept(at(5), id, 99);
-        assert_eq!(over_since(&streams), Some(at(1)));
+        assert_eq!(streams.patience_ends(), Some(at(11)));
         streams.accept(at(9), id, 1);
-        assert_eq!(over_since(&streams), Some(at(9)), "it has accepted as much as the limit");
+        assert_eq!(streams.patience_ends(), Some(at(19)), "it has accepted as much as the limit");
         streams.accept(at(10), id, 200);
-        assert_eq!(over_since(&streams), None);
+        assert_eq!(streams.patience_ends(), None);
     }
 
     #[test]
-    fn slowest_client_is_disconnected_first() {
-        let (mut old, all) = streams(0);
-        let id = StreamId::Grpc;
-        let other = || {
-            let mut other = Streams::new(LIMITS, all.clone());
-            other.open(at(0), id);
-            other
-        };
-        let (mut new, mut small, mut smallest) = (other(), other(), other());
-        old.push(at(1), id, chunk(101));
-        new.push(at(2), id, chunk(800));
-        small.push(at(0), id, chunk(90));
-        assert_eq!(smallest.push(at(3), id, chunk(10)), Some(at(3)), "all are over the limit");
-        let backlogs = [old, new, small, smallest].map(|streams| streams.backlog());
-        assert!(backlogs.is_sorted() && backlogs[0] < backlogs[1], "{backlogs:?}");
+    fn rest_of_ended_stream_must_be_read_in_time() {
+        let (mut streams, id) = (streams(), StreamId::Grpc);
+        assert_eq!(streams.push(at(1), id, chunk(1)), None);
+        assert_eq!(streams.end(at(2), id), Some(at(12)));
+        assert!(streams.poll(id, Waker::noop()).is_ready());
+        streams.accept_rest(at(3), id);
+        assert_eq!(streams.patience_ends(), None);
     }
 }

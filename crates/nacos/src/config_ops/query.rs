@@ -144,7 +144,24 @@ impl Operate for QueryConfig {
             let entry = self.key.as_ref().and_then(|key| context.views.config(key));
             return Step::Respond(catalog(entry.as_deref()));
         }
-        match (self.version(context), context.transport) {
+        let version = self.version(context);
+        let bytes = version.as_ref().map_or(0, |version| version.entry().content.len());
+        let Some(_room) = context.views.output().reserve(bytes) else {
+            return Step::Fail(ApiError::no_room());
+        };
+        self.respond(context, version)
+    }
+
+    fn release(&self, _call: CallId) -> Option<edge::Request> {
+        let (key, md5) = (self.key.clone()?, self.received.clone()?);
+        let request = config::Request::Received { listener: STREAM_LISTENER, key, md5 };
+        Some(edge::Request::Config(request))
+    }
+}
+
+impl QueryConfig {
+    fn respond(&mut self, context: &Context<'_>, version: Option<Version>) -> Step {
+        match (version, context.transport) {
             (None, Transport::Grpc { .. }) => Step::Respond(context.transport.grpc_response(
                 500,
                 300,
@@ -187,14 +204,6 @@ impl Operate for QueryConfig {
         }
     }
 
-    fn release(&self, _call: CallId) -> Option<edge::Request> {
-        let (key, md5) = (self.key.clone()?, self.received.clone()?);
-        let request = config::Request::Received { listener: STREAM_LISTENER, key, md5 };
-        Some(edge::Request::Config(request))
-    }
-}
-
-impl QueryConfig {
     /// Whether the requested version of the config exists on this node.
     fn exists(&self, context: &Context<'_>) -> bool {
         let beta = |grays: Arc<config::Grays>| grays.versions.contains_key(&GrayName::Beta);

@@ -189,7 +189,7 @@ impl Operate for SearchConfigs {
             ResultFormat::Page { paging, .. } if is_v3 => {
                 Step::Respond(Response::json(&paging.page(found.count, v3_items)))
             }
-            ResultFormat::Page { paging, blurred } => self.page(&found, paging, blurred),
+            ResultFormat::Page { paging, blurred } => self.page(context, &found, paging, blurred),
             ResultFormat::Names if found.count > found.items.len() => {
                 Step::Fail(result_too_large(format!(
                     "{} configs are more than the limit of {NAMESPACE_CONFIGS_MAX} in one answer: search page by page",
@@ -208,13 +208,22 @@ impl Operate for SearchConfigs {
 }
 
 impl SearchConfigs {
-    fn page(&self, found: &edge::Page<Arc<Entry>>, paging: Paging, blurred: bool) -> Step {
+    fn page(
+        &self,
+        context: &Context<'_>,
+        found: &edge::Page<Arc<Entry>>,
+        paging: Paging,
+        blurred: bool,
+    ) -> Step {
         let bytes: usize = found.items.iter().map(|entry| entry.content.len()).sum();
         if bytes > PAGE_BYTES_MAX {
             return Step::Fail(result_too_large(format!(
                 "a page with {bytes} bytes of content is over the limit of {PAGE_BYTES_MAX}: ask for smaller pages"
             )));
         }
+        let Some(_room) = context.views.output().reserve(bytes) else {
+            return Step::Fail(ApiError::no_room());
+        };
         let items = found.items.iter().map(|entry| {
             let key = &entry.details.encrypted_data_key;
             let encrypted_data_key = Some(&**key).filter(|key| blurred || !key.is_empty());

@@ -212,7 +212,7 @@ impl CatalogInstances {
     }
 
     fn read(form: &Form, paging: Option<Paging>) -> Result<Operation, ApiError> {
-        let clusters = form::clusters(Some(&form.joined("clusterName")));
+        let clusters = form::clusters(Some(&form.joined("clusterName")))?;
         let healthy_only = form.api.is_v3() && form.flag("healthyOnly", false)?;
         Ok(Self {
             service: form.service()?,

@@ -2,7 +2,6 @@
 
 use super::fields::{request_of_service, resource};
 use crate::{
-    check,
     error::ApiError,
     form::{self, Form},
     json,
@@ -42,8 +41,7 @@ impl QueryService {
         let mut body: Body = json.read()?;
         let fields = body.service();
         fields.filter()?;
-        let clusters = form::clusters(body.cluster.as_deref());
-        clusters.iter().try_for_each(|name| check::cluster(name))?;
+        let clusters = form::clusters(body.cluster.as_deref())?;
         let healthy_only = body.healthy_only.unwrap_or(false);
         let selection = Selection { clusters, healthy_only };
         Ok(Self { service: fields.key()?, selection, receiver: None, bare: false }.into())
@@ -64,7 +62,7 @@ impl QueryService {
     }
 
     fn read(form: &Form, clusters: &str) -> Result<Self, ApiError> {
-        let clusters = form::clusters(Some(&form.joined(clusters)));
+        let clusters = form::clusters(Some(&form.joined(clusters)))?;
         let selection = Selection { clusters, healthy_only: form.flag("healthyOnly", false)? };
         let receiver = Receiver::from_form(form);
         Ok(Self { service: form.service()?, selection, receiver, bare: false })

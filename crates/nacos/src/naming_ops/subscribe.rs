@@ -2,7 +2,6 @@
 
 use super::fields::{request_of_service, resource};
 use crate::{
-    check,
     error::ApiError,
     form, json,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
@@ -36,8 +35,7 @@ impl Subscribe {
         let mut body: Body = json.read()?;
         let fields = body.service();
         fields.filter()?;
-        let clusters = form::clusters(body.clusters.as_deref());
-        clusters.iter().try_for_each(|name| check::cluster(name))?;
+        let clusters = form::clusters(body.clusters.as_deref())?;
         let selection = Selection { clusters, healthy_only: false };
         let subscribe = body.subscribe.unwrap_or(false);
         Ok(Self { service: fields.key()?, selection, subscribe, is_new: false }.into())

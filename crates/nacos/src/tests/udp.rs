@@ -42,7 +42,7 @@ impl TestUdpSession {
                         agent: "Nacos-Java-Client:v1.4.8".into(),
                         application: "".into(),
                         service: ServiceKey { namespace, group, name: name.into() },
-                        clusters: form::clusters(Some(clusters)),
+                        clusters: form::clusters(Some(clusters)).expect("valid names"),
                         version: words[3].parse().unwrap(),
                     },
                 }

@@ -7,7 +7,7 @@ use super::{
     connection::HttpConnection,
     proxies::REJECTION,
     request_body::{BodyError, RequestBody},
-    response_body::{ResponseBody, StreamBody},
+    response_body::{Parts, ResponseBody, StreamBody},
 };
 use crate::limits;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -18,7 +18,10 @@ use http::{
 };
 use hyper::body::Incoming;
 use nacos::Payload;
-use prost::Message;
+use prost::{
+    Message,
+    encoding::{self, WireType},
+};
 use std::{
     net::IpAddr,
     sync::{Arc, atomic::Ordering},
@@ -27,6 +30,9 @@ use tokio::sync::oneshot;
 
 /// Size of the flag and the length.
 const PREFIX_BYTES: usize = 5;
+/// Field numbers of `Payload::body` and of `Any::value`.
+const BODY_FIELD: u32 = 3;
+const VALUE_FIELD: u32 = 2;
 
 /// The gRPC status codes that this server returns.
 #[derive(Clone, Copy)]
@@ -48,14 +54,22 @@ pub(crate) fn is_grpc(request: &Request<Incoming>) -> bool {
     headers.get(CONTENT_TYPE).is_some_and(is_grpc_type) && !headers.contains_key(ORIGIN)
 }
 
-/// Encodes a message with its prefix.
-pub(crate) fn frame(payload: &Payload) -> Bytes {
+/// Encodes a message with its prefix. A body that counts against the output budget becomes the content of the result. It is
+/// the last field of the message, so only its keys and lengths precede it.
+pub(crate) fn frame(mut payload: Payload) -> Parts {
     let length = payload.encoded_len();
-    let mut bytes = BytesMut::with_capacity(PREFIX_BYTES + length);
-    bytes.put_u8(0);
-    bytes.put_u32(u32::try_from(length).expect("messages are far below 4 GiB"));
-    payload.encode(&mut bytes).expect("the buffer grows");
-    bytes.freeze()
+    let body = payload.body.take_if(|body| body.value.len() >= edge::COUNTED_BYTES_MIN);
+    let content_bytes = body.as_ref().map_or(0, |body| body.value.len());
+    let mut head = BytesMut::with_capacity(PREFIX_BYTES + length - content_bytes);
+    head.put_u8(0);
+    head.put_u32(u32::try_from(length).expect("messages are far below 4 GiB"));
+    payload.encode(&mut head).expect("the buffer grows");
+    let Some(body) = body else { return Parts { head: head.freeze(), content: Bytes::new() } };
+    for (field, length) in [(BODY_FIELD, body.encoded_len()), (VALUE_FIELD, content_bytes)] {
+        encoding::encode_key(field, WireType::LengthDelimited, &mut head);
+        encoding::encode_varint(length as u64, &mut head);
+    }
+    Parts { head: head.freeze(), content: body.value }
 }
 
 /// A gRPC request without its headers, which are large and not needed while the call runs.
@@ -119,8 +133,7 @@ async fn unary(
     match sending {
         Some(Sending::Unary { payload, .. }) => {
             counters.record_grpc(grpc_type, nacos::result_code(&payload));
-            let trailers = Some(trailers(Status::Ok, ""));
-            respond(ResponseBody::new(connection, frame(&payload), trailers))
+            respond(ResponseBody::unary(connection, payload, trailers(Status::Ok, "")))
         }
         _ => reject(Status::Unavailable, "the connection is closing"),
     }
@@ -151,7 +164,8 @@ fn stream(connection: Arc<HttpConnection>, incoming: Incoming) -> Response<Respo
         trailers: Some(trailers(Status::Unavailable, "the server ended the stream: connect again")),
         number: Some((number, connection.grpc_streams.clone())),
         request_end: Some(request_end),
-        rest: Bytes::new(),
+        rest: Parts::default(),
+        last_part_bytes: 0,
     };
     let request_body = connection.request_body(incoming);
     let executor = connection.executor.clone();

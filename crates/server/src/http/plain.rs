@@ -6,7 +6,7 @@ use super::{
     proxies,
     rejection::Rejection,
     request_body::BodyError,
-    response_body::{ResponseBody, StreamBody},
+    response_body::{Parts, ResponseBody, StreamBody},
 };
 use crate::{metrics, nacos_console, settings::limits::Limits, web_console};
 use base::Limit;
@@ -133,7 +133,7 @@ async fn respond(
     let request = Request::from_parts(head, body);
     match connection.call(|call| Arrival::Http { call, forwarded, request }).await {
         Some(Sending::Http { response, .. }) => {
-            Ok(response.map(|bytes| ResponseBody::new(connection, bytes, None)))
+            Ok(response.map(|bytes| ResponseBody::new(connection, bytes)))
         }
         Some(Sending::Events { call, response }) => Ok(response.map(|()| {
             ResponseBody::Stream(StreamBody {
@@ -144,7 +144,8 @@ async fn respond(
                 trailers: None,
                 number: None,
                 request_end: None,
-                rest: Bytes::new(),
+                rest: Parts::default(),
+                last_part_bytes: 0,
             })
         })),
         _ => Err(Rejection::stopping()),

@@ -1,14 +1,12 @@
 //! Response bodies: complete ones, gRPC messages with trailers, and streams.
 
-use super::{
-    connection::{HttpConnection, SharedState},
-    grpc,
-};
+use super::{connection::HttpConnection, grpc};
 use crate::clock::Clock;
 use bytes::Bytes;
 use host::{Chunk, Host, StreamId, TransportId};
 use http::HeaderMap;
 use http_body::Frame;
+use nacos::Payload;
 use std::{
     convert::Infallible,
     pin::Pin,
@@ -35,13 +33,31 @@ pub(crate) enum ResponseBody {
 /// a slow client makes progress.
 const PART_BYTES: usize = 64 * 1024;
 
-/// A body that is sent in parts. Its whole size counts against the limit of unsent data until the
-/// last part is sent.
+/// A body that is sent in parts.
 pub(crate) struct LongBody {
     host: Arc<Host>,
     connection: TransportId,
-    bytes: usize,
-    rest: Bytes,
+    rest: Parts,
+}
+
+/// Unsent bytes of a message. The content is not copied behind its head, because it carries its reservation in the output
+/// budget, and other clients may share it.
+#[derive(Default)]
+pub(crate) struct Parts {
+    pub(crate) head: Bytes,
+    pub(crate) content: Bytes,
+}
+
+impl Parts {
+    fn len(&self) -> usize {
+        self.head.len() + self.content.len()
+    }
+
+    fn next(&mut self) -> Option<Bytes> {
+        let rest = [&mut self.head, &mut self.content].into_iter().find(|it| !it.is_empty())?;
+        // Taking the last part as a whole leaves no empty slice behind, which would keep the memory.
+        Some(if rest.len() > PART_BYTES { rest.split_to(PART_BYTES) } else { std::mem::take(rest) })
+    }
 }
 
 /// Reads the queued data of a stream.
@@ -57,7 +73,8 @@ pub(crate) struct StreamBody {
     /// Receives the trailers when the client has ended its side of a gRPC stream.
     pub(crate) request_end: Option<oneshot::Receiver<HeaderMap>>,
     /// Rest of a chunk that is being sent.
-    pub(crate) rest: Bytes,
+    pub(crate) rest: Parts,
+    pub(crate) last_part_bytes: usize,
 }
 
 impl http_body::Body for ResponseBody {
@@ -75,7 +92,7 @@ impl http_body::Body for ResponseBody {
                 Poll::Ready(frame.or_else(|| trailers.take().map(Frame::trailers)).map(Ok))
             }
             Self::Long(body, trailers) => {
-                let frame = (!body.rest.is_empty()).then(|| next_part(&mut body.rest));
+                let frame = body.next_part().map(Frame::data);
                 Poll::Ready(frame.or_else(|| trailers.take().map(Frame::trailers)).map(Ok))
             }
             Self::Stream(stream) => stream.poll(context),
@@ -86,7 +103,7 @@ impl http_body::Body for ResponseBody {
         match self {
             Self::Full(bytes) => bytes.as_ref().is_none_or(Bytes::is_empty),
             Self::Unary(bytes, trailers) => bytes.is_none() && trailers.is_none(),
-            Self::Long(body, trailers) => body.rest.is_empty() && trailers.is_none(),
+            Self::Long(body, trailers) => body.rest.len() == 0 && trailers.is_none(),
             Self::Stream(_) => false,
         }
     }
@@ -103,36 +120,39 @@ impl http_body::Body for ResponseBody {
 }
 
 impl ResponseBody {
-    /// Creates a body with these bytes. A gRPC response also has `trailers`.
-    pub(crate) fn new(
+    pub(crate) fn new(connection: &HttpConnection, content: Bytes) -> Self {
+        if content.len() <= PART_BYTES {
+            return Self::Full(Some(content));
+        }
+        Self::Long(LongBody::new(connection, Parts { head: Bytes::new(), content }), None)
+    }
+
+    pub(crate) fn unary(
         connection: &HttpConnection,
-        bytes: Bytes,
-        trailers: Option<HeaderMap>,
+        payload: Payload,
+        trailers: HeaderMap,
     ) -> Self {
-        if bytes.len() > PART_BYTES {
-            let SharedState { host, clock, .. } = &connection.shared;
-            host.response_begins(clock.now(), connection.id, bytes.len());
-            let (host, connection) = (Arc::clone(host), connection.id);
-            return Self::Long(
-                LongBody { host, connection, bytes: bytes.len(), rest: bytes },
-                trailers,
-            );
-        }
-        match trailers {
-            None => Self::Full(Some(bytes)),
-            trailers => Self::Unary(Some(bytes), trailers),
+        match grpc::frame(payload) {
+            Parts { head, content } if content.is_empty() => {
+                Self::Unary(Some(head), Some(trailers))
+            }
+            parts => Self::Long(LongBody::new(connection, parts), Some(trailers)),
         }
     }
 }
 
-impl Drop for LongBody {
-    fn drop(&mut self) {
-        self.host.response_sent(self.connection, self.bytes);
+impl LongBody {
+    fn new(connection: &HttpConnection, rest: Parts) -> Self {
+        Self { host: Arc::clone(&connection.shared.host), connection: connection.id, rest }
     }
-}
 
-fn next_part(rest: &mut Bytes) -> Frame<Bytes> {
-    Frame::data(rest.split_to(rest.len().min(PART_BYTES)))
+    fn next_part(&mut self) -> Option<Bytes> {
+        let part = self.rest.next()?;
+        if part.len() == PART_BYTES {
+            self.host.sent_response_part(self.connection, PART_BYTES);
+        }
+        Some(part)
+    }
 }
 
 impl StreamBody {
@@ -141,10 +161,11 @@ impl StreamBody {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
         let now = self.clock.now();
-        if !self.rest.is_empty() {
+        if let Some(part) = self.rest.next() {
             // The previous part counts as sent, because hyper polls again only when it has sent almost all of its data.
-            self.host.sent_part(now, self.connection, self.id, PART_BYTES);
-            return Poll::Ready(Some(Ok(next_part(&mut self.rest))));
+            self.host.sent_part(now, self.connection, self.id, self.last_part_bytes);
+            self.last_part_bytes = part.len();
+            return Poll::Ready(Some(Ok(Frame::data(part))));
         }
         let replaced =
             |(own, newest): &(u64, Arc<AtomicU64>)| *own != newest.load(Ordering::Acquire);
@@ -164,10 +185,12 @@ impl StreamBody {
             Poll::Ready(None) => {
                 return Poll::Ready(self.trailers.take().map(Frame::trailers).map(Ok));
             }
-            Poll::Ready(Some(Chunk::Bytes(bytes))) => bytes,
-            Poll::Ready(Some(Chunk::Payload(payload))) => grpc::frame(&payload),
+            Poll::Ready(Some(Chunk::Bytes(content))) => Parts { head: Bytes::new(), content },
+            Poll::Ready(Some(Chunk::Payload(payload))) => grpc::frame(payload),
         };
-        Poll::Ready(Some(Ok(next_part(&mut self.rest))))
+        let part = self.rest.next().unwrap_or_default();
+        self.last_part_bytes = part.len();
+        Poll::Ready(Some(Ok(Frame::data(part))))
     }
 }
 

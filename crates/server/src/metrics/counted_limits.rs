@@ -21,6 +21,7 @@ pub(crate) const COUNTED_LIMITS: &[Limit] = &[
     edge::limits::CALLS,
     host::limits::PUSH_BYTES,
     host::limits::PUSH_BYTES_ALL,
+    edge::limits::OUTPUT,
     host::limits::LANE,
     edge::limits::WRITES_PENDING,
     naming::limits::QUERIES,

@@ -142,8 +142,8 @@ const LIMIT_SETTINGS: &[LimitSetting] = &[
         "Size of the pushes, events and downloads that one client has not read";
         "closed after `push_patience`"; [host::limits::PUSH_BYTES]; "client_that_reads_no_pushes_is_disconnected"),
     row!("push-size-all" all_streams_bytes_max Size 1 * KIB, 64 * GIB;
-        "Size of the pushes, events, downloads and long responses that all clients have not read";
-        "the slowest clients are disconnected"; [host::limits::PUSH_BYTES_ALL]; "unread_data_of_all_clients_is_limited"),
+        "Size of the output that the clients of all ports have not read, including those of the cache";
+        "large responses get 503, large pushes and events wait; from three quarters on, slow clients are disconnected"; [host::limits::PUSH_BYTES_ALL, edge::limits::OUTPUT]; "unread_data_of_all_clients_is_limited"),
     row!("push-patience" stream_patience Time 0 * 1, 1 * HOUR;
         "Time in which a client over `push_size` must read as much as that";
         "closed"; [host::limits::PUSH_BYTES]; "client_that_reads_no_events_is_disconnected"),

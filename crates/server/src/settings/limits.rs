@@ -66,8 +66,7 @@ pub struct Limits {
     pub calls_max: usize,
     /// Size of the unsent pushes, events and downloads of one client. It may only be exceeded for `stream_patience`.
     pub stream_bytes_max: usize,
-    /// Size of the unsent pushes, events, downloads and long responses of all clients. Above it, the slowest clients are
-    /// disconnected.
+    /// Size of the output that the clients of all ports have not read; see `edge::OutputBudget`.
     pub all_streams_bytes_max: usize,
     /// If more than `stream_bytes_max` bytes are queued for a client, it must read `stream_bytes_max` bytes within this time.
     /// Otherwise it is disconnected.

@@ -9,11 +9,11 @@ use crate::{
     op::{config_resource, service_resource},
     operation::{Right, unexpected_reply},
     problem::Problem,
-    stream::{ServerEvent, Watch},
+    stream::{EventIds, ServerEvent, Watch},
 };
 use access::{Action, Resource};
 use base::{Duration, Instant};
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use config::ConfigKey;
 use naming::ServiceKey;
 use serde::Serialize;
@@ -135,22 +135,23 @@ impl Topic {
     }
 
     /// Adds an event if the client has not received the newest state. `reply` answers the request
-    /// that `request` returned.
+    /// that `request` returned. A large event that other clients share is returned instead of being added.
     pub(super) fn update(
         &mut self,
         reader: &Reader<'_>,
         reply: Option<edge::Reply>,
         events: &mut BytesMut,
-    ) {
+    ) -> Option<Bytes> {
         match (&mut self.state, reply) {
             // The failed read is skipped, because the next one may succeed.
             (_, Some(edge::Reply::Unavailable(_))) => {}
             (State::Published(watch), None) => {
                 watch.refresh(reader.views);
-                if let Some(event) = watch.next_event(reader.views) {
-                    // The event is sent without its own id, because ids in this stream are positions in the journal.
-                    events.extend_from_slice(&event.without_id().encode());
+                let event = watch.next_event(reader.views, EventIds::None)?;
+                if event.len() > edge::SMALL_OUTPUT_BYTES_MAX {
+                    return Some(event);
                 }
+                events.extend_from_slice(&event);
             }
             (State::Services(sent), None) => {
                 let version = reader.views.last_version();
@@ -180,6 +181,7 @@ impl Topic {
             }
             (_, other) => unexpected_reply(&other),
         }
+        None
     }
 }
 

@@ -16,6 +16,7 @@ pub(in crate::tests) struct TestViews {
     pub(in crate::tests) verified_passwords: Vec<(String, String)>,
     /// Formats of the service lists that the session has requested from the cache of encoded lists.
     pub(in crate::tests) cached_formats: RefCell<Vec<Format>>,
+    pub(in crate::tests) output: edge::OutputBudget,
 }
 
 impl TestViews {
@@ -39,6 +40,7 @@ impl TestViews {
             fresh: true,
             verified_passwords: Vec::new(),
             cached_formats: RefCell::default(),
+            output: edge::OutputBudget::default(),
         }
     }
 
@@ -171,6 +173,10 @@ impl Views for TestViews {
     fn is_verified(&self, password: &access::PasswordDigest) -> bool {
         self.verified_passwords.iter().any(|(u, p)| digest(u, p) == *password)
     }
+    fn output(&self) -> &edge::OutputBudget {
+        &self.output
+    }
+
     fn rendered(
         &self,
         _: &Arc<ServiceView>,

@@ -1,6 +1,10 @@
 //! The client that sends a command.
 
-use crate::{reply::Protocol, rights::Rights};
+use crate::{
+    reply::{Protocol, ReplyRoom},
+    rights::Rights,
+};
+use base::Budget;
 use std::sync::Arc;
 
 /// Identifies a client connection within one store. Ids are never reused.
@@ -50,6 +54,8 @@ pub struct Caller {
     /// Whether commands leave the LRU time or LFU counter of a key unchanged. True after
     /// `CLIENT NO-TOUCH`, and for commands that are replayed from a log.
     pub keeps_access: bool,
+    /// Budget in which long replies reserve room. `None` for commands of a log, whose replies nobody reads.
+    pub output_budget: Option<Budget>,
 }
 
 impl Caller {
@@ -64,6 +70,13 @@ impl Caller {
             is_script: false,
             ignores_memory_limit: false,
             keeps_access: false,
+            output_budget: None,
         }
+    }
+
+    /// Room for the reply to one command.
+    #[must_use]
+    pub fn reply_room(&self, is_write: bool) -> Option<ReplyRoom<'_>> {
+        self.output_budget.as_ref().map(|budget| ReplyRoom::new(budget, is_write))
     }
 }

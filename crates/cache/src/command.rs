@@ -156,6 +156,7 @@ impl Call<'_, '_> {
         {
             self.store.ensure_memory(self.args.size())?;
         }
+        self.check_repeats(command)?;
         handler(self)
     }
 }

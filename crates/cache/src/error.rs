@@ -21,9 +21,20 @@ pub enum CommandError {
     /// The result does not fit into 64 bits.
     #[error("ERR increment or decrement would overflow")]
     Overflow,
-    /// A value would be longer than `VALUE_BYTES_MAX`, or a reply longer than `REPEATED_BYTES_MAX`.
+    /// A value would be longer than `VALUE_BYTES_MAX`.
     #[error("ERR string exceeds maximum allowed size (proto-max-bulk-len)")]
     TooLong,
+    /// A reply that repeats stored data would be longer than this number of bytes.
+    #[error("ERR the reply is longer than {0} bytes, half of push_size_all: ask for less at once")]
+    ReplyTooLong(usize),
+    /// The reply does not fit into the output budget of the node. The command had no effect.
+    #[error(
+        "ERR no room for the reply within push_size_all: ask for less, or try again in a moment"
+    )]
+    NoRoom,
+    /// Like `NoRoom`, for a command that has run.
+    #[error("ERR the command has run, but there is no room for its reply within push_size_all")]
+    ReplyLost,
     /// The command needs a key that does not exist.
     #[error("ERR no such key")]
     NoSuchKey,

@@ -1,7 +1,21 @@
 //! Patterns of `KEYS`, `SCAN` and `PSUBSCRIBE`: `*`, `?`, `[a-z]`, `[^a]` and `\`.
 
+use crate::error::CommandError;
+
 /// Maximum length of a pattern in bytes.
 pub const PATTERN_BYTES_MAX: usize = 1024;
+
+/// Checks a pattern that a client has sent.
+///
+/// # Errors
+/// If it is longer than [`PATTERN_BYTES_MAX`].
+pub fn check(pattern: &[u8]) -> Result<(), CommandError> {
+    if pattern.len() <= PATTERN_BYTES_MAX {
+        return Ok(());
+    }
+    let text = format!("ERR the pattern is longer than {PATTERN_BYTES_MAX} bytes: shorten it");
+    Err(CommandError::Other(text.into()))
+}
 
 /// Whether the pattern matches the whole text.
 ///
@@ -9,13 +23,20 @@ pub const PATTERN_BYTES_MAX: usize = 1024;
 /// the most recent one can take any extra bytes instead. The cost is therefore at most `pattern × text` steps.
 #[must_use]
 pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
-    if pattern == b"*" {
-        return true;
-    }
+    matches_within(pattern, text, usize::MAX) == Some(true)
+}
+
+/// Like [`matches`]. `None` if the result needs more than `steps` steps.
+pub(crate) fn matches_within(pattern: &[u8], text: &[u8], mut steps: usize) -> Option<bool> {
     let (mut rest, mut at) = (pattern, 0);
     // The resume point after a mismatch: the pattern after the most recent `*`, and the position in `text` where that `*` ends.
     let mut star: Option<(&[u8], usize)> = None;
     while at < text.len() {
+        if rest == b"*" {
+            return Some(true);
+        }
+        // A set takes a step for each of its bytes, of which there are at most as many as in the rest.
+        steps = steps.checked_sub(if rest.starts_with(b"[") { rest.len() } else { 1 })?;
         if let Some(after) = rest.strip_prefix(b"*") {
             star = Some((after, at));
             rest = after;
@@ -27,10 +48,10 @@ pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
             rest = after;
             at = taken + 1;
         } else {
-            return false;
+            return Some(false);
         }
     }
-    rest.iter().all(|byte| *byte == b'*')
+    Some(rest.iter().all(|byte| *byte == b'*'))
 }
 
 /// Matches `byte` against the start of the pattern. Returns the rest of the pattern, or `None` on a mismatch.

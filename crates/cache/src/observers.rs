@@ -100,6 +100,8 @@ pub struct KeyChange {
 pub(crate) struct Observers {
     /// Clients that watch a key for their transaction.
     watched: BTreeMap<Box<[u8]>, BTreeSet<ClientId>>,
+    /// The keys of `watched` by client.
+    watched_by: BTreeMap<ClientId, Vec<Box<[u8]>>>,
     /// Clients whose transaction must fail, because a watched key has changed.
     touched: BTreeSet<ClientId>,
     pub events: EventSelection,
@@ -114,16 +116,23 @@ impl Observers {
         self.watched.is_empty() && self.events.classes == 0 && !self.records_changes
     }
 
-    pub fn watch(&mut self, client: ClientId, key: &[u8]) {
-        self.watched.entry(key.into()).or_default().insert(client);
+    pub fn watch(&mut self, client: ClientId, key: &[u8]) -> bool {
+        let is_new = self.watched.entry(key.into()).or_default().insert(client);
+        if is_new {
+            self.watched_by.entry(client).or_default().push(key.into());
+        }
+        is_new
     }
 
     /// Ends all watches of a client. Returns whether one of the watched keys has changed.
     pub fn unwatch(&mut self, client: ClientId) -> bool {
-        self.watched.retain(|_, clients| {
+        for key in self.watched_by.remove(&client).unwrap_or_default() {
+            let clients = self.watched.get_mut(&key).expect("both maps have the same pairs");
             clients.remove(&client);
-            !clients.is_empty()
-        });
+            if clients.is_empty() {
+                self.watched.remove(&key);
+            }
+        }
         self.touched.remove(&client)
     }
 

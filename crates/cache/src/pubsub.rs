@@ -6,6 +6,15 @@ use std::{
     sync::Arc,
 };
 
+/// Size of the messages that wait to be sent, from which publishers should pause.
+const QUEUE_BYTES_CROWDED: usize = 4 << 20;
+/// Maximum size of the messages that wait to be sent. Only a single command or transaction can reach it.
+const QUEUE_BYTES_MAX: usize = 64 << 20;
+/// Steps for matching a channel, which all patterns share equally.
+const MATCH_STEPS: usize = 1 << 25;
+/// Steps that each pattern has at least.
+const PATTERN_STEPS_MIN: usize = 1024;
+
 /// Type of a subscription.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subscription {
@@ -37,13 +46,27 @@ pub struct Message {
 #[derive(Debug, Default)]
 pub struct PubSub {
     subscribers: BTreeMap<(Subscription, Arc<[u8]>), BTreeSet<ClientId>>,
+    /// Number of keys in `subscribers`, by `Subscription`.
+    counts: [usize; 3],
+    queue: Queue,
+}
+
+/// Messages that wait to be sent.
+#[derive(Debug, Default)]
+struct Queue {
     messages: VecDeque<Message>,
+    /// Size of the messages and contents that were added since the queue was empty.
+    bytes: usize,
+    /// Subscribers that have missed a message.
+    lost: BTreeSet<ClientId>,
 }
 
 impl PubSub {
     /// Adds a subscription. Returns false if the client already has it.
     pub fn subscribe(&mut self, client: ClientId, kind: Subscription, name: &[u8]) -> bool {
-        self.subscribers.entry((kind, name.into())).or_default().insert(client)
+        let clients = self.subscribers.entry((kind, name.into())).or_default();
+        self.counts[kind as usize] += usize::from(clients.is_empty());
+        clients.insert(client)
     }
 
     /// Removes a subscription. Returns false if the client does not have it.
@@ -53,44 +76,61 @@ impl PubSub {
         let removed = clients.remove(&client);
         if clients.is_empty() {
             self.subscribers.remove(&key);
+            self.counts[kind as usize] -= 1;
         }
         removed
     }
 
-    /// Sends a message to all subscribers of a channel or shard channel. Returns the number of subscribers.
+    /// Sends a message to all subscribers of a channel or shard channel. Returns the number of subscribers that receive it.
+    ///
+    /// A subscriber misses the message if the queue is full, or if its pattern takes too many steps; see [`Self::take_lost`].
     pub fn publish(&mut self, kind: Subscription, channel: &[u8], content: &[u8]) -> usize {
-        let before = self.messages.len();
-        let content = Arc::new((channel.into(), content.into()));
-        if let Some(clients) = self.subscribers.get(&(kind, channel.into())) {
-            let message = |client: &ClientId| Message {
-                client: *client,
-                kind,
-                pattern: None,
-                content: Arc::clone(&content),
-            };
-            self.messages.extend(clients.iter().map(message));
-        }
-        if kind == Subscription::Shard {
-            return self.messages.len() - before;
-        }
-        let first = (Subscription::Pattern, Arc::from(&b""[..]));
-        let patterns = self
-            .subscribers
-            .range(first..)
-            .take_while(|((kind, _), _)| *kind == Subscription::Pattern);
-        for ((_, pattern), clients) in patterns {
-            if glob::matches(pattern, channel) {
-                let pattern = Some(Arc::clone(pattern));
-                let message = |client: &ClientId| Message {
+        let Queue { messages, bytes, lost } = &mut self.queue;
+        let (before, is_full) = (messages.len(), *bytes > QUEUE_BYTES_MAX);
+        let mut shared: Option<Arc<Content>> = None;
+        let mut send =
+            |clients: &BTreeSet<ClientId>, kind, pattern: Option<&Arc<[u8]>>, is_decided: bool| {
+                if is_full || !is_decided {
+                    return lost.extend(clients);
+                }
+                let content =
+                    shared.get_or_insert_with(|| Arc::new((channel.into(), content.into())));
+                messages.extend(clients.iter().map(|client| Message {
                     client: *client,
-                    kind: Subscription::Pattern,
-                    pattern: pattern.clone(),
-                    content: Arc::clone(&content),
-                };
-                self.messages.extend(clients.iter().map(message));
+                    kind,
+                    pattern: pattern.cloned(),
+                    content: Arc::clone(content),
+                }));
+            };
+        if let Some(clients) = self.subscribers.get(&(kind, channel.into())) {
+            send(clients, kind, None, true);
+        }
+        let patterns = self.counts[Subscription::Pattern as usize];
+        if kind != Subscription::Shard && patterns > 0 {
+            let steps = (MATCH_STEPS / patterns).max(PATTERN_STEPS_MIN);
+            let first = (Subscription::Pattern, Arc::from(&b""[..]));
+            for ((kind, pattern), clients) in self.subscribers.range(first..).take(patterns) {
+                match glob::matches_within(pattern, channel, steps) {
+                    Some(false) => {}
+                    result => send(clients, *kind, Some(pattern), result.is_some()),
+                }
             }
         }
-        self.messages.len() - before
+        let count = messages.len() - before;
+        *bytes +=
+            count * size_of::<Message>() + shared.map_or(0, |_| channel.len() + content.len());
+        count
+    }
+
+    /// Whether publishers should wait until the messages are taken.
+    #[must_use]
+    pub fn is_crowded(&self) -> bool {
+        self.queue.bytes > QUEUE_BYTES_CROWDED
+    }
+
+    /// Takes the subscribers that have missed a message. They must be disconnected, so that they notice the loss.
+    pub fn take_lost(&mut self) -> BTreeSet<ClientId> {
+        std::mem::take(&mut self.queue.lost)
     }
 
     /// Lists the channels or patterns that have subscriptions of this `kind`. Only names that match `pattern` are included.
@@ -101,7 +141,7 @@ impl PubSub {
 
     /// Number of channels or patterns that have subscribers.
     pub fn count(&self, kind: Subscription) -> usize {
-        self.subscribers.keys().filter(|(of, _)| *of == kind).count()
+        self.counts[kind as usize]
     }
 
     /// Number of subscribers of a channel or pattern.
@@ -116,6 +156,10 @@ impl PubSub {
 
     /// Next message to send.
     pub fn take_message(&mut self) -> Option<Message> {
-        self.messages.pop_front()
+        let message = self.queue.messages.pop_front();
+        if message.is_none() {
+            self.queue.bytes = 0;
+        }
+        message
     }
 }

@@ -2,11 +2,47 @@
 //!
 //! Commands write replies directly into the output buffer of the connection, so a value is copied only once.
 
-use crate::{double::format_double, error::CommandError};
+use crate::{double::format_double, error::CommandError, request::BULK_BYTES_MAX};
+use base::{Budget, Reservation};
 use std::fmt::{self, Write as _};
 
-/// Maximum size in bytes of a reply that can repeat a value. For example, `MGET` can name the same key many times.
-const REPEATED_BYTES_MAX: usize = 512 << 20;
+/// A reply up to this size needs no room in the output budget. A longer one reserves room in steps of this size.
+pub const SMALL_REPLY_BYTES_MAX: usize = 64 * 1024;
+/// Maximum size of the reply to a read, unless the output budget is larger: a value of the largest size, with its frame.
+const REPLY_BYTES_MAX: usize = BULK_BYTES_MAX + SMALL_REPLY_BYTES_MAX;
+/// Replies to writes may exceed the output budget by this size. They cannot be refused, and may contain removed elements.
+pub const WRITE_OVERDRAFT_BYTES: usize = REPLY_BYTES_MAX;
+
+/// The part of the node's output budget that one reply has reserved.
+#[derive(Debug)]
+pub struct ReplyRoom<'a> {
+    budget: &'a Budget,
+    is_write: bool,
+    reservation: Option<Reservation>,
+    /// Whether a part of the reply was left out, because it did not fit.
+    is_exceeded: bool,
+}
+
+impl<'a> ReplyRoom<'a> {
+    /// Creates the room for the reply to a command. It reserves nothing until the reply is long.
+    #[must_use]
+    pub fn new(budget: &'a Budget, is_write: bool) -> Self {
+        Self { budget, is_write, reservation: None, is_exceeded: false }
+    }
+
+    /// Makes room for a reply of this size. After the first failure, the result stays false.
+    #[cold]
+    fn grow(&mut self, bytes: usize) -> bool {
+        let reservation = self.reservation.get_or_insert_with(|| self.budget.count(0));
+        if !self.is_exceeded && bytes > reservation.bytes() {
+            let overdraft = if self.is_write { WRITE_OVERDRAFT_BYTES } else { 0 };
+            let is_allowed = self.is_write || bytes <= REPLY_BYTES_MAX.max(self.budget.max());
+            self.is_exceeded =
+                !(is_allowed && reservation.try_resize(bytes + SMALL_REPLY_BYTES_MAX, overdraft));
+        }
+        !self.is_exceeded
+    }
+}
 
 /// Version of the protocol that a client has chosen with `HELLO`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -25,12 +61,38 @@ pub struct Reply<'a> {
     /// Start of this reply in `output`.
     start: usize,
     protocol: Protocol,
+    /// `None` if the reply has no limit.
+    room: Option<ReplyRoom<'a>>,
 }
 
 impl<'a> Reply<'a> {
     /// Creates a writer that appends to `output`.
     pub fn new(output: &'a mut Vec<u8>, protocol: Protocol) -> Self {
-        Self { start: output.len(), output, protocol }
+        Self { start: output.len(), output, protocol, room: None }
+    }
+
+    /// Limits the reply. The caller must call [`Self::finish`] at its end.
+    #[must_use]
+    pub fn within(self, room: Option<ReplyRoom<'a>>) -> Self {
+        Self { room, ..self }
+    }
+
+    /// Ends a reply with a limit. Its room returns to the budget, so the owner of the buffer must count the bytes from now on.
+    ///
+    /// # Errors
+    /// If the reply is incomplete, because it did not fit. The caller must replace it with the error.
+    pub fn finish(&mut self) -> Result<(), CommandError> {
+        match self.room.take() {
+            Some(room) if room.is_exceeded && room.is_write => Err(CommandError::ReplyLost),
+            Some(room) if room.is_exceeded => Err(CommandError::NoRoom),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Reserves room for `bytes` more bytes.
+    fn reserve(&mut self, bytes: usize) -> bool {
+        let size = self.output.len() - self.start + bytes;
+        size <= SMALL_REPLY_BYTES_MAX || self.room.as_mut().is_none_or(|room| room.grow(size))
     }
 
     /// Version of the protocol.
@@ -41,7 +103,7 @@ impl<'a> Reply<'a> {
 
     /// Returns a writer that appends to the same buffer, but uses `protocol`.
     pub fn with_protocol(&mut self, protocol: Protocol) -> Reply<'_> {
-        Reply { start: self.start, output: self.output, protocol }
+        Reply { start: self.start, output: self.output, protocol, room: None }
     }
 
     /// Returns the output buffer, so that another command can write its reply there.
@@ -54,11 +116,26 @@ impl<'a> Reply<'a> {
         self.output.truncate(self.start);
     }
 
-    /// Checks the size of a reply that can contain the same value many times. Without a limit, a short command could fill
-    /// the memory.
-    pub(crate) fn check_size(&self) -> Result<(), CommandError> {
-        let size = self.output.len() - self.start;
-        if size > REPEATED_BYTES_MAX { Err(CommandError::TooLong) } else { Ok(()) }
+    /// Checks the size of a reply that repeats stored data as often as the client wants, for example of `MGET`. Such a reply
+    /// may take half of the output budget. Call this after each repetition.
+    ///
+    /// # Errors
+    /// If the reply is too long, or there is no room for it.
+    pub fn check_size(&mut self) -> Result<(), CommandError> {
+        self.check_repeated(0)
+    }
+
+    /// Like [`Self::check_size`], for a command that has collected `bytes` more bytes, and not written them yet.
+    pub(crate) fn check_repeated(&mut self, bytes: usize) -> Result<(), CommandError> {
+        let size = self.output.len() - self.start + bytes;
+        if size <= SMALL_REPLY_BYTES_MAX {
+            return Ok(());
+        }
+        let bytes_max = self.room.as_ref().map_or(BULK_BYTES_MAX, |room| room.budget.max() / 2);
+        if size > bytes_max {
+            return Err(CommandError::ReplyTooLong(bytes_max));
+        }
+        if self.reserve(bytes) { Ok(()) } else { Err(CommandError::NoRoom) }
     }
 
     /// Appends bytes that are already encoded as RESP.
@@ -98,6 +175,9 @@ impl<'a> Reply<'a> {
 
     /// A string of bytes.
     pub fn bulk(&mut self, value: &[u8]) {
+        if !self.reserve(value.len()) {
+            return;
+        }
         self.output.reserve(value.len() + 16);
         self.length(b'$', value.len() as i64);
         self.raw(value);
@@ -123,6 +203,9 @@ impl<'a> Reply<'a> {
 
     /// Human-readable text, such as the reply to `INFO`. RESP3 clients receive a verbatim string.
     pub fn verbatim(&mut self, text: &str) {
+        if !self.reserve(text.len()) {
+            return;
+        }
         match self.protocol {
             Protocol::V2 => self.bulk(text.as_bytes()),
             Protocol::V3 => {

@@ -204,11 +204,11 @@ impl Store {
         if self.access.counts {
             self.access.chance = self.rng.next_u64() as u32;
         }
-        let reply = Reply::new(output, caller.protocol);
+        let reply = Reply::new(output, caller.protocol).within(caller.reply_room(command.is_write));
         let mut call =
             Call { store: self, args, at, reply, caller, name: command.name, wait: None };
         let result = call.run(command);
-        if let Err(error) = result {
+        if let Err(error) = result.and(call.reply.finish()) {
             call.reply.clear();
             call.reply.error(&error);
         }
@@ -258,7 +258,9 @@ impl Store {
         let mut output = Vec::new();
         if self.attempt(command, args, at, &caller, &mut output).is_none() {
             self.waiting.remove(client);
-            self.waiting.reply(client, output);
+            // `BLMOVE` can pass one element on to any number of clients, before the first reply is taken.
+            let reservation = caller.output_budget.map(|budget| budget.count(output.len()));
+            self.waiting.reply_counted(client, output, reservation);
         }
     }
 
@@ -437,9 +439,10 @@ impl Store {
         self.now
     }
 
-    /// Makes the next transaction of this client fail if the key changes before the transaction runs.
-    pub fn watch(&mut self, client: ClientId, key: &[u8]) {
-        self.observers.watch(client, key);
+    /// Makes the next transaction of this client fail if the key changes before the transaction runs. Returns false if
+    /// the client watches the key already.
+    pub fn watch(&mut self, client: ClientId, key: &[u8]) -> bool {
+        self.observers.watch(client, key)
     }
 
     /// Ends all watches of a client. Returns whether one of the watched keys has changed.

@@ -13,7 +13,7 @@ use crate::{
     reply::Reply,
     value::Collection,
 };
-use base::{Duration, Instant};
+use base::{Duration, Instant, Reservation};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     ops::Bound,
@@ -60,7 +60,7 @@ pub(crate) struct Waiting {
     /// The changed key for which the command of a waiting client is running again. `None` at all other times.
     served: Option<Box<[u8]>>,
     /// Replies for clients that have stopped waiting.
-    replies: VecDeque<(ClientId, Vec<u8>)>,
+    replies: VecDeque<(ClientId, Vec<u8>, Option<Reservation>)>,
 }
 
 impl Waiting {
@@ -137,11 +137,16 @@ impl Waiting {
     }
 
     pub fn reply(&mut self, client: ClientId, reply: Vec<u8>) {
-        self.replies.push_back((client, reply));
+        self.reply_counted(client, reply, None);
+    }
+
+    /// Like `reply`. The reservation ends when the reply is taken.
+    pub fn reply_counted(&mut self, client: ClientId, reply: Vec<u8>, room: Option<Reservation>) {
+        self.replies.push_back((client, reply, room));
     }
 
     pub fn take_reply(&mut self) -> Option<(ClientId, Vec<u8>)> {
-        self.replies.pop_front()
+        self.replies.pop_front().map(|(client, reply, _)| (client, reply))
     }
 
     pub fn deadline(&self) -> Option<Instant> {

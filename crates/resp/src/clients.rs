@@ -9,10 +9,9 @@ use crate::{
     scripts::ScriptSettings,
     server::{Facts, LOGIN_TIMEOUT, ResourceUsage, Server},
     session::{Session, Waits},
-    tracking::{ForgottenKeys, Invalidation},
 };
-use base::{Duration, Instant, Now, Rng};
-use cache::{ClientId, EvictionPolicy, Message, Protocol, Reply, Store, Subscription, Use};
+use base::{Budget, Duration, Instant, Now, Reservation, Rng};
+use cache::{ClientId, EvictionPolicy, Reply, SMALL_REPLY_BYTES_MAX, Store};
 use edge::CacheStatus;
 use lua::LogLevel;
 use std::{
@@ -26,13 +25,18 @@ use std::{
 /// Maximum capacity that the output buffer keeps between turns, in bytes. A larger buffer is shrunk.
 const OUTPUT_KEPT_BYTES: usize = 16 * 1024 * 1024;
 
+/// Age of a connection from which a pending password check no longer extends the time for its login.
+const LOGIN_WAIT_MAX: Duration = Duration::from_secs(60);
+
 /// A store and its connections.
 pub struct Clients {
     pub(crate) server: Server,
     last_client: u64,
     scratch: Scratch,
     /// Output of the current turn.
-    output: Vec<u8>,
+    pub(crate) output: Vec<u8>,
+    /// Size of `output` in the output budget, unless it is small.
+    output_room: Option<Reservation>,
     /// Ranges of `output`, each with the client that receives these bytes. An empty range means: close the connection.
     replies: VecDeque<(ClientId, Range<usize>)>,
     /// Connections whose next commands are delayed until their earlier replies are sent.
@@ -49,6 +53,7 @@ impl Clients {
             last_client: 0,
             scratch: Scratch::default(),
             output: Vec::new(),
+            output_room: None,
             replies: VecDeque::new(),
             paused: BTreeSet::new(),
         }
@@ -75,6 +80,11 @@ impl Clients {
         self.server.scripts.settings = settings;
     }
 
+    /// Makes the output of new connections count against this budget, which the store shares with the rest of its node.
+    pub fn limit_output(&mut self, budget: Budget) {
+        self.server.output_budget = budget;
+    }
+
     /// Sets whether new connections must log in.
     pub fn require_login(&mut self, login: bool) {
         self.server.facts.login = login;
@@ -84,7 +94,7 @@ impl Clients {
     pub fn connect(&mut self, remote: &str, local: &str) -> ClientId {
         self.last_client += 1;
         let client = ClientId(self.last_client);
-        let mut session = Session::new(client, remote, local, &self.server.facts, self.server.now);
+        let mut session = Session::new(client, remote, local, &self.server);
         if session.user.is_none() {
             session.login_due = self.server.expect_login(client);
         }
@@ -137,11 +147,17 @@ impl Clients {
         }
     }
 
-    /// Begins a turn, and discards the output of the previous turn.
-    pub fn begin_turn(&mut self, now: Now) {
+    /// Discards the output of this turn, and returns its room to the output budget.
+    pub fn discard_output(&mut self) {
         self.output.clear();
         self.output.shrink_to(OUTPUT_KEPT_BYTES);
+        self.output_room = None;
         self.replies.clear();
+    }
+
+    /// Begins a turn, and discards the output of the previous turn.
+    pub fn begin_turn(&mut self, now: Now) {
+        self.discard_output();
         self.server.now = now;
         self.server.has_pause_ended |= mem::take(&mut self.server.scripts.gives_way);
         if self.server.scripts.running.is_some() {
@@ -165,7 +181,11 @@ impl Clients {
                 if session.user.is_some() || session.login_due != due {
                     return;
                 }
-                if session.is_waiting() {
+                // A client that reads no replies waits only for itself.
+                let age = now.since(session.connected.instant);
+                if session.waits.as_ref().is_some_and(|it| *it != Waits::Output)
+                    && age < LOGIN_WAIT_MAX
+                {
                     return session.login_due = server.expect_login(client);
                 }
                 let seconds = LOGIN_TIMEOUT.as_secs();
@@ -390,9 +410,8 @@ impl Clients {
         };
         let start = self.output.len();
         step(&mut session, &mut self.server, &mut self.scratch, &mut self.output);
-        if self.output.len() > start {
-            self.replies.push_back((client, start..self.output.len()));
-        }
+        session.count_memory(&self.server, &mut self.output);
+        self.add_output(client, start..self.output.len());
         if session.is_closing() {
             self.replies.push_back((client, 0..0));
         }
@@ -402,6 +421,17 @@ impl Clients {
         self.server.report_changes(client);
         if let Some(place) = self.server.sessions.get_mut(&client) {
             *place = Some(session);
+        }
+    }
+
+    /// Sends a part of `output` to a client, unless the part is empty.
+    pub(crate) fn add_output(&mut self, client: ClientId, range: Range<usize>) {
+        if !range.is_empty() {
+            self.replies.push_back((client, range));
+        }
+        if self.output.len() > SMALL_REPLY_BYTES_MAX {
+            let budget = &self.server.output_budget;
+            self.output_room.get_or_insert_with(|| budget.count(0)).resize(self.output.len());
         }
     }
 
@@ -450,109 +480,28 @@ impl Clients {
             });
             self.replies.push_back((client, 0..0));
         }
-        while let Some(message) = self.server.store.pubsub.take_message() {
-            self.step(message.client, |session, _, _, output| {
-                write_message(&message, &mut Reply::new(output, session.protocol()));
-            });
-        }
-        self.server.tracking.enforce_limit();
-        while let Some(Invalidation { client, keys }) = self.server.tracking.messages.pop_front() {
-            self.invalidate(client, &keys);
-        }
-    }
-
-    /// Sends an invalidation to a client that uses `CLIENT TRACKING`. If the client has set `REDIRECT`, the
-    /// invalidation goes to the redirect target instead.
-    fn invalidate(&mut self, client: ClientId, keys: &ForgottenKeys) {
-        let session = self.server.sessions.get(&client).and_then(Option::as_ref);
-        let Some(tracking) = session.and_then(|session| session.tracking.as_ref()) else { return };
-        let Some(receiver) = tracking.redirect else {
-            return self.step(client, |session, _, _, output| {
-                write_invalidation(keys, false, session, output);
-            });
-        };
-        if self.server.sessions.contains_key(&receiver) {
-            return self.step(receiver, |session, _, _, output| {
-                write_invalidation(keys, true, session, output);
-            });
-        }
-        self.step(client, |session, _, _, output| {
-            if let Some(tracking) = &mut session.tracking {
-                tracking.is_redirect_broken = true;
-            }
-            if session.protocol() == Protocol::V3 {
-                let mut reply = Reply::new(output, Protocol::V3);
-                reply.push(2);
-                reply.bulk(b"tracking-redir-broken");
-                reply.integer(receiver.0 as i64);
-            }
-        });
-    }
-
-    /// Size of the output of this turn, in bytes.
-    #[must_use]
-    pub fn output_len(&self) -> usize {
-        self.output.len()
+        self.deliver_pushes();
     }
 
     /// Next output to send. Several parts for one client must be sent in this order. An empty part means that the
     /// connection must be closed after the earlier parts are sent.
     pub fn take_output(&mut self) -> Option<(ClientId, &[u8])> {
-        let (client, range) = self.replies.pop_front()?;
-        self.server.traffic.output_bytes += range.len() as u64;
+        let (client, range) = self.take_output_range()?;
         Some((client, &self.output[range]))
     }
-}
 
-/// Writes an invalidation for `CLIENT TRACKING`. RESP2 has no push messages. So a RESP2 client receives an invalidation only if
-/// it is the `REDIRECT` target, and then as a message on the channel `__redis__:invalidate`.
-fn write_invalidation(
-    keys: &ForgottenKeys,
-    is_redirected: bool,
-    session: &Session,
-    output: &mut Vec<u8>,
-) {
-    // Leaves out keys that the user may not read. Such keys can occur if the client tracks all keys with a given prefix.
-    let is_readable = |key: &&[u8]| session.caller.rights.allow(key, Use::READ);
-    let keys: Option<Vec<&[u8]>> =
-        keys.as_ref().map(|keys| keys.iter().map(|key| &**key).filter(is_readable).collect());
-    if keys.as_ref().is_some_and(Vec::is_empty) {
-        return;
+    /// Like [`Self::take_output`], with a range of [`Self::output`]. Clients that receive the same bytes get equal ranges.
+    pub fn take_output_range(&mut self) -> Option<(ClientId, Range<usize>)> {
+        let (client, range) = self.replies.pop_front()?;
+        self.server.traffic.output_bytes += range.len() as u64;
+        Some((client, range))
     }
-    let mut reply = Reply::new(output, session.protocol());
-    if session.protocol() == Protocol::V3 {
-        reply.push(2);
-        reply.bulk(b"invalidate");
-    } else if is_redirected && !session.subscriptions.is_empty() {
-        reply.push(3);
-        reply.bulk(b"message");
-        reply.bulk(b"__redis__:invalidate");
-    } else {
-        return;
-    }
-    match keys {
-        None => reply.null(),
-        Some(keys) => {
-            reply.array(keys.len());
-            keys.iter().for_each(|key| reply.bulk(key));
-        }
-    }
-}
 
-fn write_message(message: &Message, reply: &mut Reply<'_>) {
-    let (channel, content) = &*message.content;
-    let (kind, pattern): (&[u8], _) = match message.kind {
-        Subscription::Channel => (b"message", None),
-        Subscription::Shard => (b"smessage", None),
-        Subscription::Pattern => (b"pmessage", message.pattern.as_deref()),
-    };
-    reply.push(3 + usize::from(pattern.is_some()));
-    reply.bulk(kind);
-    if let Some(pattern) = pattern {
-        reply.bulk(pattern);
+    /// The output of this turn, for all clients.
+    #[must_use]
+    pub fn output(&self) -> &[u8] {
+        &self.output
     }
-    reply.bulk(channel);
-    reply.bulk(content);
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use crate::{
     server::Server,
     session::{Session, Waits},
 };
+use base::Duration;
 use cache::{
     Arguments, KeyLocation, Span, Store,
     command::{self, Command},
@@ -19,6 +20,12 @@ const BATCH_MAX: usize = 32;
 /// separately for its replies. Above the limit, the client's next commands wait until its replies
 /// are sent. This keeps a long pipeline from using much memory or delaying other clients.
 const TURN_BYTES: usize = 1024 * 1024;
+/// Like `TURN_BYTES`, for replies while the output budget is full.
+const TURN_BYTES_SCARCE: usize = 16 * 1024;
+/// Like `TURN_BYTES`, for the time of one client's commands. It is checked between batches.
+const TURN_TIME: Duration = Duration::from_millis(100);
+/// A connection may always use this much memory for its input, transaction, subscriptions and watched keys.
+const USUAL_MEMORY_BYTES: usize = 16 * 1024;
 
 /// Maximum size of the input that is buffered for a client while one of its commands is blocked. A client that sends more
 /// is disconnected.
@@ -127,6 +134,32 @@ impl Session {
         }
     }
 
+    /// Counts the memory that the client has made the store use for its connection. Closes the connection if that memory has
+    /// grown beyond the budget of all connections. Clients without a login have a budget of their own.
+    pub fn count_memory(&mut self, server: &Server, output: &mut Vec<u8>) {
+        let input = self.unhandled.as_deref().map_or(0, |unhandled| match unhandled {
+            Unhandled::Partial { bytes, spans, .. } => bytes.len() + size_of_val(&spans[..]),
+            Unhandled::Held { bytes, .. } => bytes.len(),
+        });
+        let queued = self.transaction.as_ref().map_or(0, |transaction| transaction.bytes);
+        let bytes = input + queued + self.watched_bytes + self.subscriptions.bytes();
+        let before = self.memory.take().map_or(0, |memory| memory.bytes());
+        if bytes <= USUAL_MEMORY_BYTES {
+            return;
+        }
+        let budget =
+            if self.user.is_some() { &server.connection_memory } else { &server.anonymous_memory };
+        self.memory =
+            if bytes <= before { Some(budget.count(bytes)) } else { budget.reserve(bytes) };
+        if self.memory.is_none() && !self.is_closing() {
+            self.unhandled = None;
+            self.fail(
+                &"ERR the connections of this store use too much memory: send less at once",
+                output,
+            );
+        }
+    }
+
     /// Whether the next request must wait for an earlier request of this client, or for the script of another client.
     fn must_wait(&self, server: &Server) -> bool {
         self.is_waiting() || server.scripts.blocks_silently()
@@ -160,10 +193,20 @@ impl Session {
         scratch: &mut Scratch,
         output: &mut Vec<u8>,
     ) -> usize {
-        let (mut rest, output_max) = (input, output.len() + TURN_BYTES);
+        let output_bytes =
+            if server.output_budget.is_full() { TURN_BYTES_SCARCE } else { TURN_BYTES };
+        let (mut rest, output_max, mut started) = (input, output.len() + output_bytes, None);
         while !rest.is_empty() && !self.is_closing() {
             let handled = input.len() - rest.len();
-            if handled > TURN_BYTES || output.len() > output_max {
+            // The clock is first read after one batch, so that a single command does not pay for it.
+            let mut is_late = || {
+                let now = server.timing.time();
+                now.since(*started.get_or_insert(now)) > TURN_TIME
+            };
+            if handled > TURN_BYTES
+                || output.len() > output_max
+                || handled > 0 && (server.store.pubsub.is_crowded() || is_late())
+            {
                 self.waits.get_or_insert(Waits::Output);
             }
             if self.must_wait(server) {
@@ -218,7 +261,8 @@ impl Session {
             }
             self.run(args, command, at, server, output);
             (first, handled) = (end, bytes);
-            if self.is_waiting() || self.is_closing() || output.len() > output_max {
+            let is_full = output.len() > output_max || server.store.pubsub.is_crowded();
+            if self.is_waiting() || self.is_closing() || is_full {
                 break;
             }
         }

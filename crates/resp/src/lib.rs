@@ -12,13 +12,17 @@ mod error_counts;
 mod inline;
 mod input;
 mod inspect;
+#[cfg(test)]
+mod limit_tests;
 mod migration;
 mod pause;
 mod persistence;
+mod pushes;
 mod replication;
 mod scripts;
 mod server;
 mod session;
+mod subscriptions;
 mod timing;
 mod tracking;
 
@@ -32,6 +36,7 @@ pub use commands::command_table;
 pub use lua::LogLevel;
 pub use migration::{MigrationRequest, MigrationResult};
 pub use persistence::{FilesStatus, SaveRequest, SaveStatus};
+pub use pushes::SHARED_BYTES_MIN;
 pub use replication::{FullSync, LinkRequest, ReplicationEvent, ReplicationStatus};
 pub use scripts::ScriptSettings;
 pub use server::{Facts, LOGIN_TIMEOUT, ResourceUsage};

@@ -14,7 +14,7 @@ use crate::{
     timing::Timing,
     tracking::Tracking,
 };
-use base::{Duration, Instant, Now};
+use base::{Budget, Duration, Instant, Now};
 use cache::{ClientId, CommandError, Dialect, Rights, SnapshotWriter, Store, command::Command};
 use lua::LogLevel;
 use std::{
@@ -26,6 +26,13 @@ use std::{
 const LOG_LINES_MAX: usize = 100;
 /// A client must log in within this time. The timeout restarts if it expires while the password is being checked.
 pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Size of the output budget until [`crate::Clients::limit_output`] replaces it.
+const OUTPUT_BYTES_DEFAULT: usize = 256 << 20;
+/// Maximum size of the waiting input of all connections without a login.
+const ANONYMOUS_MEMORY_MAX: usize = 16 << 20;
+/// Maximum size of the waiting input, transactions, subscriptions and watched keys of all other connections.
+const CONNECTION_MEMORY_MAX: usize = 1 << 30;
 
 /// Answer to a write on a replica.
 pub const READ_ONLY: &str = "READONLY You can't write against a read only replica.";
@@ -115,6 +122,11 @@ pub(crate) struct Server {
     pub migration_result: Option<MigrationResult>,
     pub tracking: Tracking,
     pub timing: Timing,
+    /// The node's budget for output that clients have not read.
+    pub output_budget: Budget,
+    /// Budgets for the memory of the connections without a login, and of the others.
+    pub anonymous_memory: Budget,
+    pub connection_memory: Budget,
     /// Log lines that scripts have written.
     pub log: VecDeque<(LogLevel, String)>,
     /// Address of the last client that was closed because of `SELECT`, and the database that it has named.
@@ -150,6 +162,9 @@ impl Server {
             has_pause_ended: false,
             tracking: Tracking::default(),
             timing: Timing::default(),
+            output_budget: Budget::new(OUTPUT_BYTES_DEFAULT),
+            anonymous_memory: Budget::new(ANONYMOUS_MEMORY_MAX),
+            connection_memory: Budget::new(CONNECTION_MEMORY_MAX),
             log: VecDeque::new(),
             refused_database: None,
         }

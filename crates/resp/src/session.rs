@@ -5,22 +5,19 @@ use crate::{
     commands::{self, Context, NO_DATABASE},
     input::Unhandled,
     scripts::continue_script,
-    server::{Facts, Server},
+    server::Server,
+    subscriptions::Subscriptions,
     tracking::TrackingOptions,
 };
-use base::{Instant, Now};
+use base::{Instant, Now, Reservation};
 use cache::{
     Arguments, Caller, ClientId, CommandError, KeyLocation, OwnedArguments, Protocol, Reply,
-    Rights, Subscription,
+    ReplyRoom, Rights, Subscription,
     command::Command,
     request::{REQUEST_BYTES_MAX, RequestLimits},
 };
 use lua::Input;
-use std::{
-    collections::{BTreeSet, VecDeque},
-    fmt, mem,
-    sync::Arc,
-};
+use std::{collections::VecDeque, fmt, mem, sync::Arc};
 
 /// Commands between `MULTI` and `EXEC`.
 #[derive(Debug, Default)]
@@ -116,8 +113,11 @@ pub(crate) struct Session {
     pub transaction: Option<Box<Transaction>>,
     /// Commands of an `EXEC` that have not run yet.
     pub executing: VecDeque<(&'static Command, OwnedArguments)>,
-    pub watches: bool,
-    pub subscriptions: BTreeSet<(Subscription, Box<[u8]>)>,
+    /// Memory for the keys of `WATCH`; 0 if there are none.
+    pub watched_bytes: usize,
+    pub subscriptions: Subscriptions,
+    /// Memory of the connection in a budget of the store, if it is more than usual; see `Session::count_memory`.
+    pub memory: Option<Reservation>,
     pub replies: Replies,
     /// Options of `CLIENT TRACKING`. `None` if tracking is off.
     pub tracking: Option<Box<TrackingOptions>>,
@@ -132,15 +132,10 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    pub fn new(
-        client: ClientId,
-        address: &str,
-        local_address: &str,
-        facts: &Facts,
-        now: Now,
-    ) -> Self {
+    pub fn new(client: ClientId, address: &str, local_address: &str, server: &Server) -> Self {
+        let (facts, now) = (&server.facts, server.now);
         Self {
-            caller: first_caller(client, facts.login),
+            caller: first_caller(client, server),
             user: (!facts.login).then(|| DEFAULT_USER.into()),
             login_due: now.instant,
             address: address.into(),
@@ -154,8 +149,9 @@ impl Session {
             waits: None,
             transaction: None,
             executing: VecDeque::new(),
-            watches: false,
-            subscriptions: BTreeSet::new(),
+            watched_bytes: 0,
+            subscriptions: Subscriptions::default(),
+            memory: None,
             replies: Replies::On,
             tracking: None,
             is_replica: false,
@@ -337,7 +333,7 @@ impl Session {
             return;
         }
         self.transaction = None;
-        if mem::take(&mut self.watches) {
+        if mem::take(&mut self.watched_bytes) > 0 {
             server.store.unwatch(self.caller.client);
         }
     }
@@ -412,8 +408,12 @@ impl Session {
     ) -> Result<(), CommandError> {
         if let Some(handler) = commands::handler(command) {
             self.caller.rights.check(command, args)?;
-            let reply = Reply::new(output, self.protocol());
-            return handler(&mut Context { session: self, server, args, reply });
+            // Most of these commands have effects, so their room is that of a write.
+            let budget = server.output_budget.clone();
+            let reply =
+                Reply::new(output, self.protocol()).within(Some(ReplyRoom::new(&budget, true)));
+            let mut context = Context { session: self, server, args, reply };
+            return handler(&mut context).and(context.reply.finish());
         }
         if server.store.run(command, args, at, &self.caller, output) {
             self.waits = Some(Waits::Key);
@@ -543,16 +543,19 @@ impl Session {
         server.store.forget_client(client);
         server.forget_replica(client);
         server.replication.waits.retain(|wait| wait.client != client);
-        for (kind, name) in &self.subscriptions {
-            server.store.pubsub.unsubscribe(client, *kind, name);
+        for kind in [Subscription::Channel, Subscription::Pattern, Subscription::Shard] {
+            for name in self.subscriptions.of(kind) {
+                server.store.pubsub.unsubscribe(client, kind, name);
+            }
         }
     }
 }
 
 /// Returns the initial `Caller` of a connection. If a login is required, the connection starts without rights.
-pub(crate) fn first_caller(client: ClientId, login: bool) -> Caller {
-    let rights = if login { Arc::default() } else { Rights::all() };
-    Caller { may_wait: true, ..Caller::new(client, rights) }
+pub(crate) fn first_caller(client: ClientId, server: &Server) -> Caller {
+    let output_budget = Some(server.output_budget.clone());
+    let rights = if server.facts.login { Arc::default() } else { Rights::all() };
+    Caller { may_wait: true, output_budget, ..Caller::new(client, rights) }
 }
 
 /// The database that a `SELECT` names, unless it is 0.

@@ -14,6 +14,8 @@ use std::{
 const KEYS_MAX: usize = 1_000_000;
 /// The tracking table holds at most `keys_max * CLIENTS_PER_KEY` (key, client) pairs.
 const CLIENTS_PER_KEY: usize = 8;
+/// Maximum size of the remembered keys. Even a key that does not exist is remembered, so the memory limit does not bound it.
+const KEY_BYTES_MAX: usize = 256 << 20;
 /// Maximum number of keys that one call of `enforce_limit` removes from the tracking table.
 const FORGOTTEN_MAX: usize = 1000;
 
@@ -83,6 +85,8 @@ pub(crate) struct Tracking {
     readers: BTreeMap<Box<[u8]>, Vec<ClientId>>,
     /// Number of pairs of key and client in `readers`.
     items: usize,
+    /// Size of the keys in `readers`.
+    key_bytes: usize,
     prefixes: BTreeMap<Box<[u8]>, BTreeSet<ClientId>>,
     /// Clients that use tracking.
     clients: BTreeMap<ClientId, Receiver>,
@@ -97,6 +101,7 @@ impl Default for Tracking {
         Self {
             readers: BTreeMap::new(),
             items: 0,
+            key_bytes: 0,
             prefixes: BTreeMap::new(),
             clients: BTreeMap::new(),
             keys_max: KEYS_MAX,
@@ -131,7 +136,7 @@ impl Tracking {
         if self.clients.is_empty() {
             // Clears `readers`, because the store records no key changes while no client uses
             // tracking. The entries would therefore become stale.
-            (self.readers, self.items) = (BTreeMap::new(), 0);
+            (self.readers, self.items, self.key_bytes) = (BTreeMap::new(), 0, 0);
         }
         for prefix in &options.prefixes {
             if let Some(clients) = self.prefixes.get_mut(prefix) {
@@ -147,7 +152,10 @@ impl Tracking {
     pub fn remember(&mut self, client: ClientId, key: &[u8]) {
         let readers = match self.readers.get_mut(key) {
             Some(readers) => readers,
-            None => self.readers.entry(key.into()).or_default(),
+            None => {
+                self.key_bytes += key.len();
+                self.readers.entry(key.into()).or_default()
+            }
         };
         if let Err(place) = readers.binary_search(&client) {
             readers.insert(place, client);
@@ -176,7 +184,7 @@ impl Tracking {
     }
 
     fn forget_all(&mut self) {
-        (self.readers, self.items) = (BTreeMap::new(), 0);
+        (self.readers, self.items, self.key_bytes) = (BTreeMap::new(), 0, 0);
         let message = |client: &ClientId| Invalidation { client: *client, keys: None };
         self.messages.extend(self.clients.keys().map(message));
     }
@@ -184,6 +192,7 @@ impl Tracking {
     fn notify_readers(&mut self, key: &[u8], cause: Option<ClientId>) {
         let Some((key, readers)) = self.readers.remove_entry(key) else { return };
         self.items -= readers.len();
+        self.key_bytes -= key.len();
         let keys: Arc<[_]> = [key].into();
         for client in readers {
             let receiver = self.clients.get(&client).filter(|receiver| !receiver.is_broadcast);
@@ -196,9 +205,13 @@ impl Tracking {
     /// Sends each client in broadcast mode the changed keys that match its prefixes. In `changes`,
     /// a key's value is true if a command of `client` has changed the key.
     fn broadcast(&mut self, changes: &BTreeMap<Box<[u8]>, bool>, client: ClientId) {
-        for (prefix, receivers) in &self.prefixes {
+        let prefixes: BTreeSet<&[u8]> =
+            changes.keys().flat_map(|key| self.prefixes_of(key)).collect();
+        let mut messages = Vec::new();
+        for prefix in prefixes {
+            let receivers = &self.prefixes[prefix];
             let matching = || {
-                let from = changes.range::<[u8], _>((Bound::Included(&**prefix), Bound::Unbounded));
+                let from = changes.range::<[u8], _>((Bound::Included(prefix), Bound::Unbounded));
                 from.take_while(|(key, _)| key.starts_with(prefix))
             };
             let all: Arc<[_]> = matching().map(|(key, _)| key.clone()).collect();
@@ -212,17 +225,40 @@ impl Tracking {
                     all.clone()
                 };
                 if !keys.is_empty() {
-                    self.messages.push_back(Invalidation { client: *receiver, keys: Some(keys) });
+                    messages.push(Invalidation { client: *receiver, keys: Some(keys) });
                 }
             }
         }
+        self.messages.extend(messages);
     }
 
-    /// Whether the table exceeds its limit. A limit of zero means no limit.
+    /// The tracked prefixes with which `key` begins. The search does not visit the other prefixes.
+    fn prefixes_of(&self, key: &[u8]) -> Vec<&[u8]> {
+        let (mut found, mut rest) = (Vec::new(), Some(key));
+        while let Some(start) = rest
+            && let Some((prefix, _)) = self
+                .prefixes
+                .range::<[u8], _>((Bound::Unbounded, Bound::Included(start)))
+                .next_back()
+        {
+            let common = prefix.iter().zip(start).take_while(|(a, b)| a == b).count();
+            rest = if common == prefix.len() {
+                found.push(&**prefix);
+                common.checked_sub(1).map(|len| &start[..len])
+            } else {
+                Some(&start[..common])
+            };
+        }
+        found
+    }
+
+    /// Whether the table exceeds its limit. With `keys_max` zero, only the size of the keys is limited.
     pub fn is_full(&self) -> bool {
         let limit = self.keys_max;
-        limit > 0
-            && (self.readers.len() > limit || self.items > limit.saturating_mul(CLIENTS_PER_KEY))
+        self.key_bytes > KEY_BYTES_MAX
+            || limit > 0
+                && (self.readers.len() > limit
+                    || self.items > limit.saturating_mul(CLIENTS_PER_KEY))
     }
 
     /// Removes keys while the table exceeds its limit, at most `FORGOTTEN_MAX` per call. Clients that have read these
@@ -248,6 +284,17 @@ mod tests {
 
     fn change(key: &str) -> KeyChange {
         KeyChange { key: Some(key.as_bytes().into()), is_by_command: true }
+    }
+
+    #[test]
+    fn prefixes_of_a_key_are_found_among_others() {
+        let mut tracking = Tracking::default();
+        for prefix in ["", "a", "aa", "ab", "aba", "abb", "abc", "abcd", "b"] {
+            tracking.prefixes.insert(prefix.as_bytes().into(), BTreeSet::new());
+        }
+        assert_eq!(tracking.prefixes_of(b"abc"), [&b"abc"[..], b"ab", b"a", b""]);
+        assert_eq!(tracking.prefixes_of(b"abd"), [&b"ab"[..], b"a", b""]);
+        assert_eq!(tracking.prefixes_of(b"c"), [b""]);
     }
 
     #[test]

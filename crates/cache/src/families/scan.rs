@@ -1,11 +1,6 @@
 //! Options that `SCAN`, `HSCAN`, `SSCAN` and `ZSCAN` have in common.
 
-use crate::{
-    call::Call,
-    error::CommandError,
-    glob::{self, PATTERN_BYTES_MAX},
-    reply::Reply,
-};
+use crate::{call::Call, error::CommandError, glob, reply::Reply};
 
 /// Options that follow the cursor.
 #[derive(Clone, Copy, Debug)]
@@ -54,11 +49,7 @@ impl<'a> Options<'a> {
 
 /// Refuses a pattern that is too long. Matching a long pattern against many keys would be slow.
 pub(super) fn check_pattern(pattern: &[u8]) -> Result<(), CommandError> {
-    if pattern.len() > PATTERN_BYTES_MAX {
-        return Err(CommandError::Other(
-            format!("ERR the pattern is longer than {PATTERN_BYTES_MAX} bytes: shorten it").into(),
-        ));
-    }
+    glob::check(pattern)?;
     Ok(())
 }
 

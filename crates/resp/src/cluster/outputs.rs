@@ -129,18 +129,15 @@ impl Clients {
 
     /// Ends all subscriptions to a sharded channel, because its slot has moved. The clients subscribe again elsewhere.
     fn end_channel(&mut self, channel: &[u8]) {
-        let subscription = (Subscription::Shard, Box::from(channel));
         for client in self.server.store.pubsub.clients(Subscription::Shard, channel) {
             self.step(client, |session, server, _, output| {
                 server.store.pubsub.unsubscribe(client, Subscription::Shard, channel);
-                session.subscriptions.remove(&subscription);
-                let left = session.subscriptions.iter();
-                let left = left.filter(|(kind, _)| *kind == Subscription::Shard).count();
+                session.subscriptions.remove(Subscription::Shard, channel);
                 let mut reply = Reply::new(output, session.protocol());
                 reply.push(3);
                 reply.bulk(b"sunsubscribe");
                 reply.bulk(channel);
-                reply.integer(left as i64);
+                reply.integer(session.subscriptions.count(Subscription::Shard));
             });
         }
     }

@@ -54,6 +54,7 @@ fn set_name(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// Checks that a name contains only printable ASCII and no spaces, because `CLIENT LIST` separates its fields by spaces.
 pub(super) fn check_name(name: &[u8]) -> Result<Box<[u8]>, CommandError> {
+    check_length(name)?;
     if name.iter().all(|byte| (b'!'..=b'~').contains(byte)) {
         return Ok(name.into());
     }
@@ -62,9 +63,20 @@ pub(super) fn check_name(name: &[u8]) -> Result<Box<[u8]>, CommandError> {
     ))
 }
 
+/// Limits the names of a connection, because `CLIENT LIST` and the slow log repeat them.
+fn check_length(name: &[u8]) -> Result<(), CommandError> {
+    const NAME_BYTES_MAX: usize = 1024;
+    if name.len() > NAME_BYTES_MAX {
+        Err("ERR the name is longer than 1024 bytes: shorten it".into())
+    } else {
+        Ok(())
+    }
+}
+
 /// `CLIENT SETINFO LIB-NAME|LIB-VER VALUE`
 fn set_info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let value = &context.args[3];
+    check_length(value)?;
     if !value.iter().all(|byte| (b'!'..=b'~').contains(byte)) {
         let field = context.text(2).to_lowercase();
         return Err(CommandError::Other(
@@ -95,7 +107,7 @@ fn list(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let mut wanted: Box<dyn Fn(&Session) -> bool> = Box::new(|_| true);
     if context.is_word(2, "id") && context.args.len() > 3 {
         let ids = (3..context.args.len()).map(|number| context.integer(number));
-        let ids: Vec<i64> = ids
+        let ids: std::collections::BTreeSet<i64> = ids
             .collect::<Result<_, _>>()
             .map_err(|_| CommandError::from("ERR Invalid client ID"))?;
         wanted = Box::new(move |session| ids.contains(&(session.caller.client.0 as i64)));
@@ -141,7 +153,7 @@ fn type_of(session: &Session) -> &'static str {
 fn describe(session: &Session, context: &Context<'_, '_>) -> String {
     let now = context.server.now;
     let seconds = |since: base::Now| now.instant.since(since.instant).as_secs();
-    let count = |of| session.subscriptions.iter().filter(|(kind, _)| *kind == of).count();
+    let count = |of| session.subscriptions.of(of).len();
     let queued =
         session.transaction.as_ref().map_or(-1, |transaction| transaction.commands.len() as i64);
     let mut flags = String::new();

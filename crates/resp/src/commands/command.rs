@@ -53,6 +53,7 @@ fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             Some(command) => describe(command, &mut context.reply),
             None => context.reply.null(),
         }
+        context.reply.check_size()?;
     }
     Ok(())
 }

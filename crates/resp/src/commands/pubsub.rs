@@ -1,6 +1,7 @@
 //! Channels: subscriptions, messages, and `PUBSUB`.
 
 use super::{Context, Handler};
+use crate::subscriptions::check_names;
 use cache::{CommandError, Subscription};
 use slots::Publication;
 
@@ -35,19 +36,18 @@ fn prefixed(kind: Subscription, word: &str) -> String {
     format!("{prefix}{word}")
 }
 
-/// Subscription count in the reply to a subscribe or unsubscribe command. Channels and patterns share one count; sharded
-/// channels have their own count.
-fn count(context: &Context<'_, '_>, of: Subscription) -> i64 {
-    let same = |kind: Subscription| (kind == Subscription::Shard) == (of == Subscription::Shard);
-    context.session.subscriptions.iter().filter(|(kind, _)| same(*kind)).count() as i64
-}
-
 fn subscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), CommandError> {
+    let known = &context.session.subscriptions;
+    let new = context.args.iter_from(1).filter(|name| !known.of(kind).contains(*name));
+    check_names(known.bytes(), new, "subscriptions")?;
+    if kind == Subscription::Pattern {
+        context.args.iter_from(1).try_for_each(cache::check_pattern)?;
+    }
     for name in context.args.iter_from(1) {
         let client = context.session.caller.client;
         context.server.store.pubsub.subscribe(client, kind, name);
-        context.session.subscriptions.insert((kind, name.into()));
-        let count = count(context, kind);
+        context.session.subscriptions.insert(kind, name);
+        let count = context.session.subscriptions.count(kind);
         context.reply.push(3);
         context.reply.bulk(prefixed(kind, "subscribe").as_bytes());
         context.reply.bulk(name);
@@ -60,16 +60,15 @@ fn subscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), Co
 fn unsubscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), CommandError> {
     let mut names: Vec<Box<[u8]>> = context.args.iter_from(1).map(Into::into).collect();
     if names.is_empty() {
-        let own = context.session.subscriptions.iter().filter(|(of, _)| *of == kind);
-        names = own.map(|(_, name)| name.clone()).collect();
+        names = context.session.subscriptions.of(kind).iter().cloned().collect();
     }
     let none = names.is_empty();
     for name in names.into_iter().map(Some).chain(none.then_some(None)) {
         if let Some(name) = &name {
             context.server.store.pubsub.unsubscribe(context.session.caller.client, kind, name);
-            context.session.subscriptions.remove(&(kind, name.clone()));
+            context.session.subscriptions.remove(kind, name);
         }
-        let count = count(context, kind);
+        let count = context.session.subscriptions.count(kind);
         context.reply.push(3);
         context.reply.bulk(prefixed(kind, "unsubscribe").as_bytes());
         match name {
@@ -105,7 +104,9 @@ fn publish(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), Comm
 
 /// `PUBSUB CHANNELS [PATTERN]`
 fn channels(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), CommandError> {
-    let names = context.server.store.pubsub.names(kind, context.args.get(2).unwrap_or(b"*"));
+    let pattern = context.args.get(2).unwrap_or(b"*");
+    cache::check_pattern(pattern)?;
+    let names = context.server.store.pubsub.names(kind, pattern);
     context.reply.array(names.len());
     names.iter().for_each(|name| context.reply.bulk(name));
     Ok(())

@@ -143,7 +143,9 @@ fn histogram(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         let called = table::all().iter().filter(has_calls);
         shown.extend(called.map(|command| (command, &all[command.number])));
     }
-    for command in context.args.iter_from(2).filter_map(table::find) {
+    let mut named = std::collections::BTreeSet::new();
+    let commands = context.args.iter_from(2).filter_map(table::find);
+    for command in commands.filter(|command| named.insert(command.number)) {
         let subcommands = table::all().iter().filter(|other| {
             let parent = other.name.split_once('|').map(|(parent, _)| parent);
             other.number == command.number || parent == Some(command.name)

@@ -62,11 +62,11 @@ fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     context.session.end(context.server);
     let session = &mut *context.session;
     session.transaction = None;
-    session.subscriptions.clear();
+    session.subscriptions = Default::default();
     session.replies = Replies::On;
     session.name = Box::default();
     (session.asking, session.reads_replica) = (Asking::No, false);
-    session.caller = first_caller(session.caller.client, login);
+    session.caller = first_caller(session.caller.client, context.server);
     session.user = (!login).then(|| DEFAULT_USER.into());
     if login {
         session.login_due = context.server.expect_login(session.caller.client);

@@ -3,6 +3,14 @@
 use super::{Context, Handler};
 use crate::tracking::{Mode, TrackingOptions};
 use cache::{ClientId, CommandError};
+use std::{
+    collections::BTreeSet,
+    ops::Bound::{Included, Unbounded},
+};
+
+/// Maximum number of prefixes of one client.
+const PREFIXES_MAX: usize = 1000;
+const PREFIX_BYTES_MAX: usize = 256;
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("client|tracking", tracking),
@@ -55,7 +63,8 @@ fn parse(context: &Context<'_, '_>) -> Result<(Vec<Mode>, TrackingOptions), Comm
         } else if context.is_word(next, "prefix") && has_value {
             next += 1;
             let prefix = &context.args[next];
-            if let Some(other) = options.prefixes.iter().find(|other| overlap(other, prefix)) {
+            check_prefixes(options.prefixes.len() + 1, prefix)?;
+            if let Some(other) = overlapping(&options.prefixes, prefix) {
                 let (first, second) = (String::from_utf8_lossy(other), context.text(next));
                 return Err(CommandError::Other(format!("ERR Prefix '{first}' overlaps with another provided prefix '{second}'. Prefixes for a single client must not overlap.").into()));
             }
@@ -76,8 +85,24 @@ fn parse(context: &Context<'_, '_>) -> Result<(Vec<Mode>, TrackingOptions), Comm
     Ok((modes, options))
 }
 
-fn overlap(one: &[u8], other: &[u8]) -> bool {
-    one.starts_with(other) || other.starts_with(one)
+/// Checks the number of a client's prefixes, and the length of one of them.
+fn check_prefixes(count: usize, prefix: &[u8]) -> Result<(), CommandError> {
+    if count <= PREFIXES_MAX && prefix.len() <= PREFIX_BYTES_MAX {
+        return Ok(());
+    }
+    let text = format!(
+        "ERR a client can track {PREFIXES_MAX} prefixes of up to {PREFIX_BYTES_MAX} bytes: use fewer or shorter ones"
+    );
+    Err(CommandError::Other(text.into()))
+}
+
+/// Finds a prefix that begins with `new`, or with which `new` begins. `prefixes` do not overlap, so only the two neighbours
+/// of `new` can.
+fn overlapping<'p>(prefixes: &'p BTreeSet<Box<[u8]>>, new: &[u8]) -> Option<&'p [u8]> {
+    let before = prefixes.range::<[u8], _>((Unbounded, Included(new))).next_back();
+    let after = prefixes.range::<[u8], _>((Included(new), Unbounded)).next();
+    let before = before.filter(|it| new.starts_with(it));
+    before.or(after.filter(|it| it.starts_with(new))).map(|it| &**it)
 }
 
 fn choose_mode(
@@ -114,7 +139,7 @@ fn add_prefixes(
     before: Option<&TrackingOptions>,
 ) -> Result<(), CommandError> {
     for prefix in before.iter().flat_map(|before| &before.prefixes) {
-        if let Some(other) = options.prefixes.iter().find(|other| overlap(other, prefix)) {
+        if let Some(other) = overlapping(&options.prefixes, prefix) {
             let (new, old) = (String::from_utf8_lossy(other), String::from_utf8_lossy(prefix));
             return Err(CommandError::Other(format!("ERR Prefix '{new}' overlaps with an existing prefix '{old}'. Prefixes for a single client must not overlap.").into()));
         }
@@ -123,7 +148,7 @@ fn add_prefixes(
         options.prefixes.insert(Box::default());
     }
     options.prefixes.extend(before.iter().flat_map(|before| before.prefixes.iter().cloned()));
-    Ok(())
+    check_prefixes(options.prefixes.len(), b"")
 }
 
 /// `CLIENT CACHING YES|NO` turns tracking on (in `OPTIN` mode) or off (in `OPTOUT` mode) for the next command only.

@@ -1,12 +1,15 @@
 //! Transactions: `MULTI`, `EXEC`, `DISCARD`, `WATCH`, `UNWATCH`.
 
 use super::{Context, Handler};
-use crate::{server::Server, session::Session};
-use cache::{CommandError, Reply};
+use crate::{
+    server::Server,
+    session::Session,
+    subscriptions::{check_names, name_bytes},
+};
+use cache::{CommandError, Reply, SMALL_REPLY_BYTES_MAX, WRITE_OVERDRAFT_BYTES};
 
-/// Maximum total size of the replies of a transaction. If the limit is exceeded, the remaining commands still run, but
-/// an error replaces each reply that does not fit.
-const REPLIES_BYTES_MAX: usize = 1 << 30;
+/// A reply of a transaction up to this size is always kept, because an error would not be shorter.
+const KEPT_REPLY_BYTES_MAX: usize = 128;
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("multi", multi),
@@ -61,10 +64,11 @@ pub(crate) fn resume_exec(session: &mut Session, server: &mut Server, output: &m
     continue_exec(session, server, output);
 }
 
-/// Runs the rest of a transaction, until one of its commands has to wait.
+/// Runs the rest of a transaction, until one of its commands has to wait. If the replies outgrow the output budget, the
+/// remaining commands still run, but an error replaces each reply that does not fit.
 fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8>) {
     session.caller.may_wait = false;
-    let first = output.len();
+    let (first, mut room) = (output.len(), server.output_budget.count(0));
     while !session.is_waiting()
         && let Some((command, args)) = session.executing.pop_front()
     {
@@ -72,10 +76,15 @@ fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8
         let at = server.store.locate_first(command, args);
         let start = output.len();
         session.execute(command, args, at, server, output);
-        if output.len() - first > REPLIES_BYTES_MAX {
+        let size = output.len() - first;
+        let overdraft = if command.is_write { WRITE_OVERDRAFT_BYTES } else { 0 };
+        let is_too_long = start - first > server.output_budget.max().saturating_add(overdraft);
+        if size > SMALL_REPLY_BYTES_MAX
+            && output.len() - start > KEPT_REPLY_BYTES_MAX
+            && (is_too_long || !room.try_resize(size, overdraft))
+        {
             output.truncate(start);
-            let error = "ERR the replies of the transaction are longer than 1 GiB";
-            Reply::new(output, session.protocol()).error(&error);
+            Reply::new(output, session.protocol()).error(&CommandError::ReplyLost);
         }
         server.errors.observe(&output[start..]);
     }
@@ -105,10 +114,12 @@ fn watch(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if context.session.transaction.is_some() {
         return Err(CommandError::from("ERR WATCH inside MULTI is not allowed"));
     }
+    check_names(context.session.watched_bytes, context.args.iter_from(1), "watched keys")?;
     for key in context.args.iter_from(1) {
-        context.server.store.watch(context.session.caller.client, key);
+        if context.server.store.watch(context.session.caller.client, key) {
+            context.session.watched_bytes += name_bytes(key);
+        }
     }
-    context.session.watches = true;
     context.reply.ok();
     Ok(())
 }
@@ -121,6 +132,6 @@ fn unwatch(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// Stops watching all keys. Returns true if one of them has changed.
 pub(super) fn end_watches(context: &mut Context<'_, '_>) -> bool {
-    let watches = std::mem::take(&mut context.session.watches);
+    let watches = std::mem::take(&mut context.session.watched_bytes) > 0;
     watches && context.server.store.unwatch(context.session.caller.client)
 }

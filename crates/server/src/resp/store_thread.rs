@@ -6,6 +6,7 @@
 //! replaces the old one. It reads its keys from disk, or is empty if the cache keeps no files.
 
 mod replies;
+mod slow_clients;
 mod stop;
 
 use super::{
@@ -102,6 +103,8 @@ pub(crate) struct StoreContext {
     pub(crate) settings: StoreSettings,
     pub(crate) tls: Option<Arc<ClientTls>>,
     pub(crate) permits: Arc<ConnectionPermits>,
+    /// Time for which the client of a closing connection may make no progress with the remaining output.
+    pub(crate) close_timeout: base::Duration,
     pub(crate) metrics: Arc<CacheMetrics>,
     /// `None` if the store is not a member of a Redis Cluster, and therefore owns all slots.
     pub(crate) cluster: Option<ClusterMember>,
@@ -199,6 +202,8 @@ struct Loop {
     /// Time of the next attempt after `accept` has failed. The listener reports no new event for
     /// clients that are already in its backlog.
     accept_retry_at: Option<base::Instant>,
+    /// Time of the next search for clients that do not read.
+    slow_check_at: Option<base::Instant>,
     meter: TurnMeter,
     context: StoreContext,
     requests: Requests,
@@ -240,6 +245,7 @@ impl Loop {
             accept_errors: FailureLog::default(),
             refused_databases: FailureLog::default(),
             accept_retry_at: None,
+            slow_check_at: None,
             meter: TurnMeter::default(),
             context,
             requests,
@@ -319,7 +325,12 @@ impl Loop {
         let sent = self.sent_replies();
         let has_input = !self.unfinished.is_empty() || self.primary.is_readable || self.has_mail;
         let timeout = if !has_input && sent.is_empty() {
-            let deadlines = [self.clients.deadline(), self.files.deadline(), self.accept_retry_at];
+            let deadlines = [
+                self.clients.deadline(),
+                self.files.deadline(),
+                self.accept_retry_at,
+                self.slow_check_at,
+            ];
             deadlines.into_iter().flatten().min().map(|it| it.since(self.context.clock.instant()))
         } else {
             Some(base::Duration::ZERO)
@@ -365,6 +376,8 @@ impl Loop {
         while let Some(client) = self.clients.take_dropped_replica() {
             self.close(client);
         }
+        self.clients.discard_output();
+        self.close_slow_clients(begin.instant);
         self.write_log();
         self.measure_turn(begin.instant);
         ControlFlow::Continue(())
@@ -432,7 +445,7 @@ impl Loop {
     fn read_mail(&mut self) -> bool {
         self.has_mail = true;
         for _ in 0..MAIL_MAX {
-            if self.clients.output_len() > MAIL_OUTPUT_BYTES_MAX {
+            if self.clients.output().len() > MAIL_OUTPUT_BYTES_MAX {
                 return false;
             }
             let Ok(mail) = self.mail.try_recv() else {
@@ -568,7 +581,7 @@ impl Loop {
             // End of input. Some clients close their sending side before they read the replies, so
             // the connection stays open while replies are due. A paused connection is read again
             // after it resumes.
-            Ok(0) if clients.is_paused(client) => return,
+            Ok(0) if clients.is_paused(client) => return connection.has_input_ended = true,
             Ok(0) if connection.has_unsent() => return connection.closing = true,
             Ok(0) => return self.close(client),
             Ok(length) => {
@@ -611,6 +624,7 @@ impl Loop {
 fn configure(clients: &mut Clients, context: &StoreContext) {
     let memory = context.settings.memory;
     clients.limit_memory(memory.bytes_max, memory.eviction);
+    clients.limit_output(context.host.output_budget().clone());
     clients.configure_scripts(context.settings.scripts);
     clients.set_primary_login(context.primary_login.clone());
     let clock = context.clock;

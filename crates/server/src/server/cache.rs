@@ -93,6 +93,7 @@ impl RunningServer {
             rng: self.rng.fork(),
             tls: tls.clone(),
             permits: permits.clone(),
+            close_timeout: settings.limits.close_timeout,
             metrics: Arc::default(),
             cluster: None,
             files: directory.map(|directory| FileSettings { directory, persist }),

@@ -147,7 +147,7 @@ fn sorted(
 ) -> Result<Vec<Option<Vec<u8>>>, CommandError> {
     let (mut elements, is_set) = elements(call)?;
     if !options.keeps_order() {
-        elements = sort_elements(call.store, elements, options)?;
+        elements = sort_elements(call, elements, options)?;
     } else if is_set && (options.store.is_some() || call.caller.is_script) {
         elements.sort();
     } else if options.is_descending {
@@ -160,9 +160,11 @@ fn sorted(
     if options.get.is_empty() {
         return Ok(elements.map(Some).collect());
     }
-    let mut results = Vec::new();
+    let (mut results, mut bytes) = (Vec::new(), 0);
     for element in elements {
-        results.extend(options.get.iter().map(|pattern| look_up(call.store, pattern, &element)));
+        for pattern in &options.get {
+            results.push(look_up_counted(call, pattern, &element, &mut bytes)?);
+        }
     }
     Ok(results)
 }
@@ -185,14 +187,14 @@ fn elements(call: &mut Call<'_, '_>) -> Result<(Vec<Vec<u8>>, bool), CommandErro
 }
 
 fn sort_elements(
-    store: &mut Store,
+    call: &mut Call<'_, '_>,
     elements: Vec<Vec<u8>>,
     options: &Options<'_>,
 ) -> Result<Vec<Vec<u8>>, CommandError> {
-    let mut weighted = Vec::with_capacity(elements.len());
+    let (mut weighted, mut bytes) = (Vec::with_capacity(elements.len()), 0);
     for element in elements {
         let by = match options.by {
-            Some(pattern) => look_up(store, pattern, &element),
+            Some(pattern) => look_up_counted(call, pattern, &element, &mut bytes)?,
             None => Some(element.clone()),
         };
         let weight = match by {
@@ -216,6 +218,20 @@ fn sort_elements(
         if options.is_descending { order.reverse() } else { order }
     });
     Ok(weighted.into_iter().map(|(_, element)| element).collect())
+}
+
+/// Like `look_up`. Adds the cost to `bytes`, which has the limit of a reply, because a client chooses the number of lookups.
+fn look_up_counted(
+    call: &mut Call<'_, '_>,
+    pattern: &[u8],
+    element: &[u8],
+    bytes: &mut usize,
+) -> Result<Option<Vec<u8>>, CommandError> {
+    let found = look_up(call.store, pattern, element);
+    *bytes +=
+        size_of_val(&found) + pattern.len() + element.len() + found.as_ref().map_or(0, Vec::len);
+    call.reply.check_repeated(*bytes)?;
+    Ok(found)
 }
 
 /// Looks up a `BY` or `GET` pattern for an element. The pattern `#` returns the element itself.

@@ -31,6 +31,10 @@ pub(super) fn hgetex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         (new, if new.is_some() { 4 } else { 2 })
     };
     let names = arguments::fields(call, position, INVALID_NUMBER)?;
+    // The size is checked first, because the command cannot be refused once it has changed an expiry.
+    let fields = call.store.fields(call.at, &call.args[1])?;
+    let values = names.clone().filter_map(|name| fields.get(&call.args[name]));
+    call.reply.check_repeated(values.map(|field| field.value.len()).sum())?;
     expiry::change(call, names, new.unwrap_or(NEVER), |reply, field| {
         reply.optional(field.map(|field| field.value));
         field.zip(new).is_some_and(|(field, new)| new != field.expires_at)

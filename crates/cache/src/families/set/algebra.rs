@@ -49,7 +49,8 @@ fn difference(mut sets: Vec<Set>, hasher: &KeyHasher) -> Set {
     let mut others = sets.split_off(1);
     let mut first = sets.pop().unwrap_or_default();
     let members: usize = others.iter().map(Set::len).sum();
-    if members < first.len() {
+    // Chooses the way with fewer lookups. Either of them can be slower than the other by any factor.
+    if members < first.len().saturating_mul(others.len()) {
         for member in others.iter().flat_map(Set::iter) {
             first.remove(hasher, member.key);
         }

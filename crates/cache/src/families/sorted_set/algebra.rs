@@ -8,7 +8,7 @@ use crate::{
     observers::Class,
     value::{Set, SortedSet},
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A plain set or a sorted set. Cloning it does not copy the members.
 enum Members {
@@ -201,8 +201,16 @@ impl Request {
     /// Members of the first source that are in no other.
     fn difference(&self, hasher: KeyHasher) -> SortedSet {
         let (first, others) = self.sources.split_at(1);
-        let is_alone = |member| others.iter().all(|other| other.score(hasher, member).is_none());
         let members = first.iter().flat_map(Source::iter);
+        // Chooses the way with fewer lookups. Either of them can be slower than the other by any factor.
+        if others.iter().map(Source::len).sum::<usize>()
+            < first[0].len().saturating_mul(others.len())
+        {
+            let taken: BTreeSet<&[u8]> =
+                others.iter().flat_map(Source::iter).map(|it| it.0).collect();
+            return collect(hasher, members.filter(|(member, _)| !taken.contains(member)));
+        }
+        let is_alone = |member| others.iter().all(|other| other.score(hasher, member).is_none());
         collect(hasher, members.filter(|(member, _)| is_alone(member)))
     }
 }

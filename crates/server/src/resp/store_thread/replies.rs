@@ -5,10 +5,15 @@
 //! If a client has sent a `CLUSTER` command, its replies also wait until the nodes file is saved. That file holds the store's
 //! view of the Redis Cluster.
 
-use super::Loop;
+use super::{super::connection::Part, Loop};
 use cache::ClientId;
 use edge::CacheReply;
-use std::collections::{BTreeSet, VecDeque};
+use resp::SHARED_BYTES_MIN;
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    ops::Range,
+    rc::Rc,
+};
 
 /// A reply to an operator, and where to send it.
 pub(super) type OperatorReply = (CacheReply, tokio::sync::oneshot::Sender<CacheReply>);
@@ -37,8 +42,21 @@ struct HeldReply {
 }
 
 enum Receiver {
-    Client(ClientId, Vec<u8>),
+    Client(ClientId, Rc<Part>),
     Operator(OperatorReply),
+}
+
+/// The long parts of the turn's output that were copied, by the start and end of their range.
+#[derive(Default)]
+struct SharedParts(BTreeMap<(usize, usize), Rc<Part>>);
+
+impl SharedParts {
+    fn get(&mut self, range: Range<usize>, copy: impl FnOnce() -> Rc<Part>) -> Rc<Part> {
+        if range.len() < SHARED_BYTES_MIN {
+            return copy();
+        }
+        Rc::clone(self.0.entry((range.start, range.end)).or_insert_with(copy))
+    }
 }
 
 impl Loop {
@@ -60,13 +78,28 @@ impl Loop {
                 self.send_to_operator(reply);
             }
         }
-        let mut closed = Vec::new();
-        while let Some((client, output)) = self.clients.take_output() {
-            let Some(connection) = self.connections.get_mut(&client) else { continue };
+        self.send_to_clients(holds.then_some(end), &writers, last_command);
+    }
+
+    /// Sends the output of this turn. `log_end` is the position in the log for which all output must wait, if there is one.
+    fn send_to_clients(&mut self, log_end: Option<u64>, writers: &[ClientId], last_command: u64) {
+        let (holds, end) = (log_end.is_some(), log_end.unwrap_or(0));
+        let (mut closed, mut shared) = (BTreeSet::new(), SharedParts::default());
+        while let Some((client, range)) = self.clients.take_output_range() {
+            let connection =
+                self.connections.get_mut(&client).filter(|_| !closed.contains(&client));
+            let Some(connection) = connection else { continue };
+            let output = &self.clients.output()[range.clone()];
+            let keep = || {
+                let budget = self.context.host.output_budget();
+                shared.get(range, || {
+                    Part::new(output, (!self.clients.is_replica(client)).then_some(budget))
+                })
+            };
             let has_commanded = self.held.commanders.contains(&client);
             if holds || has_commanded {
                 connection.held += 1;
-                let receiver = Receiver::Client(client, output.to_vec());
+                let receiver = Receiver::Client(client, keep());
                 let (queue, cluster_command) = if has_commanded {
                     (&mut self.held.nodes_file, last_command)
                 } else {
@@ -77,8 +110,8 @@ impl Loop {
                 continue;
             }
             connection.closing |= output.is_empty();
-            if !connection.send(output) {
-                closed.push(client);
+            if !connection.send_part(output, keep) {
+                closed.insert(client);
             }
         }
         closed.into_iter().for_each(|client| self.close(client));
@@ -123,9 +156,9 @@ impl Loop {
             };
             let Some(connection) = self.connections.get_mut(&client) else { continue };
             connection.held -= 1;
-            connection.closing |= output.is_empty();
+            connection.closing |= output.bytes().is_empty();
             let is_lost = end > durable || confirms_write && !has_lease;
-            if is_lost || !connection.send(&output) {
+            if is_lost || !connection.send_part(output.bytes(), || Rc::clone(&output)) {
                 self.close(client);
             }
         }

@@ -23,6 +23,7 @@ fn context(server: &RunningServer) -> StoreContext {
         },
         tls: None,
         permits: ConnectionPermits::new(&Limits::default()),
+        close_timeout: Limits::default().close_timeout,
         metrics: Arc::default(),
         cluster: None,
         files: None,

@@ -2,7 +2,7 @@
 
 use crate::{
     raw_client::{connect, read_to_end},
-    setup::{PASSWORD, Target, soon},
+    setup::{PASSWORD, SHORT, Target, soon},
 };
 use server::{CacheCluster, CacheSettings, Limits, Settings};
 use std::net::SocketAddr;
@@ -121,5 +121,38 @@ async fn surplus_redis_clients_get_an_error() {
     let reply = read_to_end(&mut connect(address).await).await;
     assert_eq!(reply, b"-ERR max number of clients reached\r\n");
     drop(open);
+    target.running.stop().await;
+}
+
+/// Connects with a small receive buffer, and sends commands whose replies it never reads.
+async fn send_unread(target: &Target, commands: &str) -> TcpStream {
+    let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
+    socket.set_recv_buffer_size(16 * 1024).expect("a small buffer");
+    let mut socket = socket.connect(target.running.redis().expect("open")).await.expect("open");
+    assert_eq!(ask(&mut socket, &format!("auth nacos \"{PASSWORD}\"")).await, "+OK");
+    socket.write_all(commands.as_bytes()).await.expect("sent");
+    soon("a reply", socket.peek(&mut [0])).await.expect("a reply");
+    socket
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn redis_clients_that_read_nothing_are_disconnected() {
+    let limits =
+        Limits { all_streams_bytes_max: 40 << 20, close_timeout: SHORT, ..Limits::default() };
+    let target = Target::with_settings(Settings { limits, ..settings() }).await;
+    let mut user = log_in(&target).await;
+    assert_eq!(ask(&mut user, "setrange k 1048575 x").await, ":1048576");
+    let unread = async || crate::slow_readers::unread_bytes(&target).await;
+    let large = format!("mget{}\r\n", " k".repeat(19));
+
+    let mut closing = send_unread(&target, &large).await;
+    closing.shutdown().await.expect("its side is closed");
+    soon("the close has a deadline", async { while unread().await > 0 {} }).await;
+    assert_eq!(target.rejected(host::limits::PUSH_BYTES_ALL).await, 0);
+
+    let _slow = [send_unread(&target, &large).await, send_unread(&target, &large).await];
+    let closed = async { while target.rejected(host::limits::PUSH_BYTES_ALL).await == 0 {} };
+    soon("a slow client makes room", closed).await;
+    assert_eq!(ask(&mut user, "ping").await, "+PONG");
     target.running.stop().await;
 }

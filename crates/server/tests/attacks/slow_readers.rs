@@ -192,7 +192,7 @@ async fn request_large(target: &Target, path: &str) -> TcpStream {
     socket
 }
 
-async fn unread_bytes(target: &Target) -> usize {
+pub(crate) async fn unread_bytes(target: &Target) -> usize {
     let page = target.normal("GET", "/metrics", "").await.text();
     let line = page.lines().find_map(|line| line.strip_prefix("trine_push_pending_bytes "));
     line.expect("the gauge").parse().expect("a number")
@@ -225,26 +225,61 @@ async fn client_that_reads_no_events_is_disconnected() {
 
 #[tokio::test]
 async fn unread_data_of_all_clients_is_limited() {
-    for path in
-        [FOLLOW_LARGE, "/nacos/v1/cs/configs?group=g&dataId=large", "/v1/configs/large?group=g"]
-    {
-        check_unread_data(path).await;
-    }
-}
-
-async fn check_unread_data(path: &str) {
-    let all_streams_bytes_max = 3 * LARGE_BYTES;
+    let all_streams_bytes_max = 2 * LARGE_BYTES + 100_000;
     let target = Target::with_limits(Limits { all_streams_bytes_max, ..Limits::default() }).await;
     target.publish("large", &"x".repeat(LARGE_BYTES)).await;
-    let mut slow = Vec::new();
+    let (path, mut slow) = ("/nacos/v1/cs/configs?group=g&dataId=large", Vec::new());
     for _ in 0..10 {
-        slow.push(request_large(&target, path).await);
+        let socket = request_large(&target, path).await;
+        soon("a response", socket.peek(&mut [0])).await.expect("a response");
+        slow.push(socket);
+        assert!(unread_bytes(&target).await <= all_streams_bytes_max);
     }
-    let limited = async { while target.rejected(host::limits::PUSH_BYTES_ALL).await < 3 {} };
-    soon("the slowest are closed", limited).await;
-    let within_limit = async { while unread_bytes(&target).await > all_streams_bytes_max {} };
-    soon("the rest is within the limit", within_limit).await;
+    assert!(target.rejected(edge::limits::OUTPUT).await >= 1);
+    let has_room = async { while unread_bytes(&target).await > LARGE_BYTES + 100_000 {} };
+    soon("a slow client is closed", has_room).await;
+    assert!(target.rejected(host::limits::PUSH_BYTES_ALL).await >= 1);
     soon("a client that reads", read_large(request_large(&target, path).await)).await;
     drop(slow);
+    target.check_and_stop().await;
+}
+
+#[tokio::test]
+async fn clients_of_one_config_share_its_bytes() {
+    let target = Target::start().await;
+    target.publish("large", &"x".repeat(LARGE_BYTES)).await;
+    let paths = [FOLLOW_LARGE, "/v1/configs/large?group=g", "/v1/configs/large?group=g&watch=true"];
+    let mut slow = Vec::new();
+    for path in paths.repeat(10) {
+        let socket = request_large(&target, path).await;
+        soon("a response", socket.peek(&mut [0])).await.expect("a response");
+        slow.push(socket);
+    }
+    assert!(unread_bytes(&target).await < (paths.len() + 1) * LARGE_BYTES);
+    soon("a client that reads", read_large(request_large(&target, FOLLOW_LARGE).await)).await;
+    drop(slow);
+    soon("the memory is free", async { while unread_bytes(&target).await > 0 {} }).await;
+    target.check_and_stop().await;
+}
+
+#[tokio::test]
+async fn responses_repeat_only_checked_names() {
+    let target = Target::start().await;
+    target.publish("a", "1").await;
+    let search = "/nacos/v1/cs/configs?search=accurate&dataId=&group=";
+    let page = target.normal("GET", search, &format!("tenant=public{}", "+".repeat(900_000))).await;
+    assert!(page.text().contains(r#""tenant":"public""#), "{:.300}", page.text());
+    let long = "x".repeat(500_000);
+    for (path, form) in [
+        ("/nacos/v1/cs/configs?dataId=&group=", format!("search={long}")),
+        ("/nacos/v1/ns/instance/list?serviceName=a", format!("clusters={}", "a,".repeat(101))),
+    ] {
+        let reply = target.normal("GET", path, &form).await;
+        assert!(reply.status == 400 && reply.body.len() < 4096, "{path}: {}", reply.status);
+    }
+    let client = Client::connect(target.grpc, "").await;
+    let reply = client.ask("ServerCheckRequest", json!({"requestId": long})).await.json();
+    assert!(reply.get("requestId").is_none());
+    drop(client);
     target.check_and_stop().await;
 }

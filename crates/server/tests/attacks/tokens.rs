@@ -120,3 +120,31 @@ async fn server_identity_headers_give_no_access() {
     assert_eq!(target.config("stolen").await.status, 404);
     target.check_and_stop().await;
 }
+
+#[tokio::test]
+async fn password_reset_ends_tokens_unless_they_are_kept() {
+    use crate::raw_client::{ask, ask_with};
+    let target = Target::start().await;
+    let administrator = format!("authorization: Bearer {}\r\n", target.token);
+    let put = async |body: &str| {
+        ask_with(target.api, "PUT", "/v1/users/app", &administrator, body).await.text()
+    };
+    put(r#"{"password":"the first one"}"#).await;
+    let login =
+        ask(target.api, "POST", "/nacos/v1/auth/login", "username=app&password=the+first+one")
+            .await;
+    let json: serde_json::Value = serde_json::from_slice(&login.body).expect("JSON");
+    let token =
+        format!("authorization: Bearer {}\r\n", json["accessToken"].as_str().expect("a token"));
+    let status = async || ask_with(target.api, "GET", "/v1/status", &token, "").await.status;
+
+    assert!(put(r#"{"password":"the first one"}"#).await.contains(r#""changed":false"#));
+    assert_eq!(status().await, 200);
+    put(r#"{"password":"the second one","keep_tokens":true}"#).await;
+    assert_eq!(status().await, 200);
+    put(r#"{"password":"the third one"}"#).await;
+    assert_eq!(status().await, 401);
+    let form = "username=app&newPassword=the+first+one";
+    assert_eq!(ask_with(target.api, "PUT", "/nacos/v1/auth/users", &token, form).await.status, 403);
+    target.check_and_stop().await;
+}

@@ -16,6 +16,10 @@ pub const TOKEN_BYTES_MAX: usize = 4096;
 
 /// Header of issued tokens, as in Nacos.
 const HEADER: &str = r#"{"alg":"HS256"}"#;
+/// Start of every issued token: `HEADER` in base64url, and a dot.
+const ENCODED_HEADER: &str = "eyJhbGciOiJIUzI1NiJ9.";
+/// Length of the last part of a token: 32 bytes in base64url.
+const SIGNATURE_CHARS: usize = 43;
 
 /// Reason to refuse a token. Contains no part of the token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -105,6 +109,18 @@ impl View {
             return Err(TokenError::Ended);
         }
         Ok(Principal::User(name.clone()))
+    }
+
+    /// Whether `bytes` contain a valid token, in whichever encoding of a request. Only the first candidate is verified, so
+    /// the cost stays low. The result selects a budget for the request, and grants no permission.
+    #[must_use]
+    pub fn finds_token(&self, bytes: &[u8], now_unix_ms: u64) -> bool {
+        let token = memchr::memmem::find(bytes, ENCODED_HEADER.as_bytes()).and_then(|start| {
+            let claims = start + ENCODED_HEADER.len();
+            let end = claims + memchr::memchr(b'.', &bytes[claims..])? + 1 + SIGNATURE_CHARS;
+            std::str::from_utf8(bytes.get(start..end)?).ok()
+        });
+        token.is_some_and(|token| self.authenticate(token, now_unix_ms).is_ok())
     }
 
     /// Issues a token for an authenticated user. `None` if there is no token key yet. `ttl` is limited to `TOKEN_TTL`,

@@ -45,8 +45,18 @@ impl HttpRequest {
         (!self.node_only).then(|| self.uri.to_string().into())
     }
 
+    fn checked_json(&self) -> Result<&[u8], Problem> {
+        edge::check_json(&self.body).map(|()| &self.body[..]).map_err(|excess| {
+            Problem::invalid(
+                "the JSON of the body is too large",
+                excess.to_string(),
+                "send less at once",
+            )
+        })
+    }
+
     pub(crate) fn json<T: DeserializeOwned>(&self) -> Result<T, Problem> {
-        serde_json::from_slice(&self.body).map_err(|error| {
+        serde_json::from_slice(self.checked_json()?).map_err(|error| {
             Problem::invalid(
                 "the body is not the JSON that this route needs",
                 error.to_string(),
@@ -58,7 +68,7 @@ impl HttpRequest {
     /// Parses a JSON body that contains a password. The error never quotes the body. It shows
     /// `form`, the expected shape, instead.
     pub(crate) fn secret_json<T: DeserializeOwned>(&self, form: &str) -> Result<T, Problem> {
-        serde_json::from_slice(&self.body).map_err(|error| {
+        serde_json::from_slice(self.checked_json()?).map_err(|error| {
             Problem::invalid(
                 "the body is not the JSON that this route needs",
                 format!("invalid at line {}, column {}", error.line(), error.column()),

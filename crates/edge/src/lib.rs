@@ -36,6 +36,7 @@ mod content_diff;
 mod disagreement;
 mod form;
 mod freshness;
+mod json;
 pub mod limits;
 mod load;
 mod names;
@@ -73,6 +74,7 @@ pub use form::{NotUtf8, form_pairs};
 pub use freshness::{
     CONSISTENCY_HEADER, FRESHNESS_HEADERS, INDEX_HEADER, add_freshness, add_log_index,
 };
+pub use json::{JsonExcess, check_json};
 pub use load::{Load, LoadMinute};
 pub use names::{NameRule, is_invisible, shorten_error};
 pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse};

@@ -84,6 +84,12 @@ impl Host {
         access.allows(&principal, Action::Read, &Resource::Server).is_ok()
     }
 
+    /// Whether a part of a request contains a valid token; see `access::View::finds_token`.
+    #[must_use]
+    pub fn finds_token(&self, now: Now, bytes: &[u8]) -> bool {
+        self.views.access().finds_token(bytes, now.unix_ms)
+    }
+
     fn link_gauge(&self, node: &node::Node, peer: base::NodeId) -> Option<LinkGauge> {
         let (urgent_bytes, bulk_bytes) = self.link_bytes(peer)?;
         let (registry_agreed_ago, registry_unsent) = node.registry_lag(peer);

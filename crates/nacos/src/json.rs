@@ -1,27 +1,22 @@
-//! Parser for untrusted JSON. Limits the nesting depth, and is as lenient about types as Jackson, the JSON library of Nacos.
+//! Parser for untrusted JSON. Limits its structure, and is as lenient about types as Jackson, the JSON library of Nacos.
 
+use edge::JsonExcess;
 use serde::{Deserialize, Deserializer, de::DeserializeOwned, de::Error};
 use serde_json::value::RawValue;
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Maximum nesting depth of objects and arrays.
-pub(crate) const JSON_DEPTH_MAX: usize = 64;
-
 /// Reason why a text is not the expected JSON.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum JsonError {
-    /// Nested deeper than `JSON_DEPTH_MAX`.
-    #[error("more than {JSON_DEPTH_MAX} levels deep")]
-    TooDeep,
+    #[error(transparent)]
+    Excess(#[from] JsonExcess),
     /// Not JSON, or of the wrong type.
     #[error("{0}")]
     Malformed(String),
 }
 
 pub(crate) fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
-    if depth(bytes) > JSON_DEPTH_MAX {
-        return Err(JsonError::TooDeep);
-    }
+    edge::check_json(bytes)?;
     serde_json::from_slice(bytes).map_err(|error| JsonError::Malformed(error.to_string()))
 }
 
@@ -33,41 +28,22 @@ pub(crate) fn read_polymorphic<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, J
     read(&serde_json::to_vec(&fields).expect("the keys are strings"))
 }
 
-/// Returns the nesting depth, or an upper bound that is good enough to compare with
-/// `JSON_DEPTH_MAX`. If the text has at most `JSON_DEPTH_MAX` opening brackets, it cannot be too
-/// deep, and their count is returned. For invalid JSON the result has no meaning, but the parser
-/// rejects such input anyway.
-fn depth(bytes: &[u8]) -> usize {
-    let opening = memchr::memchr2_iter(b'{', b'[', bytes).count();
-    if opening <= JSON_DEPTH_MAX {
-        return opening; // true for nearly every body, and much faster than the loop below
-    }
-    let (mut current_depth, mut max_depth, mut in_string, mut escaped) = (0_usize, 0, false, false);
-    for byte in bytes {
-        match byte {
-            _ if escaped => escaped = false,
-            b'\\' if in_string => escaped = true,
-            b'"' => in_string = !in_string,
-            b'{' | b'[' if !in_string => {
-                current_depth += 1;
-                max_depth = max_depth.max(current_depth);
-            }
-            b'}' | b']' if !in_string => current_depth = current_depth.saturating_sub(1),
-            _ => {}
-        }
-    }
-    max_depth
-}
-
 /// Reads a string field. As in Jackson, it can be absent, null, a number or a boolean.
 pub(crate) fn text<'de, D: Deserializer<'de>>(source: D) -> Result<Option<String>, D::Error> {
     scalar(<&RawValue>::deserialize(source)?).map_err(D::Error::custom)
 }
 
+/// Reads a value without building the content of an object or array, which becomes an empty array.
+fn shallow<'de, D: Deserializer<'de>>(source: D) -> Result<serde_json::Value, D::Error> {
+    let json = <&RawValue>::deserialize(source)?.get();
+    serde_json::from_str(if json.starts_with(['{', '[']) { "[]" } else { json })
+        .map_err(D::Error::custom)
+}
+
 /// Reads a boolean field. It can be absent, null, an integer (only 0 is false), or one of the strings that Jackson
 /// accepts.
 pub(crate) fn boolean<'de, D: Deserializer<'de>>(source: D) -> Result<Option<bool>, D::Error> {
-    match serde_json::Value::deserialize(source)? {
+    match shallow(source)? {
         serde_json::Value::Null => return Ok(None),
         serde_json::Value::Bool(value) => return Ok(Some(value)),
         serde_json::Value::Number(number) if !number.is_f64() => {
@@ -85,7 +61,7 @@ pub(crate) fn boolean<'de, D: Deserializer<'de>>(source: D) -> Result<Option<boo
 
 /// Reads a number field. It can be absent, null, or a string that contains a number.
 pub(crate) fn number<'de, D: Deserializer<'de>>(source: D) -> Result<Option<f64>, D::Error> {
-    match serde_json::Value::deserialize(source)? {
+    match shallow(source)? {
         serde_json::Value::Null => Ok(None),
         serde_json::Value::Number(number) => Ok(number.as_f64()),
         serde_json::Value::String(text) => {
@@ -135,10 +111,10 @@ mod tests {
     fn json_over_depth_limit_is_refused() {
         let nested = |n: usize| format!("{}{}", "[".repeat(n), "]".repeat(n));
         assert!(read::<serde_json::Value>(nested(64).as_bytes()).is_ok());
-        assert_eq!(read::<serde_json::Value>(nested(65).as_bytes()), Err(JsonError::TooDeep));
+        assert_eq!(read::<serde_json::Value>(nested(65).as_bytes()), Err(JsonExcess::Depth.into()));
         let texts = format!("[\"{}\\\"[\"]", "[".repeat(100));
         assert!(read::<serde_json::Value>(texts.as_bytes()).is_ok());
-        assert_eq!(read::<serde_json::Value>(&b"[".repeat(100_000)), Err(JsonError::TooDeep));
+        assert_eq!(read::<serde_json::Value>(&b"[".repeat(100_000)), Err(JsonExcess::Depth.into()));
     }
 
     #[derive(Default, Deserialize)]

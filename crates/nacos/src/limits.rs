@@ -21,6 +21,17 @@ pub const UDP_SUBSCRIBERS: Limit = Limit::new("udp_subscribers");
 pub const PARAMETERS: Limit = Limit::new("parameters");
 /// Nesting depth of a JSON document.
 pub const JSON_DEPTH: Limit = Limit::new("json_depth");
+/// Number of values in a JSON document.
+pub const JSON_NODES: Limit = Limit::new("json_nodes");
+/// Bytes of the setup of a gRPC connection.
+pub const SETUP_SIZE: Limit = Limit::new("setup_size");
+
+pub(crate) fn of_json(excess: edge::JsonExcess) -> Limit {
+    match excess {
+        edge::JsonExcess::Depth => JSON_DEPTH,
+        edge::JsonExcess::Nodes => JSON_NODES,
+    }
+}
 
 /// Limits of a session. Where Nacos has the same limit, its value is the default.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

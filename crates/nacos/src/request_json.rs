@@ -58,7 +58,7 @@ impl<'a> RequestJson<'a> {
 
 fn parse_error(error: JsonError) -> ApiError {
     match error {
-        JsonError::TooDeep => ApiError::deserialize().at_limit(limits::JSON_DEPTH),
+        JsonError::Excess(excess) => ApiError::deserialize().at_limit(limits::of_json(excess)),
         JsonError::Malformed(_) => ApiError::deserialize(),
     }
 }

@@ -339,6 +339,10 @@ impl Session {
 
     fn stream(&mut self, now: Now, payload: &Payload) {
         if grpc::kind(payload) == "ConnectionSetupRequest" {
+            if prost::Message::encoded_len(payload) > setup::SETUP_BYTES_MAX {
+                self.metrics.push(Metric::Rejected(crate::limits::SETUP_SIZE));
+                return self.close("the connection setup is longer than 8 KiB");
+            }
             match Setup::read(payload) {
                 Ok(setup) => self.set_up(now, setup),
                 Err(_) => return self.close("the connection setup cannot be read"),

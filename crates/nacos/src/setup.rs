@@ -12,6 +12,8 @@ use edge::HostPort;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
+/// Maximum size of a setup. It needs no login, and its labels stay in memory for as long as the connection.
+pub(crate) const SETUP_BYTES_MAX: usize = 8 * 1024;
 /// Name of the request header, and of the setup label, in which a client sends its tag.
 pub(crate) const TAG_LABEL: &str = "Vipserver-Tag";
 const APPLICATION_LABEL: &str = "AppName";
@@ -43,7 +45,7 @@ struct Body {
     client_version: Option<String>,
     #[serde(deserialize_with = "json::texts")]
     labels: BTreeMap<Arc<str>, Arc<str>>,
-    ability_table: Option<serde_json::Value>,
+    ability_table: Option<serde::de::IgnoredAny>,
 }
 
 impl Setup {
@@ -63,7 +65,7 @@ impl Setup {
             tag: body.labels.get(TAG_LABEL).filter(|tag| !tag.is_empty()).cloned(),
             labels,
             is_for_locks: body.labels.get("module").is_some_and(|module| **module == *"lock"),
-            wants_abilities: body.ability_table.is_some_and(|table| !table.is_null()),
+            wants_abilities: body.ability_table.is_some(),
         })
     }
 }

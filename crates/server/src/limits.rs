@@ -16,8 +16,10 @@ pub const GRPC_MESSAGE: Limit = Limit::new("grpc_message");
 pub const BODY_TIMEOUT: Limit = Limit::new("body_timeout");
 /// Bytes of incomplete bodies on one connection.
 pub const CONNECTION_BODIES: Limit = Limit::new("connection_bodies");
-/// Bytes of incomplete bodies on all connections.
+/// Bytes of the incomplete bodies of all known senders.
 pub const BODIES: Limit = Limit::new("bodies");
+/// Bytes of the incomplete bodies of senders that have shown no valid token, in total or of one address.
+pub const ANONYMOUS_BODIES: Limit = Limit::new("anonymous_bodies");
 /// Time for a client to read a response completely, counted from the start of the response.
 pub const ANSWER_TIMEOUT: Limit = Limit::new("answer_timeout");
 /// Time without a request in progress.

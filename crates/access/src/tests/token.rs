@@ -248,6 +248,16 @@ fn own_change_that_began_before_a_reset_is_refused() {
 }
 
 #[test]
+fn token_is_found_among_other_bytes() {
+    let access = company();
+    let token = view(&access).issue("dev", NOW_MS, TOKEN_TTL).expect("there is a key");
+    let finds = |text: &str| view(&access).finds_token(text.as_bytes(), NOW_MS);
+    // In a gRPC message, the next field begins with a byte that could be part of a token.
+    assert!(finds(&token) && finds(&format!("a=1&accessToken={token}B")));
+    assert!(!finds(&token[..token.len() - 1]) && !finds(&token.replacen(".e", ".f", 1)));
+}
+
+#[test]
 fn disabled_user_cannot_log_in() {
     let mut access = company();
     let after = Some(CacheUser { password_hash: hash("app"), rules: "off +get".into() });

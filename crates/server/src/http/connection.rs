@@ -2,12 +2,12 @@
 
 use super::{
     activity::{ActiveRequest, Activity, TrackedBody},
+    body_budget::BodyBudget,
     driver::{ConnectionError, Driver, LocalExecutor},
     grpc::{self, GrpcCall},
     origins::OriginPolicy,
     plain,
     proxies::Proxies,
-    request_body::{BodyBudget, BodyUsage, RequestBody},
     response_body::ResponseBody,
 };
 use crate::{
@@ -23,6 +23,7 @@ use crate::{
         reload::Reload,
     },
 };
+use base::Budget;
 use edge::{CallId, Login};
 use host::{Arrival, Host, Sending, TransportId};
 use http::{HeaderMap, Request, Response};
@@ -80,7 +81,9 @@ pub(crate) struct HttpConnection {
     /// Whether the client uses TLS.
     pub(crate) is_encrypted: AtomicBool,
     /// Size of the unprocessed request bodies of this connection.
-    body_budget: Arc<BodyBudget>,
+    pub(crate) body_budget: Budget,
+    /// Whether a request on this connection has contained a valid token.
+    pub(crate) has_shown_token: AtomicBool,
     last_call: AtomicU64,
     /// Number of gRPC streams that were opened on this connection.
     pub(crate) grpc_streams: Arc<AtomicU64>,
@@ -175,16 +178,10 @@ impl HttpConnection {
         }
     }
 
-    /// Wraps a request body, to read it within the limits.
-    pub(crate) fn request_body(&self, body: Incoming) -> RequestBody {
-        RequestBody::new(body, self.activity.clone(), self.body_usage())
-    }
-
-    /// Creates the tracker that counts the received bytes of one body against the body limits.
-    pub(crate) fn body_usage(&self) -> BodyUsage {
-        let SharedState { host, limits, body_budget, .. } = &self.shared;
-        let budgets = [body_budget.clone(), self.body_budget.clone()];
-        BodyUsage::new(limits.clone(), budgets, host.clone())
+    /// Closes the connection without sending the remaining data.
+    pub(crate) fn abort(&self) {
+        self.is_aborted.store(true, Ordering::Relaxed);
+        self.close.notify_one();
     }
 
     fn close_if_abusive(&self) {
@@ -236,7 +233,8 @@ pub(crate) async fn serve(shared: SharedState, socket: TcpStream) {
         id,
         remote,
         is_encrypted: AtomicBool::new(false),
-        body_budget: Arc::default(),
+        body_budget: Budget::new(limits.connection_body_bytes_max),
+        has_shown_token: AtomicBool::new(false),
         last_call: AtomicU64::new(0),
         grpc_streams: Arc::default(),
         executor: LocalExecutor::default(),

@@ -4,9 +4,10 @@
 //! "Length-Prefixed-Message").
 
 use super::{
+    body_budget::BodyShare,
     connection::HttpConnection,
     proxies::REJECTION,
-    request_body::{BodyError, RequestBody},
+    request_body::{BodyError, BodyUsage, RequestBody},
     response_body::{Parts, ResponseBody, StreamBody},
 };
 use crate::limits;
@@ -98,7 +99,7 @@ impl GrpcCall {
     pub(crate) async fn serve(self, connection: &Arc<HttpConnection>) -> Response<ResponseBody> {
         match self.method {
             Ok(Method::Unary) => unary(connection, self.forwarded, self.body).await,
-            Ok(Method::Stream) => stream(connection.clone(), self.body),
+            Ok(Method::Stream) => stream(connection.clone(), self.forwarded, self.body),
             Err(error) => error.response(),
         }
     }
@@ -123,8 +124,8 @@ async fn unary(
     forwarded: Option<IpAddr>,
     body: Incoming,
 ) -> Response<ResponseBody> {
-    let payload = match read_message(connection, body).await {
-        Ok(payload) => payload,
+    let (payload, _room) = match read_message(connection, forwarded, body).await {
+        Ok(message) => message,
         Err(error) => return error.response(),
     };
     let counters = &connection.shared.request_counters;
@@ -140,15 +141,21 @@ async fn unary(
 }
 
 /// Reads the message of a unary call.
-async fn read_message(connection: &HttpConnection, body: Incoming) -> Result<Payload, CallError> {
-    let message_bytes_max = connection.shared.limits.grpc_message_bytes_max;
-    let mut reader = MessageReader::new(connection.request_body(body), message_bytes_max);
-    reader.request_body.start();
+async fn read_message(
+    connection: &Arc<HttpConnection>,
+    forwarded: Option<IpAddr>,
+    body: Incoming,
+) -> Result<ReceivedMessage, CallError> {
+    let mut reader = MessageReader::start(connection, forwarded, body);
     let message = reader.next().await.inspect_err(|_| reader.request_body.linger())?;
     message.ok_or(CallError(Status::InvalidArgument, "a call without a message"))
 }
 
-fn stream(connection: Arc<HttpConnection>, incoming: Incoming) -> Response<ResponseBody> {
+fn stream(
+    connection: Arc<HttpConnection>,
+    forwarded: Option<IpAddr>,
+    incoming: Incoming,
+) -> Response<ResponseBody> {
     // Increments the stream number before `Host` ends the previous stream. Ending that stream wakes its `StreamBody`, which
     // compares the numbers to detect that it was replaced.
     let number = connection.grpc_streams.fetch_add(1, Ordering::AcqRel) + 1;
@@ -167,16 +174,13 @@ fn stream(connection: Arc<HttpConnection>, incoming: Incoming) -> Response<Respo
         rest: Parts::default(),
         last_part_bytes: 0,
     };
-    let request_body = connection.request_body(incoming);
     let executor = connection.executor.clone();
     executor.spawn(async move {
-        let mut reader =
-            MessageReader::new(request_body, connection.shared.limits.grpc_message_bytes_max);
         // The first message identifies the client, so it must arrive in time.
-        reader.request_body.start();
+        let mut reader = MessageReader::start(&connection, forwarded, incoming);
         let end = loop {
             match reader.next().await {
-                Ok(Some(payload)) => connection.deliver(Arrival::StreamPayload(payload)),
+                Ok(Some((payload, _))) => connection.deliver(Arrival::StreamPayload(payload)),
                 Ok(None) => break success(),
                 Err(CallError(status, message)) => break trailers(status, message),
             }
@@ -247,34 +251,69 @@ impl From<BodyError> for CallError {
 struct MessageReader {
     request_body: RequestBody,
     message_bytes_max: usize,
+    metadata_bytes_max: usize,
     buffer: BytesMut,
 }
 
+/// A message, and the room in the budgets that it keeps while its request runs.
+type ReceivedMessage = (Payload, Option<BodyShare>);
+
+/// A `Payload` without its metadata. Decoding it copies nothing.
+#[derive(Message)]
+struct BodyOnly {
+    #[prost(bytes = "bytes", tag = "3")]
+    body: Bytes,
+}
+
 impl MessageReader {
-    fn new(request_body: RequestBody, message_bytes_max: usize) -> Self {
-        Self { request_body, message_bytes_max, buffer: BytesMut::new() }
+    /// Starts the timeout of the first message.
+    fn start(connection: &Arc<HttpConnection>, forwarded: Option<IpAddr>, body: Incoming) -> Self {
+        let mut usage = BodyUsage::new(connection.clone(), forwarded);
+        usage.start();
+        let limits = &connection.shared.limits;
+        Self {
+            request_body: RequestBody::new(body, usage),
+            message_bytes_max: limits.grpc_message_bytes_max,
+            metadata_bytes_max: limits.header_bytes_max as usize,
+            buffer: BytesMut::new(),
+        }
     }
 
-    async fn next(&mut self) -> Result<Option<Payload>, CallError> {
+    async fn next(&mut self) -> Result<Option<ReceivedMessage>, CallError> {
         loop {
             if let Some(message) = self.take_message()? {
-                self.request_body.release();
-                let payload = Payload::decode(message);
-                return payload
-                    .map(Some)
-                    .map_err(|_| CallError(Status::InvalidArgument, "not a Payload"));
+                let room = self.request_body.usage.finish();
+                return Ok(Some((self.decode(message)?, room)));
             }
             // A started message must arrive in time. Between messages, a stream may be idle for any time.
             if !self.buffer.is_empty() {
-                self.request_body.start();
+                self.request_body.usage.start();
             }
-            match self.request_body.next_chunk().await {
-                Ok(Some(chunk)) => self.buffer.extend_from_slice(&chunk),
-                Ok(None) if self.buffer.is_empty() => return Ok(None),
-                Ok(None) => return Err(CallError(Status::InvalidArgument, "incomplete message")),
-                Err(error) => return Err(error.into()),
+            match self.request_body.next_chunk(self.buffer.len()).await? {
+                Some(chunk) => self.buffer.extend_from_slice(&chunk),
+                None if self.buffer.is_empty() => return Ok(None),
+                None => return Err(CallError(Status::InvalidArgument, "incomplete message")),
             }
+            self.request_body.usage.search_body(&self.buffer);
         }
+    }
+
+    /// Decodes a message. Its metadata has the limit of headers, because a map takes many times the memory of its encoding.
+    fn decode(&mut self, message: Bytes) -> Result<Payload, CallError> {
+        let invalid = |_| CallError(Status::InvalidArgument, "not a Payload");
+        if message.len() > self.metadata_bytes_max {
+            let BodyOnly { body } = BodyOnly::decode(message.clone()).map_err(invalid)?;
+            if message.len() - body.len() > self.metadata_bytes_max {
+                return Err(self
+                    .request_body
+                    .usage
+                    .reject(limits::HEADER_SIZE, BodyError::TooLarge)
+                    .into());
+            }
+            // The rest of the buffer would keep the memory of this message while the stream is idle.
+            self.buffer = BytesMut::from(&self.buffer[..]);
+        }
+        Payload::decode(message).map_err(invalid)
     }
 
     fn take_message(&mut self) -> Result<Option<Bytes>, CallError> {
@@ -288,7 +327,11 @@ impl MessageReader {
             u32::from_be_bytes([self.buffer[1], self.buffer[2], self.buffer[3], self.buffer[4]])
                 as usize;
         if length > self.message_bytes_max {
-            return Err(self.request_body.reject(limits::GRPC_MESSAGE, BodyError::TooLarge).into());
+            return Err(self
+                .request_body
+                .usage
+                .reject(limits::GRPC_MESSAGE, BodyError::TooLarge)
+                .into());
         }
         if self.buffer.len() < PREFIX_BYTES + length {
             return Ok(None);

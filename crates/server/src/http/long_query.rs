@@ -22,28 +22,30 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 const CHUNK_BYTES: usize = 64 * 1024;
 const FORM: &str = "application/x-www-form-urlencoded";
 
-/// A query string that was removed from its request. Its size counts against the body budgets until
-/// the value is dropped.
+/// A query string that was removed from its request. It counts against the body budgets while the rest of the head arrives.
 #[derive(Clone)]
-pub(crate) struct LongQuery(Arc<(Bytes, BodyUsage)>);
+pub(crate) struct LongQuery {
+    bytes: Bytes,
+    _usage: Arc<BodyUsage>,
+}
 
 impl LongQuery {
-    pub(crate) fn len(&self) -> usize {
-        self.0.0.len()
+    /// Releases the budgets. From now on, the query must count as a part of the body.
+    pub(crate) fn into_bytes(self) -> Bytes {
+        self.bytes
     }
+}
 
-    /// Combines query and body into one form; `None` if the body is not a form.
-    pub(crate) fn join(&self, head: &mut Parts, body: Bytes) -> Option<Bytes> {
-        let query = &self.0.0;
-        if body.is_empty() {
-            head.headers.insert(CONTENT_TYPE, HeaderValue::from_static(FORM));
-            return Some(query.clone());
-        }
-        let content_type = head.headers.get(CONTENT_TYPE).map(HeaderValue::as_bytes);
-        let is_form = content_type
-            .is_none_or(|value| value.to_ascii_lowercase().starts_with(FORM.as_bytes()));
-        is_form.then(|| [query, &b"&"[..], &body].concat().into())
+/// Combines query and body into one form; `None` if the body is not a form.
+pub(crate) fn join(query: Bytes, head: &mut Parts, body: Bytes) -> Option<Bytes> {
+    if body.is_empty() {
+        head.headers.insert(CONTENT_TYPE, HeaderValue::from_static(FORM));
+        return Some(query);
     }
+    let content_type = head.headers.get(CONTENT_TYPE).map(HeaderValue::as_bytes);
+    let is_form =
+        content_type.is_none_or(|value| value.to_ascii_lowercase().starts_with(FORM.as_bytes()));
+    is_form.then(|| [&query, &b"&"[..], &body].concat().into())
 }
 
 /// Path in the request line of `head`. `None` unless the line has a query and the path belongs to
@@ -70,10 +72,13 @@ pub(crate) async fn extract(
 ) -> Option<LongQuery> {
     let (bytes_max, limit) = body_limit(&connection.shared.limits, path(&head)?);
     let request = connection.activity.begin();
-    let mut usage = connection.body_usage();
+    let mut usage = BodyUsage::new(connection.clone(), None);
     usage.start();
     let query = match read(&mut socket, &mut usage, head, bytes_max).await {
-        Ok(query) => Some(LongQuery(Arc::new((query, usage)))),
+        Ok(bytes) => {
+            close_when_dropped(&connection, &mut usage);
+            Some(LongQuery { bytes, _usage: Arc::new(usage) })
+        }
         Err(error) => {
             if error == BodyError::TooLarge {
                 usage.reject(limit, error);
@@ -90,12 +95,25 @@ pub(crate) async fn extract(
     query
 }
 
+/// Closes the connection if its query is dropped from the budget while hyper waits for the rest of the head.
+fn close_when_dropped(connection: &Arc<HttpConnection>, usage: &mut BodyUsage) {
+    let Some(dropped) = usage.take_notice() else { return };
+    let closed = connection.clone();
+    connection.executor.spawn(async move {
+        if let Ok(limit) = dropped.await {
+            closed.shared.host.counters.reject(limit);
+            closed.abort();
+        }
+    });
+}
+
 async fn read(
     socket: &mut Socket,
     usage: &mut BodyUsage,
     head: Bytes,
     bytes_max: usize,
 ) -> Result<Bytes, BodyError> {
+    usage.search_body(&head);
     usage.reserve(head.len())?;
     let begin = head.iter().position(|byte| *byte == b'?').ok_or(BodyError::Aborted)?;
     let (mut head, mut searched) = (Vec::from(head), begin);
@@ -108,9 +126,9 @@ async fn read(
         }
         searched = head.len();
         head.reserve(CHUNK_BYTES);
-        match usage.before_deadline(socket.read_buf(&mut head)).await? {
+        match usage.wait(socket.read_buf(&mut head)).await? {
             Ok(0) | Err(_) => return Err(BodyError::Aborted),
-            Ok(bytes) => usage.reserve(bytes)?,
+            Ok(_) => usage.reserve(head.len())?,
         }
     };
     let version =

@@ -1,6 +1,7 @@
 //! Client connections over HTTP/1 and HTTP/2, including gRPC.
 
 mod activity;
+pub(crate) mod body_budget;
 pub(crate) mod connection;
 mod driver;
 mod grpc;

@@ -1,11 +1,12 @@
 //! Plain HTTP calls: the complete request body is read, then a complete response or an event stream is returned.
 
 use super::{
+    body_budget::BodyShare,
     connection::HttpConnection,
-    long_query::LongQuery,
+    long_query::{self, LongQuery},
     proxies,
     rejection::Rejection,
-    request_body::BodyError,
+    request_body::{BodyError, BodyUsage, RequestBody},
     response_body::{Parts, ResponseBody, StreamBody},
 };
 use crate::{metrics, nacos_console, settings::limits::Limits, web_console};
@@ -14,7 +15,7 @@ use bytes::Bytes;
 use host::{Arrival, Sending, StreamId};
 use http::{HeaderValue, Method, Request, Response, StatusCode, header};
 use hyper::body::{Body as _, Incoming};
-use std::sync::Arc;
+use std::{net::IpAddr, sync::Arc};
 
 /// Extra bytes that a request body for Trine's own API may have, in addition to the size limit for a config.
 const CONFIG_MARGIN_BYTES: usize = 1 << 20;
@@ -99,23 +100,8 @@ async fn respond(
     }
     let forwarded = connection.forwarded_address(request.headers());
     let (mut head, body) = request.into_parts();
-    let (bytes_max, limit) = body_limit(&connection.shared.limits, head.uri.path());
-    let query = head.extensions.remove::<LongQuery>();
-    let body_bytes_max = bytes_max - query.as_ref().map_or(0, LongQuery::len);
-    let body = match connection.request_body(body).read_all(body_bytes_max).await {
-        Ok(body) => body,
-        Err((error, rest)) => {
-            if error == BodyError::TooLarge {
-                rest.reject(limit, error);
-            }
-            // Discards the rest of the body, unless the client waits for permission to send it (`Expect`). In that case, reading
-            // would make hyper send `100 Continue`.
-            if !head.headers.contains_key(header::EXPECT) {
-                rest.linger();
-            }
-            return Err(Rejection::of_body(error, bytes_max, limit));
-        }
-    };
+    let query = head.extensions.remove::<LongQuery>().map(LongQuery::into_bytes);
+    let (body, _room) = read_body(connection, forwarded, &head, query.as_ref(), body).await?;
     if connection.shared.proxies.rejects(&head.headers) {
         return Ok(text_response(StatusCode::FORBIDDEN, proxies::REJECTION.to_owned()));
     }
@@ -124,7 +110,7 @@ async fn respond(
     }
     let body = match query {
         None => Some(body),
-        Some(query) => query.join(&mut head, body),
+        Some(query) => long_query::join(query, &mut head, body),
     };
     let Some(body) = body else {
         let message = "a query of this length needs a form as body, or no body: nothing was done";
@@ -150,6 +136,31 @@ async fn respond(
         })),
         _ => Err(Rejection::stopping()),
     }
+}
+
+/// Reads the body of a request. Also returns the room that it keeps until the response is ready.
+async fn read_body(
+    connection: &Arc<HttpConnection>,
+    forwarded: Option<IpAddr>,
+    head: &http::request::Parts,
+    long_query: Option<&Bytes>,
+    body: Incoming,
+) -> Result<(Bytes, Option<BodyShare>), Rejection> {
+    let (bytes_max, limit) = body_limit(&connection.shared.limits, head.uri.path());
+    let mut body = RequestBody::new(body, BodyUsage::new(connection.clone(), forwarded));
+    let query = long_query.map_or(head.uri.query().unwrap_or_default().as_bytes(), |it| it);
+    body.usage.search_head(&head.headers, query);
+    let error = match body.read_all(long_query.map_or(0, Bytes::len), bytes_max).await {
+        Ok(bytes) => return Ok((bytes, body.usage.finish())),
+        Err(error @ BodyError::TooLarge) => body.usage.reject(limit, error),
+        Err(error) => error,
+    };
+    // Discards the rest of the body, unless the client waits for permission to send it (`Expect`). In that case, reading
+    // would make hyper send `100 Continue`.
+    if !head.headers.contains_key(header::EXPECT) {
+        body.linger();
+    }
+    Err(Rejection::of_body(error, bytes_max, limit))
 }
 
 /// Returns the maximum body length for this path, and the `Limit` under which the metrics count a rejection. Trine's own API

@@ -109,8 +109,11 @@ const LIMIT_SETTINGS: &[LimitSetting] = &[
         "Size of the bodies that one connection sends at once";
         "503 or `RESOURCE_EXHAUSTED`"; [crate::limits::CONNECTION_BODIES]; "incomplete_messages_share_budget_of_connection"),
     row!("bodies" body_bytes_max Size 1 * KIB, 64 * GIB;
-        "Size of the bodies that all connections send at once";
-        "503 or `RESOURCE_EXHAUSTED`"; [crate::limits::BODIES]; "bodies_over_total_budget_get_503"),
+        "Size of the bodies that all known senders send at once";
+        "503 or `RESOURCE_EXHAUSTED` for the body that has stalled longest"; [crate::limits::BODIES]; "stalled_body_makes_room_for_a_new_one"),
+    row!("anonymous-bodies" anonymous_body_bytes_max Size 1 * MIB, 64 * GIB;
+        "Size of the bodies that senders without a valid token send at once. One address may take half of it";
+        "503 or `RESOURCE_EXHAUSTED` for the body that has stalled longest"; [crate::limits::ANONYMOUS_BODIES]; "stalled_anonymous_bodies_block_nobody"),
     row!("linger-timeout" linger_timeout Time 0 * 1, 1 * HOUR;
         "Time to read and discard the rest of a rejected body";
         "closed"; []; "oversized_body_gets_413"),

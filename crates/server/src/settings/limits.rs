@@ -41,8 +41,11 @@ pub struct Limits {
     /// Maximum total size of the bodies that one connection sends at the same time. Further requests get status 503 or
     /// `RESOURCE_EXHAUSTED`. The largest allowed body must fit.
     pub connection_body_bytes_max: usize,
-    /// Like the limit per connection, but for the bodies of all connections together.
+    /// Like the limit per connection, but for the bodies of all known senders together. At the limit, the body that has
+    /// stalled longest is dropped.
     pub body_bytes_max: usize,
+    /// Like `body_bytes_max`, for senders that have shown no valid token. One address may take half of it.
+    pub anonymous_body_bytes_max: usize,
     /// Time for which the rest of a rejected body is read and discarded, so that the client receives the response.
     pub linger_timeout: Duration,
     /// Time for a client to read a response. Then its connection is closed.
@@ -130,6 +133,7 @@ impl Default for Limits {
             body_rate_min: 16 * 1024,
             connection_body_bytes_max: 32 * 1024 * 1024,
             body_bytes_max: 256 * 1024 * 1024,
+            anonymous_body_bytes_max: 48 * 1024 * 1024,
             linger_timeout: Duration::from_secs(2),
             answer_timeout: Duration::from_secs(120),
             idle_timeout: Duration::from_secs(120),

@@ -1,13 +1,19 @@
 //! Bodies of HTTP/1.1 requests: too large or too slow. Also responses that the client does not read.
 
 use crate::{
-    raw_client::{connect, read_reply, read_to_end},
-    setup::{SHORT, Target, soon},
+    grpc_client::{Client, STREAM, UNARY, message},
+    raw_client::{ask, connect, read_reply, read_to_end, request},
+    setup::{PASSWORD, SHORT, Target, soon},
 };
-use server::Limits;
+use serde_json::json;
+use server::{
+    Limits,
+    limits::{ANONYMOUS_BODIES, BODIES, HEADER_SIZE},
+};
 use std::time::Duration;
 use tokio::{io::AsyncWriteExt, net::TcpStream};
 
+const MIB: usize = 1 << 20;
 const OVER: usize = nacos::CONFIG_BODY_BYTES_MAX + 1;
 
 fn head(target: &Target, rest: &str) -> String {
@@ -106,21 +112,80 @@ async fn body_at_minimum_rate_is_accepted() {
     target.check_and_stop().await;
 }
 
+/// Sends all of a body except its last byte.
+async fn stall(target: &Target, headers: &str, bytes: usize) -> TcpStream {
+    let mut socket = connect(target.api).await;
+    let request = request("POST", "/nacos/v1/cs/configs", headers, &"a".repeat(bytes));
+    // The server may drop this body for a later one before all of it is sent.
+    let _ = socket.write_all(&request.as_bytes()[..request.len() - 1]).await;
+    socket
+}
+
 #[tokio::test]
-async fn bodies_over_total_budget_get_503() {
-    let budget = nacos::CONFIG_BODY_BYTES_MAX;
-    let target = Target::with_limits(Limits { body_bytes_max: budget, ..Limits::default() }).await;
-    let most = budget / 4 * 3;
-    let announced = head(&target, &format!("content-length: {}\r\n", most + 1));
-    let mut first = connect(target.api).await;
-    first.write_all(announced.as_bytes()).await.expect("sent");
-    // When this write ends, the server has counted the whole body, except for data that is still in socket buffers.
-    first.write_all(&vec![b'a'; most]).await.expect("sent");
-    let mut second = connect(target.api).await;
-    second.write_all(announced.as_bytes()).await.expect("sent");
-    assert_eq!(answer_while_sending(second, vec![b'a'; 1 << 16]).await, 503);
-    drop(first);
-    assert!(target.rejected(server::limits::BODIES).await >= 1);
+async fn stalled_body_makes_room_for_a_new_one() {
+    let target = Target::with_limits(Limits { body_bytes_max: 3 * MIB, ..Limits::default() }).await;
+    let token = format!("accessToken: {}\r\n", target.token);
+    let stalled = [stall(&target, &token, 2 * MIB).await, stall(&target, &token, 2 * MIB).await];
+    soon("one is dropped", async { while target.rejected(BODIES).await < 1 {} }).await;
+    // The other body may still be arriving. The publish is then repeated, as an SDK would.
+    let form = format!("group=g&dataId=big&content={}", "a".repeat(2 * MIB));
+    let publish = async || target.normal("POST", "/nacos/v1/cs/configs", &form).await.status;
+    soon("the publish", async {
+        while publish().await != 200 || target.rejected(BODIES).await < 2 {}
+    })
+    .await;
+    drop(stalled);
+    target.check_and_stop().await;
+}
+
+#[tokio::test]
+async fn stalled_anonymous_bodies_block_nobody() {
+    let limits =
+        Limits { body_bytes_max: 4 * MIB, anonymous_body_bytes_max: 4 * MIB, ..Limits::default() };
+    let target = Target::with_limits(limits).await;
+    let mut stalled = Vec::new();
+    for _ in 0..6 {
+        stalled.push(stall(&target, "accessToken: wrong\r\n", MIB).await);
+    }
+    soon("most are dropped", async { while target.rejected(ANONYMOUS_BODIES).await < 4 {} }).await;
+    let login = format!("username=nacos&password={}", PASSWORD.replace(' ', "+"));
+    assert_eq!(ask(target.api, "POST", "/nacos/v1/auth/login", &login).await.status, 200);
+    // These bodies are larger than the share of an address, so their sender must be known.
+    let form = format!("group=g&dataId=big&content={}", "a".repeat(3 * MIB));
+    let (path, token) = ("/nacos/v1/cs/configs", format!("accessToken={}", target.token));
+    assert_eq!(target.normal("POST", path, &form).await.status, 200);
+    assert_eq!(ask(target.api, "POST", &format!("{path}?{token}"), &form).await.status, 200);
+    assert_eq!(ask(target.api, "POST", path, &format!("{token}&{form}")).await.status, 200);
+    let mut socket = connect(target.api).await;
+    for body in [format!("{token}&group=g&dataId=a&content=a"), format!("{form}&{token}")] {
+        socket.write_all(request("POST", path, "", &body).as_bytes()).await.expect("sent");
+        assert_eq!(read_reply(&mut socket).await.expect("an answer").status, 200);
+    }
+    let client = Client::connect(target.grpc, &target.token).await;
+    let stream = client.set_up().await;
+    let publish = json!({"dataId": "big", "group": "g", "content": "b".repeat(3 * MIB)});
+    assert_eq!(client.ask("ConfigPublishRequest", publish).await.json()["resultCode"], 200);
+    assert_eq!(target.rejected(BODIES).await, 0);
+    drop((stalled, socket, stream, client));
+    target.check_and_stop().await;
+}
+
+#[tokio::test]
+async fn large_structures_are_refused_before_they_are_built() {
+    let target = Target::start().await;
+    let client = Client::connect(target.grpc, "").await;
+    let stream = client.set_up().await;
+    let request = json!({"configListenContexts": vec![json!({}); 50_000]});
+    assert_ne!(client.ask("ConfigBatchListenRequest", request).await.json()["resultCode"], 200);
+    assert_eq!(target.rejected(nacos::limits::JSON_NODES).await, 1);
+    let metadata = message("ServerCheckRequest", "{}", &"x".repeat(100_000));
+    let call = client.begin(UNARY, metadata, true).await;
+    soon("it is refused", async { while target.rejected(HEADER_SIZE).await == 0 {} }).await;
+    let setup = json!({"labels": {"app_a": "x".repeat(9000)}}).to_string();
+    let second = client.begin(STREAM, message("ConnectionSetupRequest", &setup, ""), false).await;
+    soon("it is closed", async { while target.rejected(nacos::limits::SETUP_SIZE).await == 0 {} })
+        .await;
+    drop((call, second, stream, client));
     target.check_and_stop().await;
 }
 

@@ -130,7 +130,7 @@ async fn invalid_payload_gets_nacos_error() {
             "NoSuchRequest",
             "instancerequest",
             "NotifySubscriberRequest",
-            &"x".repeat(1 << 16),
+            &"x".repeat(1 << 15),
         ] {
             let answer = client.ask(kind, json!({})).await.json();
             assert_eq!(answer["errorCode"], 302, "{kind:.40}");

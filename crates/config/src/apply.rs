@@ -102,7 +102,7 @@ impl Config {
     fn apply_publish(&mut self, entry: Entry, cas_md5: Option<&str>, message: Arc<str>) -> Applied {
         let replaced = self.entries.get(&entry.key).map(|entry| &**entry);
         let weights = (replaced.map_or(0, weight_of), weight_of(&entry));
-        if let Some((outcome, why)) = self.refusal(replaced, weights, cas_md5) {
+        if let Some((outcome, why)) = self.refusal(&entry.key, replaced, weights, cas_md5) {
             self.outputs.push_back(Output::Event(Kind::Refused(why.into()), subject(&entry.key)));
             return Applied { outcome, rows: Vec::new() };
         }
@@ -144,6 +144,7 @@ impl Config {
     /// Checks CAS and quota for replacing an entry of size `before` with one of size `after`.
     pub(crate) fn refusal(
         &self,
+        key: &ConfigKey,
         replaced: Option<&Entry>,
         (before, after): (u64, u64),
         cas_md5: Option<&str>,
@@ -157,12 +158,17 @@ impl Config {
                 "the current md5 differs from the required one",
             ));
         }
-        // Only growth is refused. An entry may always shrink, even if the total size is above the quota.
-        let bytes_max = self.contents_bytes_max;
-        let exceeds = self.contents_bytes - before + after > bytes_max;
-        let outcome = Outcome::QuotaExceeded { bytes_max };
-        (after > before && exceeds)
-            .then_some((outcome, "the contents would exceed the total quota"))
+        let outcome = self.check_quota([(&*key.namespace, before, after)])?;
+        Some((outcome, "the contents would exceed the quota of the namespace"))
+    }
+
+    /// The outcome that refuses these changes of size, if there is one; see `plane::Usage::check`.
+    pub(crate) fn check_quota<'a>(
+        &self,
+        changes: impl IntoIterator<Item = (&'a str, u64, u64)>,
+    ) -> Option<Outcome> {
+        let bytes_max = self.contents_bytes.check(self.contents_bytes_max, changes).err()?;
+        Some(Outcome::QuotaExceeded { bytes_max })
     }
 
     pub(crate) fn apply_remove(

@@ -13,7 +13,7 @@ use crate::{
 };
 use base::{ConnectionId, Instant, Now, RequestId, Revision, Row};
 use md5::{Digest, Md5};
-use plane::Watchers;
+use plane::{Usage, Watchers};
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::Arc,
@@ -49,7 +49,7 @@ pub struct Config {
     /// Gray versions by config. A config without gray versions has no entry in this map.
     pub(crate) grays: BTreeMap<ConfigKey, Arc<Grays>>,
     /// Size of all entries and gray versions.
-    pub(crate) contents_bytes: u64,
+    pub(crate) contents_bytes: Usage,
     pub(crate) history: History,
     /// Entries from before the last `Reset` whose keys the restore has not delivered yet. Readers
     /// still see them until the restore ends.
@@ -97,7 +97,7 @@ impl Config {
             contents_bytes_max: CONTENTS_BYTES_MAX,
             entries: BTreeMap::new(),
             grays: BTreeMap::new(),
-            contents_bytes: 0,
+            contents_bytes: Usage::default(),
             history: History::default(),
             before_reset: BTreeMap::new(),
             published_grays: BTreeMap::new(),
@@ -169,7 +169,7 @@ impl Config {
     /// Size of all configs and gray versions in bytes, as it counts against [`CONTENTS_BYTES_MAX`].
     #[must_use]
     pub fn contents_bytes(&self) -> u64 {
-        self.contents_bytes
+        self.contents_bytes.total()
     }
 
     fn request(&mut self, now: Now, to: ConnectionId, id: RequestId, request: Request) {
@@ -366,7 +366,7 @@ impl Config {
         self.restoring = true;
         self.before_reset.append(&mut self.entries);
         self.grays.clear();
-        self.contents_bytes = 0;
+        self.contents_bytes = Usage::default();
         self.history = History::default();
         self.rollouts.clear();
         self.driver.reset();
@@ -426,10 +426,10 @@ impl Config {
 
     /// Stores an entry, publishes it and notifies its listeners.
     pub(crate) fn put(&mut self, entry: Arc<Entry>) {
-        self.contents_bytes += weight_of(&entry);
+        self.contents_bytes.add(&entry.key.namespace, weight_of(&entry));
         self.outputs.push_back(Output::Publish(ViewUpdate::Entry(Arc::clone(&entry))));
         if let Some(replaced) = self.entries.insert(entry.key.clone(), Arc::clone(&entry)) {
-            self.contents_bytes -= weight_of(&replaced);
+            self.contents_bytes.remove(&entry.key.namespace, weight_of(&replaced));
         }
         self.notify(&entry.key);
     }
@@ -437,7 +437,7 @@ impl Config {
     /// Removes an entry and its view, and notifies its listeners.
     pub(crate) fn retire(&mut self, key: &ConfigKey) -> Option<Arc<Entry>> {
         let entry = self.entries.remove(key)?;
-        self.contents_bytes -= weight_of(&entry);
+        self.contents_bytes.remove(&key.namespace, weight_of(&entry));
         self.outputs.push_back(Output::Publish(ViewUpdate::Removed(key.clone())));
         self.notify(key);
         self.notify_existence(key, false);

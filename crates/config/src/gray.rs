@@ -52,7 +52,7 @@ impl Config {
             let outcome = Outcome::TooManyVersions { limit: GRAY_VERSIONS_MAX };
             Some((outcome, "the config has too many gray versions"))
         } else {
-            self.refusal(replaced.map(|gray| &gray.entry), weights, cas_md5)
+            self.refusal(&key, replaced.map(|gray| &gray.entry), weights, cas_md5)
         };
         let operation = if replaced.is_some() { Operation::Update } else { Operation::Insert };
         if let Some((outcome, why)) = refusal {
@@ -105,13 +105,13 @@ impl Config {
 
     /// Stores a gray version. Readers see it after `publish_grays`.
     pub(crate) fn put_gray(&mut self, gray: Gray) {
-        self.contents_bytes += gray_weight(&gray);
         let key = &gray.entry.key;
+        self.contents_bytes.add(&key.namespace, gray_weight(&gray));
         let none = || Arc::new(Grays { key: key.clone(), versions: BTreeMap::new() });
         let grays = self.grays.entry(key.clone()).or_insert_with(none);
         let name = gray.rule.name();
         if let Some(replaced) = Arc::make_mut(grays).versions.insert(name, Arc::new(gray)) {
-            self.contents_bytes -= gray_weight(&replaced);
+            self.contents_bytes.remove(&replaced.entry.key.namespace, gray_weight(&replaced));
         }
     }
 
@@ -121,7 +121,7 @@ impl Config {
         if grays.versions.is_empty() {
             self.grays.remove(key);
         }
-        self.contents_bytes -= gray_weight(&gray);
+        self.contents_bytes.remove(&key.namespace, gray_weight(&gray));
         Some(gray)
     }
 

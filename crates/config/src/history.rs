@@ -2,8 +2,10 @@
 
 use crate::{ConfigKey, HistoryRow};
 use base::Revision;
+use plane::Usage;
 use std::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::Duration,
 };
 
@@ -11,7 +13,7 @@ use std::{
 pub const HISTORY_ROWS_MAX: usize = 100;
 /// Maximum age of a row, 30 days as in Nacos.
 pub const HISTORY_AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
-/// Maximum size of all history rows on disk (8 GiB). Above it, the oldest rows are dropped.
+/// Maximum size of all history rows on disk (8 GiB). A namespace above its quota of this total drops its own oldest rows.
 pub const HISTORY_BYTES_MAX: u64 = 8 << 30;
 /// Maximum number of rows that are dropped because of age or total size when one row is added.
 pub const HISTORY_PRUNED_MAX: usize = 64;
@@ -46,13 +48,17 @@ struct RowSummary {
     bytes: u64,
 }
 
-/// Invariant: `by_age` has one item per row in `by_key`, and `bytes` is the sum of their sizes.
+/// Invariant: `by_age` and `by_namespace` have one item per row in `by_key`, and `bytes` is the sum of their sizes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct History {
     by_key: BTreeMap<ConfigKey, BTreeMap<Revision, RowSummary>>,
-    by_age: BTreeSet<(u64, Revision, ConfigKey)>,
-    bytes: u64,
+    by_age: BTreeSet<AgedRow>,
+    by_namespace: BTreeMap<Arc<str>, BTreeSet<AgedRow>>,
+    bytes: Usage,
 }
+
+/// Time, revision and key of a row.
+type AgedRow = (u64, Revision, ConfigKey);
 
 impl History {
     pub fn insert(&mut self, row: &HistoryRow) {
@@ -60,8 +66,10 @@ impl History {
         let key = known.unwrap_or_else(|| row.entry.key.clone());
         self.remove(&key, row.revision);
         let line = RowSummary { at_ms: row.entry.modified_ms, bytes: bytes_of(row) };
-        self.bytes += line.bytes;
-        self.by_age.insert((line.at_ms, row.revision, key.clone()));
+        self.bytes.add(&key.namespace, line.bytes);
+        let aged = (line.at_ms, row.revision, key.clone());
+        self.by_namespace.entry(key.namespace.clone()).or_default().insert(aged.clone());
+        self.by_age.insert(aged);
         self.by_key.entry(key).or_default().insert(row.revision, line);
     }
 
@@ -83,12 +91,17 @@ impl History {
         }
         let age_max_ms = retention.age_max.as_millis() as u64;
         for _ in 0..retention.pruned_max {
-            let Some(&(oldest_ms, revision, ref key)) = self.by_age.first() else { break };
-            let expired = oldest_ms.saturating_add(age_max_ms) < at_ms;
-            if !expired && self.bytes <= retention.bytes_max {
+            let is_due = |(oldest_ms, ..): &&AgedRow| {
+                oldest_ms.saturating_add(age_max_ms) < at_ms
+                    || self.bytes.total() > retention.bytes_max
+            };
+            let surplus = self.by_namespace.get(&key.namespace).and_then(BTreeSet::first);
+            let surplus =
+                surplus.filter(|_| self.bytes.exceeds(&key.namespace, retention.bytes_max));
+            let Some((_, revision, key)) = surplus.or(self.by_age.first().filter(is_due)).cloned()
+            else {
                 break;
-            }
-            let key = key.clone();
+            };
             self.remove(&key, revision);
             pruned.push((key, revision));
         }
@@ -138,8 +151,16 @@ impl History {
         if lines.is_empty() {
             self.by_key.remove(key);
         }
-        self.bytes -= line.bytes;
-        self.by_age.remove(&(line.at_ms, revision, key.clone()));
+        self.bytes.remove(&key.namespace, line.bytes);
+        let aged = (line.at_ms, revision, key.clone());
+        self.by_age.remove(&aged);
+        if self
+            .by_namespace
+            .get_mut(&key.namespace)
+            .is_some_and(|rows| rows.remove(&aged) && rows.is_empty())
+        {
+            self.by_namespace.remove(&key.namespace);
+        }
     }
 }
 

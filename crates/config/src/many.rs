@@ -199,7 +199,7 @@ impl Config {
         missing: MissingConfig,
     ) -> Option<Outcome> {
         let mut conflicts = Vec::new();
-        let (mut before, mut after) = (0, 0);
+        let mut sizes = Vec::new();
         for (at, StampedChange { key, cas_md5, to }) in changes.iter().enumerate() {
             let current = self.entries.get(key);
             let current_md5 = current.map_or_else(|| Arc::from(""), |entry| Arc::clone(&entry.md5));
@@ -212,15 +212,14 @@ impl Config {
             if !holds {
                 conflicts.push(Conflict { at, current_md5 });
             }
-            before += current.map_or(0, |entry| weight_of(entry));
-            after += to.as_ref().map_or(0, |to| crate::config::weight(&to.content, &to.details));
+            let before = current.map_or(0, |entry| weight_of(entry));
+            let after = to.as_ref().map_or(0, |to| crate::config::weight(&to.content, &to.details));
+            sizes.push((&*key.namespace, before, after));
         }
         if !conflicts.is_empty() {
             return Some(Outcome::Conflicts(conflicts));
         }
-        let bytes_max = self.contents_bytes_max;
-        let exceeds = self.contents_bytes - before + after > bytes_max;
-        (after > before && exceeds).then_some(Outcome::QuotaExceeded { bytes_max })
+        self.check_quota(sizes)
     }
 
     /// Moves the view updates ahead of the other outputs, so that a notified client can read all changes. Outputs before

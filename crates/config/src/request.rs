@@ -284,7 +284,7 @@ pub enum Outcome {
     },
     /// Nothing changed, because the CAS conditions of these changes in a `PublishMany` were not met.
     Conflicts(Vec<Conflict>),
-    /// Nothing changed, because the contents would exceed the total quota.
+    /// Nothing changed, because the contents of a namespace would exceed its quota, which is `bytes_max` at present.
     QuotaExceeded { bytes_max: u64 },
     /// Nothing changed, because the config has too many gray versions.
     TooManyVersions { limit: usize },

@@ -209,7 +209,9 @@ impl ConfigTransfer {
                 }
             }
             Reply::Outcome(Outcome::QuotaExceeded { bytes_max }) => {
-                let reason = format!("all configs together would exceed {bytes_max} bytes");
+                let reason = format!(
+                    "the configs of the namespace would exceed its quota of {bytes_max} bytes"
+                );
                 self.failed.push(unpublished(key, reason));
             }
             Reply::Refused(refusal) => self.failed.push(unpublished(key, refusal.to_string())),

@@ -23,6 +23,7 @@ pub const SUBSCRIPTIONS_PER_CONNECTION_MAX: usize = 10_000;
 pub const FORWARDS_PENDING_MAX: usize = 10_000;
 
 // Limits for operators and for the size of log entries. They are equal on all nodes, because `apply` checks them.
+// Each namespace has a quota of the totals: see `plane::Usage`.
 
 /// Maximum number of persistent instances in all services.
 pub const PERSISTENT_INSTANCES_MAX: usize = 200_000;

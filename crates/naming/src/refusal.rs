@@ -43,8 +43,8 @@ pub enum Refusal {
         /// Maximum number of instances in one edit.
         limit: usize,
     },
-    /// A table of the replicated state is full.
-    #[error("there are {limit} {what} already: remove some")]
+    /// A namespace has used up its quota of a table of the replicated state.
+    #[error("the namespace has reached its quota of {limit} {what}: remove some")]
     Full {
         /// Content of the table.
         what: &'static str,

@@ -196,7 +196,8 @@ impl Naming {
         Counts {
             services: self.views.listed_count(),
             instances: self.views.instances_count(),
-            responsible_instances: owned_count + self.replicated.state().instances_count,
+            responsible_instances: owned_count
+                + self.replicated.state().instances_count.total() as usize,
             subscriptions: self.views.subscriptions_count(),
             clients,
             connection_clients,

@@ -5,8 +5,10 @@
 #![forbid(unsafe_code)]
 
 pub mod limits;
+mod quota;
 mod watchers;
 
+pub use quota::Usage;
 pub use watchers::{PATTERNS_MAX, PATTERNS_PER_CONNECTION_MAX, Watchers};
 
 use base::{ConnectionId, RequestId, Row};

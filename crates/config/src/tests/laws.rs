@@ -110,8 +110,9 @@ fn proposed(config: &mut Config, now: Now, request: crate::Request) -> Command {
 
 fn small() -> Config {
     let mut config = Config::new(Settings::default());
-    config.retention = RETENTION;
-    config.contents_bytes_max = QUOTA;
+    // The model has one namespace, which gets half of each total.
+    config.retention = Retention { bytes_max: 2 * RETENTION.bytes_max, ..RETENTION };
+    config.contents_bytes_max = 2 * QUOTA;
     config
 }
 
@@ -369,7 +370,7 @@ proptest! {
             prop_assert_eq!(&one.grays, &two.grays);
             prop_assert_eq!(&one.grays, &one.published_grays);
             prop_assert_eq!(&two.grays, &two.published_grays);
-            prop_assert_eq!(one.contents_bytes, two.contents_bytes);
+            prop_assert_eq!(&one.contents_bytes, &two.contents_bytes);
             prop_assert_eq!(&one.history, &two.history);
         }
     }
@@ -446,6 +447,30 @@ proptest! {
 }
 
 #[test]
+fn namespace_uses_up_only_its_own_quotas() {
+    let mut config = small();
+    config.retention.rows_max = 100;
+    let mut index = LogIndex(0);
+    let mut put = |namespace: &str, content: String| {
+        index = index.next();
+        let mut request = publish("a", &content, None);
+        let crate::Request::Publish { key, .. } = &mut request else { panic!("not a publish") };
+        key.namespace = namespace.into();
+        let key = key.clone();
+        let command = proposed(&mut config, Now::START, request);
+        let outcome = config.apply(index, command).outcome;
+        while config.poll().is_some() {}
+        (matches!(outcome, Outcome::Published(_)), config.history.count(&key))
+    };
+    assert_eq!(put("quiet", "first".into()), (true, 1));
+    assert_eq!(put("greedy", "x".repeat(QUOTA as usize)), (false, 0));
+    for number in 0..20 {
+        assert!(put("greedy", format!("{number:3000}")).0);
+    }
+    assert_eq!(put("quiet", "second".into()), (true, 2));
+}
+
+#[test]
 fn entry_may_shrink_above_quota() {
     let mut config = Config::new(Settings::default());
     let mut index = LogIndex(0);
@@ -458,7 +483,7 @@ fn entry_may_shrink_above_quota() {
     };
     put(&mut config, "content");
     // Simulates an upgrade to a version with a smaller quota.
-    config.contents_bytes_max = 100;
+    config.contents_bytes_max = 200;
     assert_eq!(put(&mut config, "contents"), Outcome::QuotaExceeded { bytes_max: 100 });
     assert_eq!(put(&mut config, "another"), Outcome::Published(Revision(3)));
     assert_eq!(put(&mut config, "less"), Outcome::Published(Revision(4)));

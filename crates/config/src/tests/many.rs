@@ -134,7 +134,7 @@ fn batch_publishes_views_before_notifications() {
 #[test]
 fn quota_applies_to_sum_of_batch() {
     let mut config = Config::new(Settings::default());
-    config.contents_bytes_max = 2 * 512 + 20;
+    config.contents_bytes_max = 2 * (2 * 512 + 20);
     config.apply(LogIndex(1), single(&change("a", Some("0123456789"), None)));
     // Either new config would fit the quota alone, but both together do not. They fit if the same
     // batch removes `a`.

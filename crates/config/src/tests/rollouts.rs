@@ -177,7 +177,7 @@ proptest! {
             prop_assert_eq!(&config.entries, &restored.entries);
             prop_assert_eq!(&config.grays, &restored.grays);
             prop_assert_eq!(&config.rollouts, &restored.rollouts);
-            prop_assert_eq!(config.contents_bytes, restored.contents_bytes);
+            prop_assert_eq!(&config.contents_bytes, &restored.contents_bytes);
         }
     }
 

@@ -260,7 +260,7 @@ impl Subject for Conversation {
                 self.restore(|entry| keys.contains(&entry.key));
             }
             ["quota", bytes] => {
-                self.config.contents_bytes_max = bytes.parse().expect("a number");
+                self.config.contents_bytes_max = 2 * bytes.parse::<u64>().expect("a number");
             }
             ["listeners-max", count] => {
                 let listeners_max = count.parse().expect("a number");

@@ -294,13 +294,13 @@ fn not_held(key: &str, current: Option<lock::Token>) -> Problem {
     )
 }
 
-/// Problem of a publish that would exceed the quota for all contents.
+/// Problem of a publish that would exceed the quota of its namespace.
 fn quota_exceeded(bytes_max: u64) -> Problem {
     Problem::new(
         507,
         "quota",
         "nothing was published",
-        format!("all contents together would exceed {bytes_max} bytes"),
+        format!("the configs of the namespace would exceed its quota of {bytes_max} bytes"),
         "remove configs that are no longer used",
     )
 }

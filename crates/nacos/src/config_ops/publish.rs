@@ -215,7 +215,7 @@ pub(crate) fn outcome_step(transport: &Transport, event: Event) -> Step {
         }
         Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::QuotaExceeded { bytes_max }))) => {
             let text = format!(
-                "all configs together would exceed {bytes_max} bytes: nothing was published; remove some or raise the quota"
+                "the configs of the namespace would exceed its quota of {bytes_max} bytes: nothing was published; remove some"
             );
             Step::Fail(ApiError::new(
                 ErrorFormat::Caused,

@@ -22,7 +22,7 @@ pub(super) const MEMBERS: &str =
 pub(super) const PLUGINS: &str = "Trine has no plugins; its features are turned on by settings";
 pub(super) const PUSH_STATE: &str = "the counters of pushes are in `/metrics`";
 pub(super) const QUOTAS: &str =
-    "there are no quotas per group or namespace, so the change would have no effect";
+    "groups have no quotas, and those of namespaces are fixed, so the change would have no effect";
 pub(super) const SKILL_PARTS: &str = "a skill is uploaded and downloaded as one zip file, and is online at once; there are no drafts, reviews, scopes, tags or batches";
 pub(super) const SQL: &str = "Trine has no SQL database; use export and import, or `trine backup`";
 pub(super) const VISIBILITY: &str =

@@ -17,6 +17,7 @@ use crate::{
 };
 use base::{LogIndex, Revision};
 use journal::{Kind, Subject};
+use plane::Usage;
 use std::{collections::BTreeMap, sync::Arc};
 
 /// Result of deciding a command: its state changes and its outcome, or the reason for its refusal. There are no changes
@@ -146,7 +147,7 @@ impl ReplicatedState {
         let former = state.and_then(|state| state.of_client(&instance.ip, instance.port));
         if former.is_none() {
             let what = "persistent instances";
-            room(self.instances_count, 1, what, PERSISTENT_INSTANCES_MAX)?;
+            room(&self.instances_count, &service, 1, what, PERSISTENT_INSTANCES_MAX)?;
         }
         let mut changes = Vec::new();
         if let Some((address, _)) =
@@ -166,7 +167,13 @@ impl ReplicatedState {
         if self.get(&service).is_some_and(exists) {
             return Err(Refusal::ServiceExists(service.grouped_name()));
         }
-        room(self.metadata_count, 1, "services with metadata", SERVICES_WITH_METADATA_MAX)?;
+        room(
+            &self.metadata_count,
+            &service,
+            1,
+            "services with metadata",
+            SERVICES_WITH_METADATA_MAX,
+        )?;
         Ok((vec![StateChange::PutMetadata(service, Arc::new(metadata))], Outcome::Done))
     }
 
@@ -175,9 +182,13 @@ impl ReplicatedState {
         match former {
             // An update does not change the kind of a service.
             Some(former) => metadata.kind = former.kind,
-            None => {
-                room(self.metadata_count, 1, "services with metadata", SERVICES_WITH_METADATA_MAX)?
-            }
+            None => room(
+                &self.metadata_count,
+                &service,
+                1,
+                "services with metadata",
+                SERVICES_WITH_METADATA_MAX,
+            )?,
         }
         if former.is_some_and(|former| **former == metadata) {
             return Ok((Vec::new(), Outcome::Done));
@@ -234,11 +245,17 @@ impl ReplicatedState {
         }
         if former.is_none() {
             let what = "cluster names with settings";
-            room(self.clusters_count, 1, what, CLUSTERS_WITH_SETTINGS_MAX)?;
+            room(&self.clusters_count, &service, 1, what, CLUSTERS_WITH_SETTINGS_MAX)?;
         }
         let mut changes = Vec::new();
         if state.is_none_or(|state| state.metadata.is_none()) {
-            room(self.metadata_count, 1, "services with metadata", SERVICES_WITH_METADATA_MAX)?;
+            room(
+                &self.metadata_count,
+                &service,
+                1,
+                "services with metadata",
+                SERVICES_WITH_METADATA_MAX,
+            )?;
             changes.push(StateChange::PutMetadata(service.clone(), Arc::default()));
         }
         changes.push(StateChange::PutCluster(service, cluster_name, Arc::new(settings)));
@@ -302,7 +319,7 @@ impl ReplicatedState {
             });
         }
         if added > 0 {
-            room(self.overrides_count, added, "edited instances", OVERRIDES_MAX)?;
+            room(&self.overrides_count, service, added, "edited instances", OVERRIDES_MAX)?;
         }
         Ok((changes, Outcome::Edited(edited)))
     }
@@ -327,6 +344,14 @@ impl ReplicatedState {
     }
 }
 
-fn room(count: usize, added: usize, what: &'static str, limit: usize) -> Result<(), Refusal> {
-    if count + added > limit { Err(Refusal::Full { what, limit }) } else { Ok(()) }
+/// Checks that the namespace of a service may have `added` more rows of a table with at most `total_max` rows.
+fn room(
+    usage: &Usage,
+    service: &ServiceKey,
+    added: usize,
+    what: &'static str,
+    total_max: usize,
+) -> Result<(), Refusal> {
+    let checked = usage.check(total_max as u64, [(&*service.namespace, 0, added as u64)]);
+    checked.map_err(|quota| Refusal::Full { what, limit: quota as usize })
 }

@@ -3,6 +3,7 @@
 
 use super::instance_override::InstanceOverride;
 use crate::{ClusterSettings, Instance, InstanceAddress, ServiceKey, ServiceMetadata, Switches};
+use plane::Usage;
 use std::{collections::BTreeMap, ops::Bound, sync::Arc};
 
 /// Replicated state of one service.
@@ -23,10 +24,10 @@ pub(crate) struct ReplicatedState {
     /// Number of persistent instances by (ip, port), in all services. As in Nacos, each (ip, port) counts as one
     /// client.
     clients: BTreeMap<(Arc<str>, u16), usize>,
-    pub(crate) metadata_count: usize,
-    pub(crate) instances_count: usize,
-    pub(crate) overrides_count: usize,
-    pub(crate) clusters_count: usize,
+    pub(crate) metadata_count: Usage,
+    pub(crate) instances_count: Usage,
+    pub(crate) overrides_count: Usage,
+    pub(crate) clusters_count: Usage,
     pub(crate) switches: Switches,
 }
 
@@ -127,37 +128,47 @@ impl ReplicatedState {
         let service = self.services.entry(key.clone()).or_default();
         match change {
             StateChange::PutMetadata(_, metadata) => {
-                self.metadata_count += usize::from(service.metadata.replace(metadata).is_none());
+                self.metadata_count
+                    .add(&key.namespace, u64::from(service.metadata.replace(metadata).is_none()));
             }
             StateChange::DropMetadata(_) => {
-                self.metadata_count -= usize::from(service.metadata.take().is_some());
+                self.metadata_count
+                    .remove(&key.namespace, u64::from(service.metadata.take().is_some()));
             }
             StateChange::PutInstance(_, instance) => {
                 let client = (instance.ip.clone(), instance.port);
                 if service.instances.insert(InstanceAddress::of(&instance), instance).is_none() {
-                    self.instances_count += 1;
+                    self.instances_count.add(&key.namespace, 1);
                     *self.clients.entry(client).or_default() += 1;
                 }
             }
             StateChange::DropInstance(_, address) => {
                 if service.instances.remove(&address).is_some() {
-                    self.instances_count -= 1;
+                    self.instances_count.remove(&key.namespace, 1);
                     self.remove_instance_of((address.ip, address.port));
                 }
             }
             StateChange::PutOverride(_, address, instance_override) => {
-                self.overrides_count +=
-                    usize::from(service.overrides.insert(address, instance_override).is_none());
+                self.overrides_count.add(
+                    &key.namespace,
+                    u64::from(service.overrides.insert(address, instance_override).is_none()),
+                );
             }
             StateChange::DropOverride(_, address) => {
-                self.overrides_count -= usize::from(service.overrides.remove(&address).is_some());
+                self.overrides_count.remove(
+                    &key.namespace,
+                    u64::from(service.overrides.remove(&address).is_some()),
+                );
             }
             StateChange::PutCluster(_, name, settings) => {
-                self.clusters_count +=
-                    usize::from(service.clusters.insert(name, settings).is_none());
+                self.clusters_count.add(
+                    &key.namespace,
+                    u64::from(service.clusters.insert(name, settings).is_none()),
+                );
             }
             StateChange::DropCluster(_, name) => {
-                self.clusters_count -= usize::from(service.clusters.remove(&name).is_some());
+                self.clusters_count
+                    .remove(&key.namespace, u64::from(service.clusters.remove(&name).is_some()));
             }
             StateChange::PutSwitches(_) => unreachable!("switches belong to no service"),
         }

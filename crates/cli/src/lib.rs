@@ -17,6 +17,7 @@ use std::process::ExitCode;
 /// Runs a command and prints its error. `program` defines the whole command line, for completion and manual pages.
 #[must_use]
 pub fn run(program: fn() -> clap::Command, global: &GlobalOptions, command: Command) -> ExitCode {
+    output::set_format(global.output);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let result = runtime
         .map_err(not_started)
@@ -25,6 +26,11 @@ pub fn run(program: fn() -> clap::Command, global: &GlobalOptions, command: Comm
         failure.print(global.output);
         failure.exit.into()
     })
+}
+
+/// Prints an error as a JSON problem to standard error, for errors that occur outside of [`run`].
+pub fn print_json_error(code: &str, what: &str, why: &str, next: &str) {
+    Failure::new(Exit::Failed, code, what, why, next).print(output::Format::Json);
 }
 
 fn not_started(error: std::io::Error) -> Failure {

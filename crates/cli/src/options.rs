@@ -11,9 +11,10 @@ use std::{path::PathBuf, time::Duration};
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = "Server connection")]
 pub struct GlobalOptions {
-    /// Address of the server, with http:// or https://; the default port is 8848
-    #[arg(long, global = true, env = "TRINE_SERVER", default_value_t, value_name = "URL")]
-    pub(crate) server: Server,
+    /// Address of the server, with http:// or https://; the default port is 8848. Several nodes of one cluster, separated
+    /// by commas, are tried in this order
+    #[arg(long, global = true, env = "TRINE_SERVER", default_values_t = [Server::default()], value_delimiter = ',', value_name = "URL")]
+    pub(crate) server: Vec<Server>,
     /// File with a login token; default: the token stored by `trine login`
     #[arg(long, global = true, env = "TRINE_TOKEN_FILE", value_name = "FILE")]
     pub(crate) token_file: Option<PathBuf>,
@@ -31,6 +32,14 @@ pub struct GlobalOptions {
         value_name = "DURATION"
     )]
     pub(crate) timeout: Duration,
+}
+
+impl GlobalOptions {
+    /// Whether all output must be JSON.
+    #[must_use]
+    pub fn is_json(&self) -> bool {
+        self.output == Format::Json
+    }
 }
 
 /// Option for the required consistency of a read.

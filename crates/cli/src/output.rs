@@ -4,13 +4,28 @@ use crate::problem::{Exit, Failure};
 use clap::ValueEnum;
 use comfy_table::{Table, presets::UTF8_FULL_CONDENSED};
 use serde::Serialize;
-use std::io::{self, IsTerminal, Write};
+use std::{
+    io::{self, IsTerminal, Write},
+    sync::OnceLock,
+};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Format {
     /// Table, or plain columns if standard output is not a terminal.
     Table,
     Json,
+}
+
+/// Format of this process, for messages and errors.
+static FORMAT: OnceLock<Format> = OnceLock::new();
+
+/// Sets the format of messages and errors. Only the first call has an effect.
+pub(crate) fn set_format(format: Format) {
+    let _ = FORMAT.set(format);
+}
+
+fn format() -> Format {
+    FORMAT.get().copied().unwrap_or(Format::Table)
 }
 
 /// Table rows with a heading.
@@ -85,21 +100,52 @@ pub(crate) fn text(text: &str) {
     }
     let next = "check the target of the output, for example its free space";
     let what = "the output is incomplete";
-    Failure::new(Exit::Failed, "output", what, error.to_string(), next).print(Format::Table);
+    Failure::new(Exit::Failed, "output", what, error.to_string(), next).print(format());
     std::process::exit(Exit::Failed.code().into());
 }
 
-/// Prints a message to standard error. Replaces all control characters except line breaks.
+/// Prints a message to standard error. Replaces all control characters except line breaks. With `-o json`, prints
+/// `{"message": …}` on one line.
 pub(crate) fn message(text: &str) {
+    if format() == Format::Json {
+        return eprintln!("{}", serde_json::json!({ "message": text }));
+    }
     let lines: Vec<String> = text.split('\n').map(replace_control_characters).collect();
     eprintln!("{}", lines.join("\n"));
 }
 
-/// Prints a note that names the nodes that did not answer, because the output may lack their data.
-pub(crate) fn silent_nodes(nodes: &[String]) {
-    if !nodes.is_empty() {
-        message(&format!("note: {} did not answer", nodes.join(", ")));
+/// Reports the result of a command that has no other output: `data` as JSON, or else `text` as a message.
+pub(crate) fn result(data: &impl Serialize, text: &str) {
+    match format() {
+        Format::Json => json(data),
+        Format::Table => message(text),
     }
+}
+
+/// Asks a question on standard error.
+pub(crate) fn prompt(text: &str) {
+    match format() {
+        Format::Json => message(text),
+        Format::Table => eprint!("{text} "),
+    }
+}
+
+/// Fails if nodes or stores did not answer. Call it after the output, which then lacks their data. So no command exits
+/// with 0 for data that it could not see.
+pub(crate) fn require_answers<'a>(
+    silent: impl IntoIterator<Item = &'a String>,
+) -> Result<(), Failure> {
+    let silent: Vec<&str> = silent.into_iter().map(String::as_str).collect();
+    if silent.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::new(
+        Exit::Unavailable,
+        "silent",
+        "the result is incomplete",
+        format!("{} did not answer", silent.join(", ")),
+        "run `trine cluster members` to see which nodes are alive and linked",
+    ))
 }
 
 /// Formats a duration, such as `1 d 2 h` or `3 min 4 s`.

@@ -267,6 +267,7 @@ impl Cluster {
             self.request_join();
             self.reconcile_members();
             self.reconcile_cache();
+            self.reconcile_name();
             self.end_spent_tokens();
         }
     }

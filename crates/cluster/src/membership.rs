@@ -78,6 +78,7 @@ impl Cluster {
         }
         self.check_own_removal();
         self.reconcile_members();
+        self.reconcile_name();
     }
 
     /// Stops this node if it was removed.
@@ -108,6 +109,7 @@ impl Cluster {
         self.continue_leaving();
         self.reconcile_members();
         self.reconcile_cache();
+        self.reconcile_name();
     }
 
     /// Whether this node is joining and has no vote yet.
@@ -228,7 +230,8 @@ impl Cluster {
         let recently = self.membership.handed_over.is_some_and(|at| now.since(at) < interval);
         if self.membership.leads && !recently {
             self.membership.handed_over = Some(now);
-            self.log_warning(format!("transferring the leadership to {next}: {why}"));
+            let name = self.replicated.names.of(next);
+            self.log_warning(format!("transferring the leadership to {name}: {why}"));
             self.outputs.push_back(Output::Effect(Effect::TransferLeader(next)));
         }
     }
@@ -240,6 +243,6 @@ impl Cluster {
             && (self.membership.has_work(&self.replicated.removed)
                 || !self.replicated.tokens.is_empty()
                 || self.membership.voters.iter().any(|node| !self.is_alive(*node)));
-        wants_vote || leads || self.cache_change().is_some()
+        wants_vote || leads || self.cache_change().is_some() || self.name_change().is_some()
     }
 }

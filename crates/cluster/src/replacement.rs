@@ -65,6 +65,15 @@ impl Cluster {
             .any(|node| self.address_of(node) == Some(&linked.peer.address))
     }
 
+    /// Whether another member had the address of this node, and has not been removed yet.
+    pub(crate) fn has_predecessor(&self) -> bool {
+        let members = self.membership.voters.iter().chain(&self.membership.learners).copied();
+        members
+            .filter(|node| *node != self.me.node && !self.replicated.removed.contains(node))
+            .filter(|node| !self.links.up.contains_key(node))
+            .any(|node| self.address_of(node) == Some(&self.settings.advertise))
+    }
+
     /// The node that has replaced a member: it is alive at the member's address, and is a voter or has caught up.
     pub(crate) fn replaced_by(&self, old: NodeId) -> Option<NodeId> {
         let address = self.address_of(old)?;

@@ -1,7 +1,10 @@
-//! Replicated state of the plane: join tokens, removed node ids, the protocol version in use, and the node that runs
-//! the cache.
+//! Replicated state of the plane: join tokens, removed node ids, the protocol version in use, the node that runs the
+//! cache, and the names of the nodes.
 
-use crate::{Admission, Applied, Command, Error, JoinToken, Outcome, Secret, TokenId, view::Token};
+use crate::{
+    Admission, Applied, Command, Error, JoinToken, Names, Outcome, Secret, TokenId, names::Name,
+    view::Token,
+};
 use base::{NodeId, Row};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +18,7 @@ const TOKENS: u8 = 0;
 const REMOVED: u8 = 1;
 const PROTOCOLS_USED: u8 = 2;
 const CACHE: u8 = 3;
+const NAMES: u8 = 4;
 /// Format version, the first byte of a row's value. Version 1 has no `admits`; its tokens admit any number of nodes.
 const VERSION: u8 = 2;
 
@@ -27,6 +31,7 @@ pub(crate) struct ReplicatedState {
     pub(crate) protocol: u16,
     /// Node that runs the cache.
     pub(crate) cache: Option<NodeId>,
+    pub(crate) names: Names,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -76,6 +81,10 @@ impl ReplicatedState {
             Command::ReleaseCache(node) => {
                 let rows = self.release_cache(*node).into_iter().collect();
                 Applied { outcome: Outcome::Done, rows }
+            }
+            Command::Name { node, name } => {
+                self.names.grant(*node, name, &self.removed);
+                Applied { outcome: Outcome::Done, rows: vec![name_row(*node, &self.names.0[node])] }
             }
         }
     }
@@ -155,6 +164,10 @@ impl ReplicatedState {
                 self.protocol = self.protocol.max(protocol);
             }
             CACHE => self.cache = Some(NodeId(number)),
+            NAMES => {
+                let name = postcard::from_bytes(rest).map_err(|why| Error::malformed(what, why))?;
+                self.names.insert(NodeId(number), name);
+            }
             table => return Err(Error::malformed(what, format!("there is no table {table}"))),
         }
         Ok(())
@@ -164,6 +177,11 @@ impl ReplicatedState {
 /// Row without data besides its key.
 fn plain_row(table: u8, key: u64) -> Row {
     Row { table, key: key.to_be_bytes().to_vec(), value: Some(vec![VERSION]) }
+}
+
+fn name_row(node: NodeId, name: &Name) -> Row {
+    let value = postcard::to_extend(name, vec![VERSION]).expect("a name is plain data");
+    Row { value: Some(value), ..plain_row(NAMES, node.0) }
 }
 
 fn token_row(id: TokenId, token: Option<&Token>) -> Row {
@@ -244,9 +262,13 @@ mod tests {
         assert_eq!(owner_after(&mut replicated, Command::ReleaseCache(NodeId(6))), None);
         assert_eq!(owner_after(&mut replicated, Command::ClaimCache(NodeId(7))), Some(7));
         assert_eq!(owner_after(&mut replicated, Command::Remove(NodeId(7))), None);
+        for node in [7, 8, 9].map(NodeId) {
+            command(&mut replicated, Command::Name { node, name: "web".into() });
+        }
+        assert_eq!(replicated.names.of_all(&[NodeId(8), NodeId(9)]), ["web", "web-2"]);
     }
 
-    /// Each sample is a state with a single row: a token, a removed node, a protocol version, or the cache's node.
+    /// Each sample is a state with a single row: a token, a removed node, a protocol version, the cache's node, or a name.
     #[test]
     fn rows_keep_their_encoding() {
         let format: Format<ReplicatedState> = Format {
@@ -258,7 +280,9 @@ mod tests {
                 let removed = state.removed.first().map(|node| plain_row(REMOVED, node.0));
                 let cache = state.cache.map(|node| plain_row(CACHE, node.0));
                 let protocol = || plain_row(PROTOCOLS_USED, u64::from(state.protocol));
-                encode_row(token.or(removed).or(cache).unwrap_or_else(protocol))
+                let name =
+                    state.names.0.first_key_value().map(|(node, name)| name_row(*node, name));
+                encode_row(token.or(removed).or(cache).or(name).unwrap_or_else(protocol))
             },
             decode: |bytes| {
                 let mut state = ReplicatedState::default();
@@ -274,7 +298,9 @@ mod tests {
         let removed = ReplicatedState { removed: [NodeId(7)].into(), ..ReplicatedState::default() };
         let protocol = ReplicatedState { protocol: 2, ..ReplicatedState::default() };
         let cache = ReplicatedState { cache: Some(NodeId(7)), ..ReplicatedState::default() };
-        let states: Vec<_> = tokens.chain([removed, protocol, cache]).collect();
+        let mut named = ReplicatedState::default();
+        named.names.insert(NodeId(7), Name { requested: "a".into(), granted: "a-2".into() });
+        let states: Vec<_> = tokens.chain([removed, protocol, cache, named]).collect();
         format.check(env!("CARGO_MANIFEST_DIR"), &states);
     }
 }

@@ -90,6 +90,8 @@ pub enum Command {
     ClaimCache(NodeId),
     /// End the claim of a node.
     ReleaseCache(NodeId),
+    /// Give a node a name; with a suffix if another node has it.
+    Name { node: NodeId, name: Arc<str> },
 }
 
 /// Result of a command, the same on every node.

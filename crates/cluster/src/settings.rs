@@ -1,7 +1,7 @@
 //! Settings of the cluster plane.
 
 use crate::{Address, Error, Identity, PROTOCOLS, Protocols, Secret};
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// Maximum number of join addresses.
 pub const SEEDS_MAX: usize = gossip::SEEDS_LEN_MAX;
@@ -11,6 +11,8 @@ pub const SEEDS_MAX: usize = gossip::SEEDS_LEN_MAX;
 pub struct Settings {
     /// Identity record from disk.
     pub identity: Identity,
+    /// Name that this node requests. With `None`, the node is known by its id.
+    pub name: Option<Arc<str>>,
     /// Address where other nodes reach this node.
     pub advertise: Address,
     /// Address where clients reach this node, for member lists.
@@ -33,6 +35,7 @@ impl Settings {
     pub fn alone(identity: Identity, advertise: Address) -> Self {
         Self {
             identity,
+            name: None,
             advertise,
             api: None,
             seeds: Vec::new(),
@@ -52,6 +55,7 @@ impl Settings {
         if self.seeds.len() > SEEDS_MAX {
             return wrong(format!("at most {SEEDS_MAX} addresses to join may be given"));
         }
+        self.name.as_deref().map_or(Ok(()), crate::check_name).map_err(Error::Settings)?;
         let Some(expect) = self.expect else { return Ok(()) };
         let all: BTreeSet<&Address> = self.seeds.iter().chain([&self.advertise]).collect();
         let (expect, count) = (expect as usize, all.len());

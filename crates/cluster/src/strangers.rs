@@ -5,7 +5,7 @@
 //! it started once before it had the settings of the cluster. Such a node is ready and serves clients, but has no data.
 
 use crate::{Address, Cluster};
-use base::{Duration, Instant, NodeId};
+use base::{Duration, Instant};
 use std::collections::BTreeMap;
 
 /// Time after which a contact is forgotten. Nodes repeat refused attempts within 30 s.
@@ -68,7 +68,7 @@ impl Strangers {
 impl Stranger {
     /// Names the problem and its solution. `addresses` are separated by commas.
     #[must_use]
-    pub fn explain(self, this: NodeId, addresses: &str) -> String {
+    pub fn explain(self, this: &str, addresses: &str) -> String {
         match self {
             Self::OtherCluster => format!(
                 "{this} and {addresses} belong to different clusters: stop the node whose data is not needed, empty \
@@ -92,7 +92,7 @@ impl Cluster {
     pub(crate) fn record_stranger(&mut self, address: &str, stranger: Stranger) {
         if self.strangers.record(self.now.instant, address, stranger) {
             self.view_is_old = true;
-            self.log_warning(stranger.explain(self.me.node, address));
+            self.log_warning(stranger.explain(&self.replicated.names.of(self.me.node), address));
         }
     }
 

@@ -1,7 +1,7 @@
 //! Published copy of the cluster's state. Reading it needs no request.
 
 use crate::{
-    Address, Cluster, Formation, Introduction, LinkRefusal, Output, Secret, State, Stranger,
+    Address, Cluster, Formation, Introduction, LinkRefusal, Names, Output, Secret, State, Stranger,
     TokenId, liveness::started_ms,
 };
 use base::{HybridTime, NodeId};
@@ -39,6 +39,7 @@ pub struct View {
     pub protocol: u16,
     /// Node that runs the cache. It may be down.
     pub cache: Option<NodeId>,
+    pub names: Names,
 }
 
 /// Published state of one member.
@@ -109,6 +110,7 @@ impl View {
             peers: Vec::new(),
             protocol: 0,
             cache: None,
+            names: Names::default(),
         }
     }
 
@@ -194,6 +196,7 @@ impl Cluster {
             lacks_seeds: self.forms_alone(),
             protocol: self.replicated.protocol,
             cache: self.replicated.cache,
+            names: self.replicated.names.clone(),
         }
     }
 

@@ -4,19 +4,20 @@
 //! state, as for a request with `node=`.
 
 use crate::{
+    names,
     operation::{Context, HttpResponse, Next, Operation, unexpected_reply},
     problem::Problem,
 };
 use access::Principal;
 use base::{LogIndex, NodeId};
-use edge::{NodeRead, NodeResponse, QuotaOwner};
+use edge::{NodeRead, NodeResponse, QuotaOwner, Views};
 use serde::{Serialize, de::DeserializeOwned};
 use std::{fmt, marker::PhantomData, sync::Arc};
 
 /// Response that can be merged from the responses of all nodes.
 pub(crate) trait Merge: Serialize + DeserializeOwned + Send {
     /// Merges the responses, which are in the order of the nodes. The `silent` nodes did not answer.
-    fn merge(parts: Vec<Self>, silent: &[NodeId]) -> Self;
+    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self;
 }
 
 /// Operation that passes a request to all nodes and merges their responses.
@@ -45,7 +46,7 @@ impl<T: Merge> Operation for AllNodes<T> {
                 Ok(Next::Request(request(cx.principal, cx.quota_owner(), Arc::clone(&self.uri))))
             }
             Some(edge::Reply::Responses { responses, silent }) => {
-                Ok(match merge::<T>(cx.facts.connection.node, responses, silent) {
+                Ok(match merge::<T>(cx.views, cx.facts.connection.node, responses, silent) {
                     Ok(merged) => HttpResponse::json(&merged),
                     Err(response) => Next::Relay(response),
                 })
@@ -66,6 +67,7 @@ pub(crate) fn request(principal: &Principal, by: QuotaOwner, uri: Arc<str>) -> e
 /// no longer stores the state at the requested time. The responses of the other nodes are then
 /// merged, if there are any.
 pub(crate) fn merge<T: Merge>(
+    views: &dyn Views,
     own: NodeId,
     responses: Vec<(NodeId, NodeResponse)>,
     mut silent: Vec<NodeId>,
@@ -86,5 +88,5 @@ pub(crate) fn merge<T: Merge>(
         return Err(response);
     }
     silent.sort_unstable();
-    Ok(T::merge(parts, &silent))
+    Ok(T::merge(parts, names::of_nodes(views).of_all(&silent)))
 }

@@ -5,6 +5,7 @@ mod accounts;
 mod agreement;
 mod anonymous_clients;
 mod cache;
+mod cache_layout;
 mod cache_stores;
 mod cache_warnings;
 mod cause;

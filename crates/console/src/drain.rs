@@ -4,7 +4,6 @@
 //! list without the instance, and compares the confirmations of that node's subscribers with it.
 
 use crate::api::{DrainResult, DrainState, DrainingSubscriber, Subscriber, Subscribers, WATCH};
-use base::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Subscribers of all nodes during a drain.
@@ -79,8 +78,8 @@ impl Progress {
 
     /// Records that the subscribers could not be read. Reports the local `node` as behind, so the
     /// instance does not count as drained.
-    pub(crate) fn update_failed(&mut self, node: NodeId) {
-        self.behind = vec![node.to_string()];
+    pub(crate) fn update_failed(&mut self, node: String) {
+        self.behind = vec![node];
     }
 
     fn state_of(&self, subscriber: &Subscriber) -> DrainState {

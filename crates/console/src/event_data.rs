@@ -5,18 +5,19 @@ use crate::{
     dates::rfc3339,
     event_text,
 };
-use journal::{Cause, Event, Kind, Subject};
+use cluster::Names;
+use journal::{Abandonment, Cause, Event, Kind, Subject};
 use serde_json::{Value, json};
 
 /// Converts journal events to the API type. The events must be in causal order.
-pub(crate) fn events(events: &[&Event]) -> Vec<api::Event> {
+pub(crate) fn events(events: &[&Event], names: &Names) -> Vec<api::Event> {
     let converted = events.iter().enumerate().map(|(index, event)| {
         let (kind, values) = kind(&event.kind);
-        let trigger = Trigger::from(&event.cause);
+        let trigger = Trigger::of(&event.cause, names);
         api::Event {
             id: event.id.at.to_string(),
             at: rfc3339(event.unix_ms),
-            node: event.id.node.to_string(),
+            node: names.of(event.id.node),
             subject: event.subject.to_string(),
             what: event_text::kind(&event.kind),
             cause: event_text::trigger(&trigger),
@@ -24,7 +25,7 @@ pub(crate) fn events(events: &[&Event]) -> Vec<api::Event> {
             values,
             trigger,
             caused_by: cause_of(events, index).map(|cause| api::EventId {
-                node: cause.id.node.to_string(),
+                node: names.of(cause.id.node),
                 id: cause.id.at.to_string(),
             }),
         }
@@ -150,6 +151,12 @@ fn kind(kind: &Kind) -> (&'static str, Value) {
         Kind::WaitEnded(owner) => ("wait-ended", json!({ "owner": &**owner })),
         Kind::Released { token } => ("released", json!({ "token": token })),
         Kind::LeaseEnded { token } => ("lease-ended", json!({ "token": token })),
+        Kind::LeaseAbandoned { token, why: Abandonment::ConnectionClosed } => {
+            ("lease-disconnected", json!({ "token": token }))
+        }
+        Kind::LeaseAbandoned { token, why: Abandonment::NotDelivered } => {
+            ("lease-undelivered", json!({ "token": token }))
+        }
         Kind::Opened => ("opened", json!({})),
         Kind::Closed(why) => ("closed", json!({ "reason": &**why })),
         Kind::Started => ("started", json!({})),

@@ -62,6 +62,12 @@ pub(crate) fn kind(kind: &Kind) -> String {
         Kind::LeaseEnded { token } => {
             format!("the lease with token {token} ended: it was not renewed")
         }
+        Kind::LeaseAbandoned { token, why: journal::Abandonment::ConnectionClosed } => {
+            format!("the lease with token {token} ended: the connection of its holder closed")
+        }
+        Kind::LeaseAbandoned { token, why: journal::Abandonment::NotDelivered } => {
+            format!("the lease with token {token} ended: its client had stopped waiting")
+        }
         Kind::Opened => "opened".to_owned(),
         Kind::Closed(why) => format!("closed: {why}"),
         Kind::Started => "the node is starting".to_owned(),

@@ -35,6 +35,7 @@ pub(crate) struct Timeline<'a> {
     pub(crate) dropped: u64,
     /// Nodes that did not answer. Their events are missing.
     pub(crate) silent: &'a [NodeId],
+    pub(crate) names: &'a cluster::Names,
 }
 
 /// Explanation of a state.
@@ -79,12 +80,11 @@ impl Explanation {
     }
 }
 
-/// Short names of nodes.
-fn names(nodes: &[NodeId]) -> Vec<String> {
-    nodes.iter().map(ToString::to_string).collect()
-}
-
 impl Timeline<'_> {
+    pub(crate) fn node_name(&self) -> String {
+        self.names.of(self.node)
+    }
+
     /// Events of the subject itself. Orphan events of other nodes are left out, because each node decides from its own
     /// links whether the owner of an instance is gone.
     fn own_events(&self) -> impl DoubleEndedIterator<Item = &Event> {
@@ -115,16 +115,17 @@ impl Timeline<'_> {
     /// Reason why the events contain no explanation.
     fn gap(&self) -> EventGap {
         if !self.silent.is_empty() {
-            return EventGap::NodesSilent { silent: names(self.silent) };
+            return EventGap::NodesSilent { silent: self.names.of_all(self.silent) };
         }
         if self.dropped > 0 {
             return EventGap::EventsDropped { count: self.dropped };
         }
         match self.last_start() {
-            Some(start) => {
-                EventGap::NodeRestarted { node: start.id.node.to_string(), at: self.time_of(start) }
-            }
-            None => EventGap::NoEvent { node: self.node.to_string() },
+            Some(start) => EventGap::NodeRestarted {
+                node: self.names.of(start.id.node),
+                at: self.time_of(start),
+            },
+            None => EventGap::NoEvent { node: self.node_name() },
         }
     }
 

@@ -81,39 +81,31 @@ pub(crate) fn address(text: &str) -> Result<(Arc<str>, u16), Problem> {
     Ok((ip(host)?, port.parse().map_err(|_| invalid())?))
 }
 
-/// Parses a node name like `n1`, or its number alone.
-pub(crate) fn node(text: &str) -> Result<NodeId, Problem> {
+/// Parses the id of a node, like `n4225865804`, or its number alone.
+pub(crate) fn node_id(text: &str) -> Option<NodeId> {
     let digits = text.strip_prefix('n').unwrap_or(text);
     // The digits are checked separately, because `parse` would accept a leading `+`.
     let is_number = digits.bytes().all(|byte| byte.is_ascii_digit());
-    digits.parse().ok().filter(|_| is_number).map(NodeId).ok_or_else(|| {
-        Problem::invalid(
-            format!("`{text:.80}` is not the name of a node"),
-            "it must be `n` and a number",
-            "`trine cluster members` lists all nodes",
-        )
-    })
+    digits.parse().ok().filter(|_| is_number).map(NodeId)
 }
 
-/// Finds a node by its name, or by the last two or more digits of its name if they match only one
-/// member. Suffixes are accepted because the web console abbreviates generated names in this way.
+/// Finds a node by its name or its id. Every route that takes a node uses this function.
 pub(crate) fn member(text: &str, views: &dyn Views) -> Result<NodeId, Problem> {
-    let named = node(text)?;
-    let cluster = views.cluster();
-    let members = cluster.iter().flat_map(|view| &view.members).map(|member| member.node);
-    Ok(abbreviated(text, members.collect()).unwrap_or(named))
+    let named = views.cluster().and_then(|view| {
+        let mut members = view.members.iter().map(|member| member.node);
+        members.find(|node| view.names.get(*node) == Some(text))
+    });
+    named.or_else(|| node_id(text)).ok_or_else(|| no_member(text))
 }
 
-/// The only member whose name ends with these digits. `None` if several do, or if a member has exactly this name.
-fn abbreviated(text: &str, members: Vec<NodeId>) -> Option<NodeId> {
-    let digits = text.strip_prefix('n').unwrap_or(text);
-    let names: Vec<String> = members.iter().map(|member| member.0.to_string()).collect();
-    if digits.len() < 2 || names.iter().any(|name| name == digits) {
-        return None;
-    }
-    let mut matching = members.iter().zip(&names).filter(|(_, name)| name.ends_with(digits));
-    let found = matching.next().map(|(member, _)| *member);
-    found.filter(|_| matching.next().is_none())
+pub(crate) fn no_member(name: &str) -> Problem {
+    let next = "`trine cluster members` lists all members";
+    Problem::not_found(format!("there is no member {name:.80}"), next)
+}
+
+/// Names by which responses refer to nodes.
+pub(crate) fn of_nodes(views: &dyn Views) -> cluster::Names {
+    views.cluster().map(|view| view.names.clone()).unwrap_or_default()
 }
 
 pub(crate) fn weight(weight: f64) -> Result<f64, Problem> {
@@ -138,20 +130,4 @@ pub(crate) fn metadata(metadata: &BTreeMap<Arc<str>, Arc<str>>) -> Result<(), Pr
         format!("its keys and values have {chars} characters; {METADATA_CHARS_MAX} are allowed"),
         "store long values in a config",
     ))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn last_digits_find_a_member_if_only_one_has_them() {
-        let members = [1, 4_225_865_804, 917_304, 12, 3_312].map(NodeId);
-        let find = |text| abbreviated(text, members.to_vec());
-        assert_eq!(find("n5804"), Some(NodeId(4_225_865_804)));
-        assert_eq!(find("804"), Some(NodeId(4_225_865_804)));
-        assert_eq!(find("n04"), None, "two members have them");
-        assert_eq!(find("n12"), None, "it is a name");
-        assert_eq!((find("n4"), find("n"), find("n99")), (None, None, None));
-    }
 }

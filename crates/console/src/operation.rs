@@ -129,6 +129,15 @@ impl Context<'_> {
         QuotaOwner::new(self.principal, self.address)
     }
 
+    pub(crate) fn names(&self) -> cluster::Names {
+        crate::names::of_nodes(self.views)
+    }
+
+    /// Name of this node.
+    pub(crate) fn node_name(&self) -> String {
+        self.names().of(self.facts.connection.node)
+    }
+
     pub(crate) fn author(&self) -> config::Author {
         let user = match self.principal {
             Principal::User(name) => name.clone(),

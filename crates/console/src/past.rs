@@ -55,7 +55,7 @@ pub(crate) fn service(
     let Some(at_ms) = at_ms else { return Ok(cx.views.service(key)) };
     let at_ms = past_time(cx.now.unix_ms, "at", at_ms)?;
     cx.views.service_at(key, at_ms).map_err(|oldest_ms| {
-        let node = cx.facts.connection.node;
+        let node = cx.node_name();
         Problem::too_old(
             format!("{node} no longer knows its list of {key} at this time"),
             oldest_ms,

@@ -80,6 +80,10 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Take a permission from a role")
         .query("resource=public:*:*&action=rw")
         .returns::<WriteResult>(),
+    route(Method::GET, "/v1", op::openapi_get::parse)
+        .token(TokenRule::Ignored)
+        .summary("Show this document, for people who open the address of the API")
+        .returns::<serde_json::Value>(),
     route(Method::GET, "/v1/openapi.json", op::openapi_get::parse)
         .token(TokenRule::Ignored)
         .summary("Show this document")

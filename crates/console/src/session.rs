@@ -192,7 +192,7 @@ impl Session {
             "{} {} on {}",
             received.request.method(),
             received.request.uri().path(),
-            self.facts.connection.node
+            crate::names::of_nodes(views).of(self.facts.connection.node)
         );
         let call = match self.begin(now, views, received, &location) {
             Ok(call) => call,

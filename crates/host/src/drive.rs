@@ -280,16 +280,17 @@ impl Host {
             if let ViewUpdate::Cluster(view) = &update { Some(view.clone()) } else { None };
         let turned = matches!(&update, ViewUpdate::ReadStatus(new)
             if new.ready != self.views.read_status().ready);
-        let mut cache_moved = false;
+        let (mut cache_moved, mut renamed) = (false, false);
         if let Some(view) = &of_cluster {
             self.notice_members(view);
             cache_moved = self.views.cluster().is_none_or(|before| before.cache != view.cache);
+            renamed = self.names() != view.names;
         }
         self.views.update(now, update);
         if of_access {
             self.notify_access_watchers(ready);
         }
-        if turned {
+        if turned || renamed {
             self.state_signal.raise();
         }
         if cache_moved {

@@ -131,6 +131,7 @@ mod tests {
             peers: Vec::new(),
             protocol: 0,
             cache: None,
+            names: cluster::Names::default(),
         }
     }
 

@@ -39,6 +39,8 @@ pub struct Settings {
 /// Addresses and keys with which nodes find each other.
 #[derive(Clone, Debug)]
 pub struct ClusterSettings {
+    /// Name that this node requests. With `None`, the node is known by its id.
+    pub name: Option<Arc<str>>,
     /// Address at which other nodes reach this one.
     pub advertise: Address,
     /// Address at which clients reach this node, shown in member lists.
@@ -64,6 +66,7 @@ impl ClusterSettings {
     pub fn alone() -> Self {
         let advertise = Address::new("127.0.0.1:7848").expect("plain text");
         Self {
+            name: None,
             advertise,
             api: None,
             seeds: Vec::new(),
@@ -226,6 +229,7 @@ fn make_node(
     let cluster = settings.cluster.clone();
     let cluster = cluster::Settings {
         identity,
+        name: cluster.name,
         advertise: cluster.advertise,
         api: cluster.api,
         seeds: cluster.seeds,

@@ -180,8 +180,7 @@ pub enum Kind {
         /// Fencing token of the lease.
         token: u64,
     },
-    /// The lease ended without a release: it expired, the holder's connection closed, or the client
-    /// had stopped waiting before the lock was granted.
+    /// The lease expired.
     LeaseEnded {
         /// Fencing token of the lease.
         token: u64,
@@ -234,6 +233,22 @@ pub enum Kind {
         /// Whether the metadata changed.
         metadata: bool,
     },
+    /// The lease ended early, because its client is gone.
+    LeaseAbandoned {
+        /// Fencing token of the lease.
+        token: u64,
+        /// Reason why the client counts as gone.
+        why: Abandonment,
+    },
+}
+
+/// Reason why a lease ends before its time without a release.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Abandonment {
+    /// The connection of the holder closed.
+    ConnectionClosed,
+    /// The client had stopped waiting before the lock was granted.
+    NotDelivered,
 }
 
 impl fmt::Display for Subject {

@@ -16,6 +16,6 @@ mod event;
 mod ring;
 mod slot;
 
-pub use event::{Cause, Event, EventId, Kind, Subject};
+pub use event::{Abandonment, Cause, Event, EventId, Kind, Subject};
 pub use ring::{Journal, merge};
 pub use slot::{FailoverObstacle, OwnerCause};

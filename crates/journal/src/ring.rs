@@ -161,6 +161,7 @@ fn bytes_of(event: &Event) -> usize {
         | Kind::Edited
         | Kind::Released { .. }
         | Kind::LeaseEnded { .. }
+        | Kind::LeaseAbandoned { .. }
         | Kind::RolloutPublished { .. }
         | Kind::RolloutReplaced { .. }
         | Kind::RolledBack { .. } => 0,

@@ -37,7 +37,20 @@ impl Lock {
                     self.time_out(key, *ticket, *at_ms, &mut rows);
                 }
                 for end in leases {
-                    self.end(index, end, *at_ms, &mut rows);
+                    self.end(
+                        index,
+                        end,
+                        Kind::LeaseEnded { token: end.token.0 },
+                        *at_ms,
+                        &mut rows,
+                    );
+                }
+                Some(Outcome::Ended)
+            }
+            Command::Abandon { leases, why, at_ms } => {
+                for end in leases {
+                    let event = Kind::LeaseAbandoned { token: end.token.0, why: *why };
+                    self.end(index, end, event, *at_ms, &mut rows);
                 }
                 Some(Outcome::Ended)
             }
@@ -210,11 +223,18 @@ impl Lock {
         }
     }
 
-    fn end(&mut self, index: LogIndex, end: &LeaseEnd, at_ms: u64, rows: &mut Vec<Row>) {
+    fn end(
+        &mut self,
+        index: LogIndex,
+        end: &LeaseEnd,
+        event: Kind,
+        at_ms: u64,
+        rows: &mut Vec<Row>,
+    ) {
         let LeaseEnd { key, token, renewed } = end;
         let meant = |lease: &Lease| lease.token == *token && lease.renewed == *renewed;
         if self.leases.get(key).is_some_and(meant) {
-            self.event(key, Kind::LeaseEnded { token: token.0 });
+            self.event(key, event);
             self.grant_next(index, key, at_ms, rows);
         }
     }

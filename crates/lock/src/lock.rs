@@ -9,6 +9,7 @@ use crate::{
     timers::{TimerKey, Timers},
 };
 use base::{ConnectionId, Duration, Instant, LogIndex, Now, RequestId};
+use journal::Abandonment;
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     ops::Bound,
@@ -195,8 +196,8 @@ impl Lock {
             (lease.requester.connection == connection).then_some(LeaseEnd { key, token, renewed })
         });
         for leases in ends.collect::<Vec<_>>().chunks(ENDED_MAX) {
-            let command =
-                Command::End { leases: leases.to_vec(), waiters: Vec::new(), at_ms: now.unix_ms };
+            let why = Abandonment::ConnectionClosed;
+            let command = Command::Abandon { leases: leases.to_vec(), why, at_ms: now.unix_ms };
             self.outputs.push_back(Output::ProposeInternal(command));
         }
     }
@@ -330,7 +331,7 @@ impl Lock {
         if let Outcome::Granted { token, .. } | Outcome::Holds { token, .. } = outcome {
             let renewed = LogIndex(token.0);
             let leases = vec![LeaseEnd { key: Arc::clone(key), token: *token, renewed }];
-            let command = Command::End { leases, waiters: Vec::new(), at_ms };
+            let command = Command::Abandon { leases, why: Abandonment::NotDelivered, at_ms };
             self.outputs.push_back(Output::ProposeInternal(command));
         }
     }

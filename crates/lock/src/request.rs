@@ -84,7 +84,7 @@ pub enum Command {
         /// Wall clock of the proposer in milliseconds.
         at_ms: u64,
     },
-    /// Ends leases and removes waiters, because they have expired or their clients are gone. Leases that were renewed
+    /// Ends expired leases, and removes waiters that have expired or whose clients are gone. Leases that were renewed
     /// in the meantime continue.
     End {
         /// Leases to end. The next waiters are granted their locks.
@@ -117,6 +117,13 @@ pub enum Command {
         owner: Arc<str>,
         ttl_ms: u64,
         requester: Requester,
+        /// Wall clock of the proposer in milliseconds.
+        at_ms: u64,
+    },
+    /// Ends leases whose clients are gone. Leases that were renewed in the meantime continue.
+    Abandon {
+        leases: Vec<LeaseEnd>,
+        why: journal::Abandonment,
         /// Wall clock of the proposer in milliseconds.
         at_ms: u64,
     },

@@ -474,6 +474,7 @@ impl Node {
             | Kind::WaitEnded(_)
             | Kind::Released { .. }
             | Kind::LeaseEnded { .. }
+            | Kind::LeaseAbandoned { .. }
             | Kind::GrayPublished { .. }
             | Kind::GrayRemoved { .. }
             | Kind::RolloutStarted { .. }

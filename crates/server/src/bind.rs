@@ -199,9 +199,14 @@ impl BoundServer {
         let api = self.api.as_ref().map(|listener| match listener.address.ip() {
             // An API on a loopback address is not reachable at the advertised host, so the loopback address is used.
             ip if ip.is_loopback() => address(&ip.to_string(), listener.address.port()),
+            // The detected host belongs to the peer listener, which may use another interface.
+            ip if !ip.is_unspecified() && settings.advertise.is_none() => {
+                address(&ip.to_string(), listener.address.port())
+            }
             _ => address(&host, listener.address.port()),
         });
         Ok(host::ClusterSettings {
+            name: settings.name.clone(),
             advertise: address(&host, port)?,
             api: api.transpose()?,
             seeds: settings.join.clone(),

@@ -1,10 +1,11 @@
 //! Log lines for operators: one per event, in the past tense, with the same key for the same kind
-//! of value. `node` is the short name of the node that writes the line, and `member` is the short
-//! name of another node.
+//! of value. `node` and `name` are id and name of the node that writes the line; `member` and
+//! `member_name` are those of another node. Lines have ids, too, because names can change.
 
 use crate::{phase::Phase, waker};
 use access::Denial;
 use base::NodeId;
+use cluster::Names;
 use host::{Denials, Host, MemberNotice, Notice, Signal};
 use std::{
     os::unix::fs::{MetadataExt, PermissionsExt},
@@ -12,7 +13,7 @@ use std::{
     sync::Arc,
     time::Duration,
 };
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 /// Minimum interval between two batches of logged notices, which are events such as a leader
 /// change. The number of warnings per batch is limited, so that an attacker cannot fill the log.
@@ -55,8 +56,28 @@ fn is_managed_by_owner(owner: u32, own: u32, mode: u32) -> bool {
 
 /// Logs the notices of a node until the node has stopped.
 pub(crate) async fn run_notices(host: Arc<Host>, phase: watch::Receiver<Phase>) {
-    let write = || log_notices(host.take_notices());
+    let write = || log_notices(host.take_notices(), &host.names());
     run(&host.notice_signal, NOTICES_INTERVAL, phase, write).await;
+}
+
+/// Adds the current name of the node to `span`, until the node has stopped.
+pub(crate) async fn follow_name(
+    host: Arc<Host>,
+    state_changed: Arc<Notify>,
+    span: tracing::Span,
+    mut phase: watch::Receiver<Phase>,
+) {
+    loop {
+        let changed = state_changed.notified();
+        if let Some(name) = host.names().get(host.id()) {
+            span.record("name", name);
+        }
+        tokio::select! {
+            biased;
+            () = Phase::Stopped.reached(&mut phase) => return,
+            () = changed => {}
+        }
+    }
 }
 
 /// Logs denied requests until the node has stopped.
@@ -90,7 +111,7 @@ async fn run(
     }
 }
 
-fn log_notices(notices: Vec<Notice>) {
+fn log_notices(notices: Vec<Notice>, names: &Names) {
     let mut warnings_count = 0;
     for notice in notices {
         if let Notice::Warning(reason) = notice {
@@ -99,7 +120,7 @@ fn log_notices(notices: Vec<Notice>) {
                 tracing::warn!(%reason, "cluster warning");
             }
         } else {
-            log_notice(notice);
+            log_notice(notice, names);
         }
     }
     if warnings_count > WARNINGS_PER_INTERVAL {
@@ -108,35 +129,37 @@ fn log_notices(notices: Vec<Notice>) {
     }
 }
 
-fn log_notice(notice: Notice) {
+fn log_notice(notice: Notice, names: &Names) {
     match notice {
         Notice::Ready => tracing::info!("node ready"),
         Notice::LeaderChanged { term, leader, previous } => {
             let previous = previous.map(tracing::field::display);
-            tracing::info!(term = term.0, %leader, previous, "leader changed");
+            tracing::info!(term = term.0, %leader, leader_name = names.get(leader), previous, "leader changed");
         }
-        Notice::MemberChanged { member, change } => log_member(member, change),
+        Notice::MemberChanged { member, change } => log_member(member, names.get(member), change),
         Notice::DiskFull => tracing::warn!("disk full: writes are refused"),
         Notice::DiskFree => tracing::info!("disk has space again: writes are accepted"),
         Notice::ClockDiffers { member, ahead_s } => {
-            tracing::warn!(%member, ahead_s, "clocks differ: correct the clock of this member or of this node");
+            tracing::warn!(%member, member_name = names.get(member), ahead_s, "clocks differ: correct the clock of this member or of this node");
         }
-        Notice::ClockAgrees { member } => tracing::info!(%member, "clock correct again"),
+        Notice::ClockAgrees { member } => {
+            tracing::info!(%member, member_name = names.get(member), "clock correct again")
+        }
         Notice::Warning(reason) => tracing::warn!(%reason, "cluster warning"),
     }
 }
 
-fn log_member(member: NodeId, change: MemberNotice) {
+fn log_member(member: NodeId, member_name: Option<&str>, change: MemberNotice) {
     match change {
-        MemberNotice::Joined => tracing::info!(%member, "member joined"),
-        MemberNotice::Promoted => tracing::info!(%member, "member became voter"),
-        MemberNotice::Alive => tracing::info!(%member, "member alive"),
-        MemberNotice::Suspected => tracing::info!(%member, "member suspected"),
-        MemberNotice::Down => tracing::warn!(%member, "member down"),
-        MemberNotice::Left => tracing::info!(%member, "member left"),
-        MemberNotice::Removed => tracing::warn!(%member, "member removed for good"),
+        MemberNotice::Joined => tracing::info!(%member, member_name, "member joined"),
+        MemberNotice::Promoted => tracing::info!(%member, member_name, "member became voter"),
+        MemberNotice::Alive => tracing::info!(%member, member_name, "member alive"),
+        MemberNotice::Suspected => tracing::info!(%member, member_name, "member suspected"),
+        MemberNotice::Down => tracing::warn!(%member, member_name, "member down"),
+        MemberNotice::Left => tracing::info!(%member, member_name, "member left"),
+        MemberNotice::Removed => tracing::warn!(%member, member_name, "member removed for good"),
         MemberNotice::Replaced(successor) => {
-            tracing::warn!(%member, %successor, "member removed for good: replaced by a new node at its address");
+            tracing::warn!(%member, member_name, %successor, "member removed for good: replaced by a new node at its address");
         }
     }
 }

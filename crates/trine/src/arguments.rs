@@ -33,6 +33,16 @@ pub(crate) enum Command {
     Client(cli::Command),
 }
 
+/// Whether a command line that cannot be parsed contains `-o json`, in any spelling.
+pub(crate) fn asks_for_json(words: impl Iterator<Item = std::ffi::OsString>) -> bool {
+    let words: Vec<_> = words.take_while(|word| word != "--").collect();
+    let is_joined = |word| ["-ojson", "-o=json", "--output=json"].iter().any(|it| word == it);
+    words.iter().any(is_joined)
+        || words
+            .windows(2)
+            .any(|pair| (pair[0] == "-o" || pair[0] == "--output") && pair[1] == "json")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -71,6 +81,7 @@ mod tests {
             "login",
             "login dev --password-file /p",
             "logout",
+            "status --server a,https://b:9000",
             "service list -n team --contains web --limit 10",
             "service list --state unhealthy --sort changed",
             "service get web -g g --clusters a,b -c bounded(500ms)",

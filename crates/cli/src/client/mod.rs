@@ -4,6 +4,7 @@ mod download;
 mod events;
 #[cfg(test)]
 mod exchange_tests;
+mod failover;
 mod server;
 mod tls;
 mod token;
@@ -23,6 +24,7 @@ use ::tls::TlsClient;
 use bytes::Bytes;
 use console::api::Problem;
 use edge::FRESHNESS_HEADERS;
+use failover::Accept;
 use http::{HeaderMap, Method, Request, Response, header};
 use http_body_util::{BodyExt, Full};
 use hyper::{
@@ -31,7 +33,15 @@ use hyper::{
 };
 use hyper_util::rt::TokioIo;
 use serde::de::DeserializeOwned;
-use std::{error::Error, io, time::Duration};
+use std::{
+    error::Error,
+    io,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
+};
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::TcpStream,
@@ -41,7 +51,7 @@ use tokio::{
 /// Maximum size of a reply. Without a limit, a faulty server could exhaust the memory.
 const REPLY_BYTES_MAX: usize = 64 << 20;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Call {
     method: Method,
     path: String,
@@ -94,6 +104,11 @@ impl Call {
         self
     }
 
+    /// Describes the request for an error.
+    fn location(&self, server: &Server) -> String {
+        format!("{} {} at {server}", self.method, self.path)
+    }
+
     fn target(&self) -> String {
         if self.query.is_empty() {
             return self.path.clone();
@@ -119,7 +134,10 @@ fn encode(segment: &str) -> String {
 
 #[derive(Clone)]
 pub(crate) struct Client {
-    server: Server,
+    /// Nodes of one cluster; at least one.
+    servers: Vec<Server>,
+    /// Position of the server that is tried first. It is shared by clones, so a dead server costs time only once.
+    current: Arc<AtomicUsize>,
     token: Option<String>,
     tls_options: TlsOptions,
     /// `None` for connections without TLS.
@@ -149,9 +167,22 @@ impl Client {
     ) -> Result<Self, Failure> {
         let stored = stored.map(|login| login.tls).unwrap_or_default();
         let tls_options = global.tls.clone().or(stored);
-        let server = global.server.clone();
-        let tls = server.uses_tls.then(|| tls_options.client()).transpose()?;
-        Ok(Self { server, token, tls_options, tls, timeout: global.timeout })
+        let servers = global.server.clone();
+        let uses_tls = servers.iter().any(|server| server.uses_tls);
+        let tls = uses_tls.then(|| tls_options.client()).transpose()?;
+        Ok(Self {
+            servers,
+            current: Arc::default(),
+            token,
+            tls_options,
+            tls,
+            timeout: global.timeout,
+        })
+    }
+
+    /// The server that has received the last request, or receives the first.
+    fn server(&self) -> &Server {
+        &self.servers[self.current.load(Ordering::Relaxed)]
     }
 
     /// The same client with a longer timeout.
@@ -166,32 +197,27 @@ impl Client {
 
     /// Sends a request and parses the reply. Prints a note if the data is older than requested.
     pub(crate) async fn call<T: DeserializeOwned>(&self, call: Call) -> Result<T, Failure> {
-        let location = format!("{} {} at {}", call.method, call.path, self.server);
+        let request = format!("{} {}", call.method, call.path);
         let body = self.download(call).await?;
-        serde_json::from_slice(&body)
-            .map_err(|error| unexpected_reply(&error.to_string()).at(location))
+        serde_json::from_slice(&body).map_err(|error| {
+            unexpected_reply(&error.to_string()).at(format!("{request} at {}", self.server()))
+        })
     }
 
     /// Sends a request and returns the body of the reply. Prints a note if the data is older than requested.
     pub(crate) async fn download(&self, call: Call) -> Result<Bytes, Failure> {
-        let location = format!("{} {} at {}", call.method, call.path, self.server);
+        let (head, body) = self.exchange(&call, Accept::Success).await?.into_parts();
         let requested = call.query.iter().find(|(name, _)| *name == "consistency");
-        let requested = requested.map(|(_, level)| level.clone());
-        let (status, headers, body) = self.exchange(call, &location).await?;
-        if !(200..300).contains(&status) {
-            return Err(self.server_error(status, &body, &location));
-        }
-        if let Some(note) = staleness(&headers, requested.as_deref()) {
-            output::message(&note);
+        if let Some(note) = staleness(&head.headers, requested.map(|(_, level)| level.as_str())) {
+            output::message(&format!("note: {} {note}", self.server()));
         }
         Ok(body)
     }
 
     /// Sends a request and returns status and body, without checking them.
     pub(crate) async fn probe(&self, call: Call) -> Result<(u16, Bytes), Failure> {
-        let location = format!("{} {} at {}", call.method, call.path, self.server);
-        let (status, _, body) = self.exchange(call, &location).await?;
-        Ok((status, body))
+        let response = self.exchange(&call, Accept::AnyStatus).await?;
+        Ok((response.status().as_u16(), response.into_body()))
     }
 
     pub(crate) async fn events(&self, call: Call) -> Result<EventStream, Failure> {
@@ -207,27 +233,15 @@ impl Client {
 
     /// Sends a request. Returns the body of the reply as a stream, and the location for error messages.
     async fn stream(&self, call: Call) -> Result<(Incoming, String), Failure> {
-        let location = format!("{} {} at {}", call.method, call.path, self.server);
-        let response = self.within_timeout(&location, self.send(call, &location)).await?;
-        let status = response.status().as_u16();
-        if status == 200 {
-            return Ok((response.into_body(), location));
-        }
-        let body = self.within_timeout(&location, read(response.into_body(), &location)).await?;
-        Err(self.server_error(status, &body, &location))
+        let response = self.send_to_any(&call, Accept::Success).await?;
+        Ok((response.into_body(), call.location(self.server())))
     }
 
-    async fn exchange(
-        &self,
-        call: Call,
-        location: &str,
-    ) -> Result<(u16, HeaderMap, Bytes), Failure> {
-        self.within_timeout(location, async {
-            let response = self.send(call, location).await?;
-            let (head, body) = response.into_parts();
-            Ok((head.status.as_u16(), head.headers, read(body, location).await?))
-        })
-        .await
+    async fn exchange(&self, call: &Call, accept: Accept) -> Result<Response<Bytes>, Failure> {
+        let (head, body) = self.send_to_any(call, accept).await?.into_parts();
+        let location = call.location(self.server());
+        let body = self.within_timeout(&location, read(body, &location)).await?;
+        Ok(Response::from_parts(head, body))
     }
 
     async fn within_timeout<T>(
@@ -247,12 +261,17 @@ impl Client {
         })
     }
 
-    async fn send(&self, call: Call, location: &str) -> Result<Response<Incoming>, Failure> {
-        let mut sender = self.connect().await.map_err(|failure| failure.at(location))?;
+    async fn send(
+        &self,
+        mut sender: SendRequest<Full<Bytes>>,
+        server: &Server,
+        call: &Call,
+    ) -> Result<Response<Incoming>, Failure> {
+        let location = &call.location(server);
         let mut request = Request::builder()
             .method(call.method.clone())
             .uri(call.target())
-            .header(header::HOST, self.server.authority())
+            .header(header::HOST, server.authority())
             .header(header::USER_AGENT, concat!("trine/", env!("CARGO_PKG_VERSION")));
         if let Some(token) = self.token.as_deref().filter(|_| call.login) {
             request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));
@@ -260,7 +279,7 @@ impl Client {
         for (name, value) in &call.headers {
             request = request.header(name, value);
         }
-        let request = request.body(Full::new(call.body)).map_err(|error| {
+        let request = request.body(Full::new(call.body.clone())).map_err(|error| {
             Failure::usage(
                 "the request cannot be sent",
                 error.to_string(),
@@ -271,10 +290,10 @@ impl Client {
         sender.send_request(request).await.map_err(|error| Self::lost(&error).at(location))
     }
 
-    async fn connect(&self) -> Result<SendRequest<Full<Bytes>>, Failure> {
-        let (host, port) = self.server.address();
+    async fn connect(&self, server: &Server) -> Result<SendRequest<Full<Bytes>>, Failure> {
+        let (host, port) = server.address();
         let stream = TcpStream::connect((host, port)).await.map_err(|error| unreachable(&error))?;
-        match &self.tls {
+        match self.tls.as_ref().filter(|_| server.uses_tls) {
             None => open(stream).await,
             Some(tls) => {
                 open(tls.connect(stream, host).await.map_err(|error| refused_tls(&error))?).await
@@ -301,16 +320,16 @@ impl Client {
     /// Adds `--server` to each `trine` command in an error's advice, unless this server is the
     /// default.
     fn with_server(&self, advice: &str) -> String {
-        if self.server == Server::default() {
+        if self.servers == [Server::default()] {
             return advice.to_owned();
         }
-        advice.replace("`trine ", &format!("`trine --server {} ", self.server))
+        advice.replace("`trine ", &format!("`trine --server {} ", self.server()))
     }
 
     fn server_error(&self, status: u16, body: &[u8], location: &str) -> Failure {
         match serde_json::from_slice::<Problem>(body) {
             Ok(mut problem) => {
-                problem.location = format!("{} ({})", problem.location, self.server);
+                problem.location = format!("{} ({})", problem.location, self.server());
                 if problem.code == "unauthenticated" {
                     // Replaces the server's advice, which also mentions `POST /v1/login`. Users of
                     // the command line need only `trine login`.
@@ -380,16 +399,16 @@ fn unexpected_reply(why: &str) -> Failure {
 /// Returns a note for the user if the reply is less fresh than requested. This can happen because a
 /// server without a leader replies with its local data.
 fn staleness(headers: &HeaderMap, requested: Option<&str>) -> Option<String> {
-    let [level, lag, _, node] =
+    let [level, lag, ..] =
         FRESHNESS_HEADERS.map(|name| headers.get(name).and_then(|value| value.to_str().ok()));
-    let (level, lag, node) = (level?, lag?, node?);
+    let (level, lag) = (level?, lag?);
     let is_met = level != "stale" || requested.is_none_or(|requested| requested == "stale");
     (!is_met).then(|| {
         let lag = match lag.parse::<u64>() {
             Ok(ms) => format!("up to {} s old", ms.div_ceil(1_000)),
             Err(_) => "of unknown age".to_owned(),
         };
-        format!("note: {node} replied with {level} data, {lag}")
+        format!("replied with {level} data, {lag}")
     })
 }
 
@@ -415,11 +434,11 @@ mod tests {
             }
             headers
         };
-        let note = "note: n3 replied with stale data, up to 2 s old";
+        let note = "replied with stale data, up to 2 s old";
         assert_eq!(staleness(&headers("stale", "1500"), None), None);
         assert_eq!(staleness(&headers("stale", "1500"), Some("session")).as_deref(), Some(note));
         assert_eq!(staleness(&headers("stale", "1500"), Some("stale")), None);
-        let note = "note: n3 replied with stale data, of unknown age";
+        let note = "replied with stale data, of unknown age";
         let unknown_lag = staleness(&headers("stale", "unknown"), Some("linearizable"));
         assert_eq!(unknown_lag.as_deref(), Some(note));
         assert_eq!(staleness(&headers("linearizable", "0"), None), None);

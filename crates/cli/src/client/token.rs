@@ -36,10 +36,12 @@ pub(super) fn read_token(path: &Path) -> Result<String, Failure> {
     Ok(text.trim().to_owned())
 }
 
-/// Returns the login that `store` has saved for this server.
-pub(super) fn load(server: &Server) -> Result<Option<Login>, Failure> {
+/// Returns the login that `store` has saved for the first of these servers that has one. A login is valid on all nodes
+/// of a cluster.
+pub(super) fn load(servers: &[Server]) -> Result<Option<Login>, Failure> {
     let Some(path) = path() else { return Ok(None) };
-    Ok(read(&path)?.remove(&server.to_string()))
+    let mut logins = read(&path)?;
+    Ok(servers.iter().find_map(|server| logins.remove(&server.to_string())))
 }
 
 /// Saves the login for this server, and returns the path of the file.

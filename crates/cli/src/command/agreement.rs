@@ -18,15 +18,19 @@ pub(super) async fn run(
     let agreement: Agreement = client.call(call).await?;
     output::write(format, &agreement, || rows(&agreement));
     if agreement.agree {
-        output::message(&format!("all nodes agreed at {}", agreement.until));
+        // A stopped node is not asked, so the message names the nodes that were.
+        let compared = agreement.nodes.iter().filter(|node| node.known_since.is_some());
+        let compared: Vec<&str> = compared.map(|node| node.node.as_str()).collect();
+        let is_all = compared.len() == agreement.nodes.len();
+        let nodes = if is_all { "all nodes".to_owned() } else { compared.join(", ") };
+        output::message(&format!("{nodes} agreed at {}", agreement.until));
     }
     for NodeAgreement { node, known_since, .. } in &agreement.nodes {
         if let Some(since) = known_since.as_ref().filter(|since| **since > agreement.since) {
             output::message(&format!("note: {node} has no records from before {since}"));
         }
     }
-    output::silent_nodes(&agreement.silent);
-    Ok(())
+    output::require_answers(&agreement.silent)
 }
 
 fn rows(agreement: &Agreement) -> Rows {

@@ -20,10 +20,12 @@ use std::{
 };
 use storage::{BACKUP_VERSION, BackupDecoder, BackupHeader, BackupPart, Location};
 
+const OMITTED: [&str; 2] = ["keys of the cache", "ephemeral instances"];
+
 /// Commands for backups.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
-    /// Save the state of the cluster in a file, except registrations of ephemeral instances
+    /// Save the state of the cluster in a file, except the keys of the cache and registrations of ephemeral instances
     Create(CreateArgs),
     /// Check a backup completely, and show what it contains
     Verify {
@@ -67,6 +69,8 @@ struct Report {
     version: String,
     format: u32,
     bytes: u64,
+    /// Data that no backup contains.
+    omitted: [&'static str; 2],
     #[serde(flatten)]
     counts: Option<Counts>,
     /// The new cluster, after a restore.
@@ -131,8 +135,10 @@ async fn create(client: &Client, format: Format, args: &CreateArgs) -> Result<()
 
 fn written(header: &BackupHeader, bytes: u64, file: &str) -> String {
     format!(
-        "{bytes} bytes written to {file}: the state of the cluster at log index {}",
-        header.index
+        "{bytes} bytes written to {file}: the state of the cluster at log index {}\n\
+         note: not in the backup: {}. `redis-cli --rdb FILE` saves the keys of one store",
+        header.index,
+        OMITTED.join(", ")
     )
 }
 
@@ -221,6 +227,7 @@ impl Report {
             version: header.program.clone(),
             format: BACKUP_VERSION,
             bytes,
+            omitted: OMITTED,
             counts: None,
             restored: None,
         }
@@ -232,6 +239,7 @@ impl Report {
         row("created", self.created_at.clone());
         row("cluster", self.cluster.clone());
         row("node", self.node.clone());
+        row("not included", self.omitted.join(", "));
         row("log index", self.index.to_string());
         row("written by", format!("Trine {}, format {}", self.version, self.format));
         row("size", format!("{} bytes", self.bytes));

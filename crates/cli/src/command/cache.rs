@@ -67,7 +67,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
                 output::line("");
                 output::write(format, &status, || store_rows(&status.stores));
             }
-            output::silent_nodes(&status.silent);
+            output::require_answers(&status.silent)?;
         }
         Verb::Get { key } => {
             let found: CacheKey = client.call(Call::get(&["v1", "cache", "keys", &key])).await?;
@@ -80,12 +80,13 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             super::service::print_write_result(format, &written, "stored", "nothing was stored");
         }
         Verb::Scan { pattern, limit } => {
-            let keys = scan(client, &pattern, limit).await?;
+            let (keys, missing) = scan(client, &pattern, limit).await?;
             output::write(format, &keys, || {
                 let mut rows = Rows::new(&["KEY"]);
                 keys.iter().for_each(|key| rows.push([key.clone()]));
                 rows
             });
+            output::require_answers(&missing)?;
         }
         Verb::Hot => {
             let hot: HotKeys = client.call(Call::get(&["v1", "cache", "hot"])).await?;
@@ -97,7 +98,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
                 }
                 rows
             });
-            output::silent_nodes(&hot.silent);
+            output::require_answers(&hot.silent)?;
         }
         Verb::Slots => {
             let slots: CacheSlots = client.call(Call::get(&["v1", "cache", "slots"])).await?;
@@ -106,7 +107,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
                 output::line("");
                 output::write(format, &slots, || largest_rows(&slots));
             }
-            output::silent_nodes(&slots.silent);
+            output::require_answers(&slots.silent)?;
         }
         Verb::Restart { store } => restart(client, format, &store).await?,
     }
@@ -120,8 +121,13 @@ async fn restart(client: &Client, format: Format, store: &str) -> Result<(), Fai
     Ok(())
 }
 
-/// Scans the keyspace until it has found `limit` keys or reached the end.
-async fn scan(client: &Client, pattern: &str, limit: usize) -> Result<Vec<String>, Failure> {
+/// Scans the keyspace until it has found `limit` keys or reached the end. Also returns the stores whose keys are
+/// missing.
+async fn scan(
+    client: &Client,
+    pattern: &str,
+    limit: usize,
+) -> Result<(Vec<String>, BTreeSet<String>), Failure> {
     let (mut keys, mut cursor, mut store) = (Vec::new(), 0, None);
     let mut missing = BTreeSet::new();
     while keys.len() < limit {
@@ -133,14 +139,8 @@ async fn scan(client: &Client, pattern: &str, limit: usize) -> Result<Vec<String
         let Some(next) = part.next else { break };
         (cursor, store) = (next, part.next_store);
     }
-    if !missing.is_empty() {
-        let missing = Vec::from_iter(missing).join(", ");
-        output::message(&format!(
-            "note: the keys of {missing} are missing: `trine cache info` shows these stores"
-        ));
-    }
     keys.truncate(limit);
-    Ok(keys)
+    Ok((keys, missing))
 }
 
 fn status_rows(status: &CacheStatus) -> Rows {
@@ -221,6 +221,7 @@ fn state(store: &CacheStore) -> &'static str {
     match (store.health, &store.numbers) {
         (StoreHealth::Failed, _) => "failed",
         (StoreHealth::Suspect, _) => "suspect",
+        (StoreHealth::Unknown, _) => "unknown",
         (_, Some(numbers)) if numbers.cluster_down => "cluster down",
         (_, Some(numbers)) if numbers.lease_ms == Some(0) => "no lease",
         (_, Some(numbers)) if numbers.link_up == Some(false) => "link down",

@@ -33,9 +33,9 @@ pub(crate) enum Verb {
     JoinToken(JoinTokenArgs),
     /// Remove a node from the cluster permanently; its id can never join again
     Remove {
-        /// Node name, as shown by `trine cluster members`
+        /// Name or id of the node, as shown by `trine cluster members`
         node: String,
-        /// Remove the node even if other voters do not answer
+        /// Remove the node even if it owns slots of the cache, or other voters do not answer
         #[arg(long)]
         force: bool,
     },
@@ -78,7 +78,7 @@ pub(crate) enum Verb {
     },
     /// Transfer the leadership to another voter
     TransferLeader {
-        /// Node name, as shown by `trine cluster members`
+        /// Name or id of the node, as shown by `trine cluster members`
         node: String,
     },
     /// Form a new cluster from one remaining node, after a majority is lost permanently. The node must be stopped, and
@@ -273,15 +273,7 @@ fn print_verification(report: &Verification) -> Result<(), Failure> {
             "run `trine cluster verify --fix`, or `trine explain instance` for one instance",
         ));
     }
-    if !report.silent.is_empty() {
-        return Err(Failure::new(
-            Exit::Unavailable,
-            "silent",
-            "not all nodes were compared",
-            format!("{} did not answer", report.silent.join(", ")),
-            "run `trine cluster members` to see which nodes are alive and linked",
-        ));
-    }
+    output::require_answers(&report.silent)?;
     let others = if report.answered.is_empty() {
         "no other node".to_owned()
     } else {
@@ -313,21 +305,13 @@ fn client_rows(result: &RebalanceResult) -> Rows {
 /// Prints the result. Fails if a node did not answer.
 fn print_rebalance_result(result: &RebalanceResult, dry_run: bool) -> Result<(), Failure> {
     let text = match (result.moves.is_empty(), dry_run) {
+        (true, _) if !result.silent.is_empty() => "no moves planned".to_owned(),
         (true, _) => "clients are balanced: no moves planned".to_owned(),
         (false, true) => "dry run: no client was asked to move".to_owned(),
         (false, false) => format!("{} clients are being asked to move", result.asked),
     };
     output::message(&text);
-    if result.silent.is_empty() {
-        return Ok(());
-    }
-    Err(Failure::new(
-        Exit::Unavailable,
-        "silent",
-        "some nodes were left out",
-        format!("{} did not answer", result.silent.join(", ")),
-        "run `trine cluster members` to see which nodes are alive and linked, then try again",
-    ))
+    output::require_answers(&result.silent)
 }
 
 fn member_rows(members: &[Member]) -> Rows {
@@ -343,6 +327,7 @@ fn member_rows(members: &[Member]) -> Rows {
         "LAG",
         "BEHIND",
         "STARTED",
+        "ID",
     ];
     let mut rows = Rows::new(heading);
     for member in members {
@@ -360,6 +345,7 @@ fn member_rows(members: &[Member]) -> Rows {
             lag(member),
             behind(member),
             text(&member.started_at),
+            member.id.clone(),
         ]);
     }
     rows
@@ -419,6 +405,7 @@ mod tests {
     fn member(node: &str) -> Member {
         Member {
             node: node.to_owned(),
+            id: node.to_owned(),
             state: "alive".to_owned(),
             role: "voter".to_owned(),
             leader: false,

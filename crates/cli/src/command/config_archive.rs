@@ -58,7 +58,9 @@ pub(super) async fn export(client: &Client, args: ExportArgs) -> Result<(), Fail
         .with("contains", args.contains);
     let archive = client.download(call).await?;
     fs::write(&args.file, &archive).map_err(|error| file_error(&args.file, &error))?;
-    output::message(&format!("{} bytes written to {}", archive.len(), args.file.display()));
+    let (bytes, file) = (archive.len(), args.file.display().to_string());
+    let written = serde_json::json!({ "file": file, "bytes": bytes });
+    output::result(&written, &format!("{bytes} bytes written to {file}"));
     Ok(())
 }
 

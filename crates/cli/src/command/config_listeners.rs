@@ -10,8 +10,7 @@ use console::api::ConfigListeners;
 pub(super) async fn run(client: &Client, format: Format, call: Call) -> Result<(), Failure> {
     let listeners: ConfigListeners = client.call(call).await?;
     output::write(format, &listeners, || rows(&listeners));
-    output::silent_nodes(&listeners.silent);
-    Ok(())
+    output::require_answers(&listeners.silent)
 }
 
 fn rows(listeners: &ConfigListeners) -> Rows {

@@ -16,9 +16,8 @@ pub(super) async fn run(client: &Client, format: Format, apply: ApplyArgs) -> Re
     if format == Format::Table {
         plan.changes.iter().for_each(|change| output::message(&summary(change)));
     }
-    output::silent_nodes(&plan.silent);
     match plan.refusal {
-        None => Ok(()),
+        None => output::require_answers(&plan.silent),
         Some(problem) => Err(Failure::of(problem)),
     }
 }

@@ -26,8 +26,8 @@ pub(crate) async fn history(
     let history: History =
         client.call(call.with("limit", Some(args.limit)).with("at", args.past.at.as_ref())).await?;
     output::write(format, &history, || rows(&history.events));
-    print_missing(&history);
-    Ok(())
+    print_dropped(&history);
+    output::require_answers(&history.silent)
 }
 
 pub(super) fn rows(events: &[Event]) -> Rows {
@@ -44,11 +44,8 @@ pub(super) fn rows(events: &[Event]) -> Rows {
     rows
 }
 
-/// Prints notes about nodes that did not answer and about dropped events.
-pub(super) fn print_missing(history: &History) {
-    if !history.silent.is_empty() {
-        output::message(&format!("note: no reply from {}", history.silent.join(", ")));
-    }
+/// Prints a note about dropped events.
+pub(super) fn print_dropped(history: &History) {
     if history.dropped > 0 {
         output::message(&format!(
             "note: the journals have dropped {} older events: the history may be incomplete",

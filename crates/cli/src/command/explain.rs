@@ -8,7 +8,7 @@ use crate::{
     problem::Failure,
 };
 use clap::Subcommand;
-use console::api::{Explanation, Finding};
+use console::api::{Cause, EventGap, Explanation, Finding};
 use std::io::IsTerminal;
 
 /// Objects that can be explained.
@@ -90,7 +90,11 @@ pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Resu
             if !explanation.history.events.is_empty() {
                 output::write(format, &explanation, || events::rows(&explanation.history.events));
             }
-            events::print_missing(&explanation.history);
+            let silent = &explanation.history.silent;
+            if !silent.is_empty() {
+                output::message(&format!("note: no reply from {}", silent.join(", ")));
+            }
+            events::print_dropped(&explanation.history);
             output::line(&explanation.sentence);
             // Prints the advice only on a terminal, because shell scripts expect the explanation on
             // the last line.
@@ -99,7 +103,12 @@ pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Resu
             }
         }
     }
-    Ok(())
+    // Silent nodes are a failure only if their events are needed for the explanation.
+    let mut findings = std::iter::once(&explanation.cause).chain(&explanation.also);
+    findings.try_for_each(|finding| match &finding.cause {
+        Cause::Unknown(EventGap::NodesSilent { silent }) => output::require_answers(silent),
+        _ => Ok(()),
+    })
 }
 
 fn print_advice(finding: &Finding) {

@@ -24,14 +24,22 @@ pub(crate) struct Args {
 /// other codes.
 pub(crate) async fn run(global: &GlobalOptions, args: Args) -> Result<(), Failure> {
     let mut global = global.clone();
-    if global.server == Server::default() {
+    let mut servers = std::mem::take(&mut global.server);
+    if servers == [Server::default()] {
         let port = args.port.map(Server::local);
-        global.server = args.listen_api.or(port).unwrap_or_default();
+        servers = vec![args.listen_api.or(port).unwrap_or_default()];
     }
-    check(&global, args.live).await.map_err(|mut failure| {
-        failure.exit = Exit::Failed;
-        failure
-    })
+    // Each server must be healthy: another one cannot answer in its place.
+    for server in servers {
+        global.server = vec![server];
+        check(&global, args.live).await.map_err(|mut failure| {
+            failure.exit = Exit::Failed;
+            failure
+        })?;
+    }
+    let state = if args.live { "alive" } else { "ready" };
+    output::result(&serde_json::json!({ "state": state }), state);
+    Ok(())
 }
 
 async fn check(global: &GlobalOptions, live: bool) -> Result<(), Failure> {
@@ -39,7 +47,6 @@ async fn check(global: &GlobalOptions, live: bool) -> Result<(), Failure> {
     let (probe, good) = if live { ("livez", "alive") } else { ("readyz", "ready") };
     let (status, body) = client.probe(Call::get(&[probe])).await?;
     if status == 200 {
-        output::message(good);
         return Ok(());
     }
     Err(Failure::new(
@@ -48,5 +55,6 @@ async fn check(global: &GlobalOptions, live: bool) -> Result<(), Failure> {
         format!("the node is not {good}"),
         format!("/{probe} returns {status}: {}", String::from_utf8_lossy(&body)),
         "wait, or see /readyz?verbose for details",
-    ))
+    )
+    .at(global.server[0].to_string()))
 }

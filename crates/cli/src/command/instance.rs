@@ -191,7 +191,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
                 .with("at", past.at);
             let found: ProvidedInstances = client.call(call).await?;
             output::write(format, &found, || provider_rows(&found));
-            output::silent_nodes(&found.silent);
+            output::require_answers(&found.silent)?;
         }
         Verb::Get { instance, past, consistency } => {
             let call = instance

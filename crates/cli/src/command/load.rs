@@ -14,8 +14,7 @@ pub(super) async fn run(
 ) -> Result<(), Failure> {
     let load: Load = client.call(Call::get(&["v1", "load"]).with("since", since)).await?;
     output::write(format, &load, || rows(&load));
-    output::silent_nodes(&load.silent);
-    Ok(())
+    output::require_answers(&load.silent)
 }
 
 /// Returns a row for each minute that had any load, and a last row with the totals.

@@ -36,16 +36,20 @@ pub(crate) async fn login(global: &GlobalOptions, args: LoginArgs) -> Result<(),
     }
     let result = format!("logged in as {} until {}", token.username, token.expires_at);
     let login = Login { token, tls: client.tls_options() };
-    for node in &args.also {
-        client::store_login(node, login.clone())?;
+    let mut path = PathBuf::new();
+    for node in global.server.iter().chain(&args.also) {
+        path = client::store_login(node, login.clone())?;
     }
-    let path = client::store_login(&global.server, login)?;
     output::message(&format!("{result}; the token is in {}", path.display()));
     Ok(())
 }
 
 pub(crate) fn logout(global: &GlobalOptions) -> Result<(), Failure> {
-    let found = client::remove_login(&global.server)?;
-    output::message(if found { "logged out" } else { "there was no login for this server" });
+    let mut changed = false;
+    for server in &global.server {
+        changed |= client::remove_login(server)?;
+    }
+    let text = if changed { "logged out" } else { "there was no login for this server" };
+    output::result(&serde_json::json!({ "changed": changed }), text);
     Ok(())
 }

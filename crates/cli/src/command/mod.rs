@@ -153,6 +153,11 @@ pub(crate) async fn run(
         Command::Cluster(cluster::Verb::Recover(args)) => recover::run(format, &args),
         Command::Cluster(verb) => cluster::run(&Client::new(global)?, format, verb).await,
         Command::Migrate(args) => migrate::run(global, args).await,
+        Command::Reload if global.server.len() > 1 => Err(Failure::usage(
+            "nothing was reloaded",
+            "--server names several nodes, and each node reads its own settings",
+            "run the command once for each node",
+        )),
         Command::Reload => reload::run(&Client::new(global)?, format).await,
         Command::Backup(verb) => backup::run(global, verb).await,
         Command::Events(args) => follow::run(&Client::new(global)?, format, &args).await,

@@ -12,8 +12,7 @@ pub(super) async fn run(client: &Client, format: Format) -> Result<(), Failure> 
     let call = Call::get(&["v1", "cluster", "perspectives"]);
     let perspectives: Perspectives = client.call(call).await?;
     output::write(format, &perspectives, || perspective_rows(&perspectives));
-    output::silent_nodes(&perspectives.silent);
-    Ok(())
+    output::require_answers(&perspectives.silent)
 }
 
 fn perspective_rows(perspectives: &Perspectives) -> Rows {
@@ -49,9 +48,8 @@ pub(super) async fn warnings(client: &Client, format: Format) -> Result<(), Fail
         }
         rows
     });
-    if warnings.items.is_empty() {
+    if warnings.items.is_empty() && warnings.silent.is_empty() {
         output::message("nothing needs attention");
     }
-    output::silent_nodes(&warnings.silent);
-    Ok(())
+    output::require_answers(&warnings.silent)
 }

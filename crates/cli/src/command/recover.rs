@@ -143,7 +143,7 @@ fn confirm() -> Result<(), Failure> {
             "use --dry-run to see the changes, and --yes to confirm them",
         ));
     }
-    eprint!("Turn this node into a new cluster? Type `yes`: ");
+    output::prompt("Turn this node into a new cluster? Type `yes`:");
     let mut line = String::new();
     let read = io::stdin().lock().read_line(&mut line);
     if read.is_ok() && line.trim() == "yes" {

@@ -92,17 +92,18 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let rows =
                 if state.as_deref() == Some("differs") { differing_rows } else { service_rows };
             output::write(format, &list, || rows(&list.page));
-            if !list.silent.is_empty() {
-                let silent: Vec<&str> = list.silent.iter().map(String::as_str).collect();
-                output::message(&format!(
-                    "note: no reply from {}: its callers are not counted, its lists not compared",
-                    silent.join(", ")
-                ));
-            }
             if list.more_differences {
                 output::message("note: not all services were compared, so more of them can differ");
             }
-            print_remaining(&list.page);
+            // A plain list is complete without other nodes; only the numbers of callers depend on them.
+            if state.as_deref() == Some("differs") {
+                output::require_answers(&list.silent)?;
+            } else if !list.silent.is_empty() {
+                let silent = Vec::from_iter(list.silent).join(", ");
+                output::message(&format!(
+                    "note: no reply from {silent}: its callers are not counted"
+                ));
+            }
         }
         Verb::Get { service, clusters, past, consistency } => {
             let call = service
@@ -126,7 +127,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
                 .query(service.scope.query());
             let found: Subscribers = client.call(call).await?;
             output::write(format, &found, || subscriber_rows(&found));
-            output::silent_nodes(&found.silent);
+            output::require_answers(&found.silent)?;
         }
         Verb::Watch { service, clusters } => {
             instance::watch(client, format, &service, clusters.as_deref()).await?;

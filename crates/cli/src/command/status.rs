@@ -6,36 +6,49 @@ use crate::{
     output::{self, Format, Rows},
     problem::Failure,
 };
-use console::api::{CacheStatus, Status, Warning};
+use console::api::{CacheStatus, Status, Warning, Warnings};
+use serde::Serialize;
+
+/// Status of the node, with the conditions of the whole cluster.
+#[derive(Serialize)]
+struct Report {
+    #[serde(flatten)]
+    status: Status,
+    /// `None` if they could not be read.
+    warnings: Option<Vec<Warning>>,
+}
 
 pub(crate) async fn run(client: &Client, format: Format) -> Result<(), Failure> {
     let status: Status = client.call(Call::get(&["v1", "status"])).await?;
-    let cache =
-        if format == Format::Table { describe_cache(client, &status).await } else { Vec::new() };
-    output::write(format, &status, || rows(&status, &cache));
+    let (warnings, cache) = tokio::join!(
+        client.call::<Warnings>(Call::get(&["v1", "warnings"])),
+        describe_cache(client, &status)
+    );
+    let mut fields = vec![("cache", cache)];
+    match &warnings {
+        Ok(found) => fields.extend(found.items.iter().map(|it| ("warning", it.text.clone()))),
+        Err(failure) => fields.push(("warnings", format!("unknown: {}", failure.why()))),
+    }
+    let report = Report { status, warnings: warnings.ok().map(|found| found.items) };
+    output::write(format, &report, || rows(&report.status, &fields));
     Ok(())
 }
 
-/// Fields and values that describe the cache. For a Redis Cluster, they include its warnings.
-async fn describe_cache(client: &Client, status: &Status) -> Vec<(&'static str, String)> {
+async fn describe_cache(client: &Client, status: &Status) -> String {
     if let Some(member) = status.cluster.members.iter().find(|member| member.cache) {
-        return vec![("cache", format!("on {}", member.node))];
+        return format!("on {}", member.node);
     }
-    let cache: Result<CacheStatus, Failure> = client.call(Call::get(&["v1", "cache"])).await;
-    match cache {
+    match client.call(Call::get(&["v1", "cache"])).await {
         Ok(CacheStatus { stores, .. }) => {
             let unit = if stores.len() == 1 { "store" } else { "stores" };
-            let mut fields = vec![("cache", format!("Redis Cluster of {} {unit}", stores.len()))];
-            let warnings = Warning::of_stores(&stores).into_iter();
-            fields.extend(warnings.map(|warning| ("cache warning", warning.text)));
-            fields
+            format!("Redis Cluster of {} {unit}", stores.len())
         }
-        Err(failure) if failure.code() == "no-cache" => vec![("cache", "none".to_owned())],
-        Err(failure) => vec![("cache", format!("unknown: {}", failure.why()))],
+        Err(failure) if failure.code() == "no-cache" => "none".to_owned(),
+        Err(failure) => format!("unknown: {}", failure.why()),
     }
 }
 
-fn rows(status: &Status, cache: &[(&str, String)]) -> Rows {
+fn rows(status: &Status, fields: &[(&str, String)]) -> Rows {
     let mut rows = Rows::new(&["FIELD", "VALUE"]);
     let mut row = |field: &str, value: String| rows.push([field.to_owned(), value]);
     let Status { node, state, version, uptime_s, raft, cluster, counts, listen, disk, auth } =
@@ -50,7 +63,7 @@ fn rows(status: &Status, cache: &[(&str, String)]) -> Rows {
     row("voters", raft.voters.join(", "));
     let id = cluster.id.as_deref().unwrap_or("none");
     row("cluster", format!("{id} ({})", cluster.formation));
-    for (field, value) in cache {
+    for (field, value) in fields {
         row(field, value.clone());
     }
     for member in cluster.members.iter().filter(|member| !member.is_self) {

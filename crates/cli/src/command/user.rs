@@ -65,7 +65,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let clients: AnonymousClients =
                 client.call(Call::get(&["v1", "anonymous-clients"])).await?;
             output::write(format, &clients, || anonymous_rows(&clients.items));
-            output::silent_nodes(&clients.silent);
+            output::require_answers(&clients.silent)?;
         }
         Verb::Put { name, password_file, keep_tokens } => {
             let prompt = format!("new password of {name}");

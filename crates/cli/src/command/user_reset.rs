@@ -44,14 +44,17 @@ pub(crate) async fn run(args: &Args) -> Result<(), Failure> {
         Failure::usage("nothing was changed", why, "choose another name or password")
     })?;
     let file = write(&reset, &args.data).map_err(|error| not_written(&args.data, &error))?;
-    if is_removed(&file).await {
-        output::message(&format!("{} is an administrator with the new password", args.name));
+    let is_applied = is_removed(&file).await;
+    let text = if is_applied {
+        format!("{} is an administrator with the new password", args.name)
     } else {
-        output::message(&format!(
+        format!(
             "the password counts as soon as this node runs and its cluster has a leader. To withdraw it, remove {}",
             file.display()
-        ));
-    }
+        )
+    };
+    let pending = (!is_applied).then(|| file.display().to_string());
+    output::result(&serde_json::json!({ "applied": is_applied, "pending_file": pending }), &text);
     Ok(())
 }
 

@@ -1,10 +1,8 @@
 //! History of whether the nodes listed the same instances.
 
-use crate::{
-    dates::{parse_rfc3339, rfc3339},
-    names,
-};
+use crate::dates::{parse_rfc3339, rfc3339};
 use base::NodeId;
+use cluster::Names;
 use edge::Disagreement;
 #[cfg(test)]
 use schemars::JsonSchema;
@@ -19,7 +17,7 @@ pub struct Agreement {
     pub since: String,
     /// End of the time range that the response covers.
     pub until: String,
-    /// Whether all nodes listed the same instances at `until`.
+    /// Whether all nodes listed the same instances at `until`. False if a node did not answer.
     pub agree: bool,
     /// Each member, with the periods in which it differed from the main group. The main group is a
     /// large set of nodes that all listed the same instances.
@@ -34,7 +32,7 @@ pub struct Agreement {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct NodeAgreement {
-    /// Short name of the node.
+    /// Name of the node.
     pub node: String,
     /// The periods, oldest first.
     pub differed: Vec<Span>,
@@ -49,7 +47,7 @@ pub struct NodeAgreement {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct PairAgreement {
-    /// Short names of both nodes.
+    /// Names of both nodes.
     pub nodes: [String; 2],
     /// The periods, oldest first.
     pub differed: Vec<Span>,
@@ -74,7 +72,11 @@ pub(crate) struct Period {
     pub(crate) to_ms: u64,
 }
 
-type Pair = (NodeId, NodeId);
+/// Names of two nodes, in order.
+type Pair = (String, String);
+
+/// Time by which the records of nodes that ran all the time can begin apart, because their clocks differ.
+const START_TOLERANCE_MS: u64 = 5_000;
 
 impl Agreement {
     /// Agreement of `node` with its `peers`, from its own records.
@@ -82,75 +84,77 @@ impl Agreement {
         node: NodeId,
         peers: &BTreeMap<NodeId, Vec<Disagreement>>,
         period: Period,
+        names: &Names,
     ) -> Self {
-        let members = peers.keys().copied().chain([node]).collect();
+        let own = names.of(node);
+        let mut members: Members = peers.keys().map(|peer| (names.of(*peer), None)).collect();
+        members.insert(own.clone(), Some(period.from_ms));
         let pairs = peers.iter().map(|(peer, disagreements)| {
             let periods = disagreements.iter().filter_map(|one| {
                 let to_ms = one.to_ms.filter(|to| *to <= period.to_ms).unwrap_or(u64::MAX);
                 let from_ms = one.from_ms.max(period.from_ms);
                 (from_ms < to_ms.min(period.to_ms)).then_some(Period { from_ms, to_ms })
             });
-            (ordered(node, *peer), periods.collect())
+            (ordered(&own, &names.of(*peer)), periods.collect())
         });
-        let known_since = BTreeMap::from([(node.to_string(), rfc3339(period.from_ms))]);
-        Self::new(period, &members, pairs.collect(), &[]).with_starts(&known_since)
-    }
-
-    fn with_starts(mut self, known_since: &BTreeMap<String, String>) -> Self {
-        for member in &mut self.nodes {
-            member.known_since = known_since.get(&member.node).cloned();
-        }
-        self
+        Self::new(period, &members, pairs.collect(), Vec::new())
     }
 
     /// Merges the answers of several nodes. Two nodes differed if at least one of them has recorded a difference.
-    pub(crate) fn of_parts(parts: Vec<Self>, silent: &[NodeId]) -> Self {
+    pub(crate) fn of_parts(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let moment = |text: &str| parse_rfc3339(text).unwrap_or_default();
-        let mut members: BTreeSet<NodeId> = silent.iter().copied().collect();
+        let mut members: Members = silent.iter().map(|node| (node.clone(), None)).collect();
         let mut pairs: BTreeMap<Pair, Vec<Period>> = BTreeMap::new();
         let mut period = Period { from_ms: u64::MAX, to_ms: 0 };
-        let mut known_since = BTreeMap::new();
         for part in parts {
-            let starts =
-                part.nodes.iter().filter_map(|it| Some((&it.node, it.known_since.as_ref()?)));
-            known_since.extend(starts.map(|(node, since)| (node.clone(), since.clone())));
             period.from_ms = period.from_ms.min(moment(&part.since));
             period.to_ms = period.to_ms.max(moment(&part.until));
-            members.extend(part.nodes.iter().filter_map(|member| names::node(&member.node).ok()));
+            for NodeAgreement { node, known_since, .. } in part.nodes {
+                let known = members.entry(node).or_default();
+                *known = known.or(known_since.as_deref().map(moment));
+            }
             for PairAgreement { nodes: [a, b], differed } in part.pairs {
-                let (Ok(a), Ok(b)) = (names::node(&a), names::node(&b)) else { continue };
                 let spans = differed.iter().map(|span| Period {
                     from_ms: moment(&span.from),
                     to_ms: span.to.as_deref().map_or(u64::MAX, moment),
                 });
-                pairs.entry(ordered(a, b)).or_default().extend(spans);
+                pairs.entry(ordered(&a, &b)).or_default().extend(spans);
             }
         }
-        Self::new(period, &members, pairs, silent).with_starts(&known_since)
+        Self::new(period, &members, pairs, silent)
     }
 
     fn new(
         period: Period,
-        members: &BTreeSet<NodeId>,
+        members: &Members,
         mut pairs: BTreeMap<Pair, Vec<Period>>,
-        silent: &[NodeId],
+        silent: Vec<String>,
     ) -> Self {
         pairs.retain(|_, periods| !periods.is_empty());
         pairs.values_mut().for_each(unite);
         let nodes = differing(members, &pairs, period);
+        let has_ended = nodes.values().flatten().all(|differed| differed.to_ms < u64::MAX);
+        let node = |(node, periods): (&str, Vec<Period>)| NodeAgreement {
+            node: node.to_owned(),
+            differed: periods.into_iter().map(Span::from).collect(),
+            known_since: members[node].map(rfc3339),
+        };
         Self {
             since: rfc3339(period.from_ms),
             until: rfc3339(period.to_ms),
-            agree: nodes.values().flatten().all(|differed| differed.to_ms < u64::MAX),
-            nodes: nodes.into_iter().map(NodeAgreement::from).collect(),
+            agree: has_ended && silent.is_empty(),
+            nodes: nodes.into_iter().map(node).collect(),
             pairs: pairs.into_iter().map(PairAgreement::from).collect(),
-            silent: silent.iter().map(ToString::to_string).collect(),
+            silent,
         }
     }
 }
 
-fn ordered(a: NodeId, b: NodeId) -> Pair {
-    (a.min(b), a.max(b))
+/// Each member, with the time at which its own records begin. `None` if they are missing.
+type Members = BTreeMap<String, Option<u64>>;
+
+fn ordered(a: &str, b: &str) -> Pair {
+    (a.min(b).to_owned(), a.max(b).to_owned())
 }
 
 /// Sorts periods, and merges those that overlap or are adjacent.
@@ -166,35 +170,35 @@ fn unite(periods: &mut Vec<Period>) {
 }
 
 /// For each node, the periods in which it was not in the group that `agreeing_group` finds.
-fn differing(
-    members: &BTreeSet<NodeId>,
+fn differing<'a>(
+    members: &'a Members,
     pairs: &BTreeMap<Pair, Vec<Period>>,
     period: Period,
-) -> BTreeMap<NodeId, Vec<Period>> {
+) -> BTreeMap<&'a str, Vec<Period>> {
     // For each point in time, the pairs that start to differ (`true`) or stop differing (`false`).
-    let mut changes: BTreeMap<u64, Vec<(Pair, bool)>> = BTreeMap::from([(period.from_ms, vec![])]);
+    let mut changes: BTreeMap<u64, Vec<(&Pair, bool)>> = BTreeMap::from([(period.from_ms, vec![])]);
     for (pair, periods) in pairs {
         for one in periods {
-            changes.entry(one.from_ms).or_default().push((*pair, true));
+            changes.entry(one.from_ms).or_default().push((pair, true));
             if one.to_ms < u64::MAX {
-                changes.entry(one.to_ms).or_default().push((*pair, false));
+                changes.entry(one.to_ms).or_default().push((pair, false));
             }
         }
     }
     let ends: Vec<u64> = changes.keys().skip(1).copied().chain([u64::MAX]).collect();
-    let mut differ = BTreeSet::new();
-    let mut found: BTreeMap<NodeId, Vec<Period>> =
-        members.iter().map(|node| (*node, Vec::new())).collect();
+    let mut differ = BTreeMap::new();
+    let mut found: BTreeMap<&str, Vec<Period>> =
+        members.keys().map(|node| (node.as_str(), Vec::new())).collect();
     for ((from_ms, changed), to_ms) in changes.into_iter().zip(ends) {
         for (pair, begins) in changed {
             if begins {
-                differ.insert(pair)
+                differ.insert(pair, from_ms.max(period.from_ms.saturating_add(START_TOLERANCE_MS)))
             } else {
-                differ.remove(&pair)
+                differ.remove(pair)
             };
         }
         let group = agreeing_group(members, &differ);
-        for (_, periods) in found.iter_mut().filter(|(node, _)| !group.contains(node)) {
+        for (_, periods) in found.iter_mut().filter(|(node, _)| !group.contains(*node)) {
             periods.push(Period { from_ms, to_ms });
         }
     }
@@ -202,32 +206,31 @@ fn differing(
     found
 }
 
-/// Finds a large group of nodes that all agree with each other. The search is greedy: it starts with the nodes that
-/// differ from the fewest others.
-fn agreeing_group(members: &BTreeSet<NodeId>, differ: &BTreeSet<Pair>) -> BTreeSet<NodeId> {
-    let count = |node: &NodeId| differ.iter().filter(|(a, b)| a == node || b == node).count();
-    let mut candidates: Vec<NodeId> = members.iter().copied().collect();
-    candidates.sort_by_key(|node| (count(node), *node));
-    let mut group = BTreeSet::new();
-    for node in candidates {
-        if !group.iter().any(|member| differ.contains(&ordered(node, *member))) {
+/// Finds a large group of nodes that all agree with each other. `differ` has the pairs that differ, with the time at
+/// which they began to.
+///
+/// The search is greedy. It starts with the nodes whose records cover their differences, because missing records are no
+/// agreement: two restarted nodes must not outvote the node that ran all the time. Among these, it starts with the nodes
+/// that differ from the fewest others.
+fn agreeing_group<'a>(members: &'a Members, differ: &BTreeMap<&Pair, u64>) -> BTreeSet<&'a str> {
+    let mut candidates: Vec<_> = members.iter().collect();
+    candidates.sort_by_cached_key(|(node, known_since)| {
+        let own = differ.iter().filter(|((a, b), _)| a == *node || b == *node);
+        let has_records = known_since.is_some_and(|since| own.clone().all(|(_, at)| since <= *at));
+        (!has_records, own.count())
+    });
+    let mut group = BTreeSet::<&str>::new();
+    for (node, _) in candidates {
+        if !group.iter().any(|member| differ.contains_key(&ordered(node, member))) {
             group.insert(node);
         }
     }
     group
 }
 
-impl From<(NodeId, Vec<Period>)> for NodeAgreement {
-    fn from((node, periods): (NodeId, Vec<Period>)) -> Self {
-        let differed = periods.into_iter().map(Span::from).collect();
-        Self { node: node.to_string(), differed, known_since: None }
-    }
-}
-
 impl From<(Pair, Vec<Period>)> for PairAgreement {
     fn from(((a, b), periods): (Pair, Vec<Period>)) -> Self {
-        let differed = periods.into_iter().map(Span::from).collect();
-        Self { nodes: [a.to_string(), b.to_string()], differed }
+        Self { nodes: [a, b], differed: periods.into_iter().map(Span::from).collect() }
     }
 }
 
@@ -251,7 +254,23 @@ mod tests {
             let one = Disagreement { from_ms: from * 1_000, to_ms: to.map(|to| to * 1_000) };
             peers.entry(NodeId(*other)).or_default().push(one);
         }
-        Agreement::of_node(NodeId(node), &peers, HOUR)
+        Agreement::of_node(NodeId(node), &peers, HOUR, &Names::default())
+    }
+
+    /// Agreement of a node that has started at this second, and has recorded no difference since.
+    fn restarted(node: u64, second: u64) -> Agreement {
+        let period = Period { from_ms: second * 1_000, ..HOUR };
+        let peers = BTreeMap::from([(NodeId(1), vec![])]);
+        Agreement::of_node(NodeId(node), &peers, period, &Names::default())
+    }
+
+    #[test]
+    fn restarted_nodes_do_not_outvote_the_one_that_ran() {
+        let down = [(2, 100, Some(162)), (3, 101, Some(164))];
+        let parts = vec![part(1, &[2, 3], &down), restarted(2, 160), restarted(3, 161)];
+        let merged = Agreement::of_parts(parts, Vec::new());
+        assert_eq!(shown(&merged), "n2 01:40-02:42, n3 01:41-02:44");
+        assert!(merged.agree);
     }
 
     fn shown(agreement: &Agreement) -> String {
@@ -271,17 +290,16 @@ mod tests {
     fn node_without_links_differs_from_the_majority() {
         let cut = [(3, 100, Some(139))];
         let parts = vec![part(1, &[2, 3], &cut), part(2, &[1, 3], &[(3, 101, Some(140))])];
-        let merged = Agreement::of_parts(parts, &[NodeId(3)]);
-        assert_eq!((shown(&merged).as_str(), merged.agree), ("n3 01:40-02:20", true));
+        let merged = Agreement::of_parts(parts, vec!["n3".to_owned()]);
+        assert_eq!((shown(&merged).as_str(), merged.agree), ("n3 01:40-02:20", false));
         assert_eq!((merged.nodes.len(), merged.silent), (3, vec!["n3".to_owned()]));
     }
 
     #[test]
     fn merged_agreement_names_start_of_each_record() {
-        let mut late = HOUR;
-        late.from_ms = 1_800_000;
-        let restarted = Agreement::of_node(NodeId(2), &BTreeMap::from([(NodeId(1), vec![])]), late);
-        let merged = Agreement::of_parts(vec![part(1, &[2, 3], &[]), restarted], &[NodeId(3)]);
+        let restarted = restarted(2, 1_800);
+        let merged =
+            Agreement::of_parts(vec![part(1, &[2, 3], &[]), restarted], vec!["n3".to_owned()]);
         let starts = merged.nodes.iter().map(|node| node.known_since.as_deref());
         let expected = [Some("1970-01-01T00:00:00.000Z"), Some("1970-01-01T00:30:00.000Z"), None];
         assert_eq!(starts.collect::<Vec<_>>(), expected);
@@ -290,7 +308,7 @@ mod tests {
     #[test]
     fn cut_between_two_of_three_nodes_concerns_one() {
         let parts = vec![part(1, &[2, 3], &[(3, 60, None)]), part(3, &[1, 2], &[(1, 61, None)])];
-        let merged = Agreement::of_parts(parts, &[]);
+        let merged = Agreement::of_parts(parts, Vec::new());
         assert_eq!((shown(&merged).as_str(), merged.agree), ("n3 01:00-now", false));
         assert_eq!(merged.pairs[0].nodes, ["n1", "n3"]);
     }

@@ -1,7 +1,6 @@
 //! Clients that a required login would refuse.
 
 use crate::dates::rfc3339;
-use base::NodeId;
 #[cfg(test)]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -55,11 +54,11 @@ impl AnonymousClients {
             requests: client.requests,
             last: rfc3339(client.last_ms),
         });
-        Self::new(items.collect(), &[])
+        Self::new(items.collect(), Vec::new())
     }
 
     /// Merges the clients of several nodes. A client that has used several of them is listed once.
-    pub(crate) fn of_parts(parts: Vec<Self>, silent: &[NodeId]) -> Self {
+    pub(crate) fn of_parts(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let mut merged: BTreeMap<(Arc<str>, Arc<str>), AnonymousClient> = BTreeMap::new();
         for mut client in parts.into_iter().flat_map(|part| part.items) {
             let key = (Arc::clone(&client.address), Arc::clone(&client.agent));
@@ -77,8 +76,8 @@ impl AnonymousClients {
         Self::new(merged.into_values().collect(), silent)
     }
 
-    fn new(mut items: Vec<AnonymousClient>, silent: &[NodeId]) -> Self {
+    fn new(mut items: Vec<AnonymousClient>, silent: Vec<String>) -> Self {
         items.sort_by(|a, b| b.last.cmp(&a.last));
-        Self { items, silent: silent.iter().map(ToString::to_string).collect() }
+        Self { items, silent }
     }
 }

@@ -61,6 +61,8 @@ pub enum StoreRole {
 pub enum StoreHealth {
     /// The store answers.
     Ok,
+    /// The store did not answer itself, and may belong to a node that is down. Other stores do not suspect it yet.
+    Unknown,
     /// Another store has received no answer from this store within the cluster's node timeout.
     Suspect,
     /// A majority of the primaries suspects the store.

@@ -1,19 +1,27 @@
-//! Conditions of a Redis Cluster that need the attention of an operator.
+//! Conditions of the cache that need the attention of an operator.
 
-use super::{CacheStore, StoreHealth, StoreNumbers, Warning};
+use super::{CacheStatus, CacheStore, StoreHealth, StoreNumbers, Warning};
+use edge::CacheDisk;
 
 /// Number of hash slots.
 const SLOTS: usize = 16384;
+const INFO: &str = "trine cache info";
 
 impl Warning {
-    /// Returns the warnings for a Redis Cluster that consists of these stores.
-    #[must_use]
-    pub fn of_stores(stores: &[CacheStore]) -> Vec<Self> {
+    /// Warning about a cache none of whose stores answers. `nodes` run the stores.
+    pub(crate) fn cache_silent(nodes: Vec<String>) -> Self {
+        let text = format!("the cache on {} does not answer", nodes.join(", "));
+        Self::new("cache-silent", nodes, text, INFO)
+    }
+
+    /// Warnings about the current state of the cache.
+    pub(crate) fn of_cache(CacheStatus { stores, disk, .. }: &CacheStatus) -> Vec<Self> {
         let mut found = Vec::new();
         let unassigned = SLOTS.saturating_sub(stores.iter().map(CacheStore::slots_len).sum());
         if unassigned > 0 {
             let text = format!("the cache has no owner for {unassigned} of its {SLOTS} slots");
-            found.push(Self::of_cache("slots-unassigned", &[], text, "trine cache slots"));
+            let warning = Self::new("slots-unassigned", Vec::new(), text, "trine cache slots");
+            found.push(warning.with("slots", unassigned));
         }
         found.extend(stores.iter().filter_map(Self::of_silent_store));
         let matching = |condition: fn(&StoreNumbers) -> bool| {
@@ -21,14 +29,33 @@ impl Warning {
         };
         let down: Vec<&CacheStore> = matching(|numbers| numbers.cluster_down).collect();
         if !down.is_empty() {
-            let names: Vec<&str> = down.iter().map(|store| store.name.as_str()).collect();
-            let text =
-                format!("clients of the cache receive CLUSTERDOWN from {}", names.join(", "));
-            found.push(Self::of_cache("cache-down", &down, text, "trine cache slots"));
+            let text = format!("clients of the cache receive CLUSTERDOWN from {}", names(&down));
+            found.push(Self::of_stores("cache-down", &down, text, "trine cache slots"));
+        }
+        for store in matching(|numbers| numbers.lease_ms == Some(0) && !numbers.cluster_down) {
+            let text = format!("store {} has no lease, and refuses writes", store.name);
+            found.push(Self::of_stores("lease-missing", &[store], text, "trine cache slots"));
         }
         for store in matching(|numbers| numbers.link_up == Some(false)) {
             let text = format!("replica {} receives no changes from its primary", store.name);
-            found.push(Self::of_cache("replica-link-down", &[store], text, "trine cache info"));
+            found.push(Self::of_stores("replica-link-down", &[store], text, INFO));
+        }
+        for (state, kind, text) in [
+            (
+                CacheDisk::Failing,
+                "cache-disk-failing",
+                "cannot write to its disk, and refuses writes",
+            ),
+            (CacheDisk::Loading, "cache-loading", "still loads its keys, and refuses commands"),
+        ] {
+            if disk == state.name() {
+                found.push(Self::new(
+                    kind,
+                    Vec::new(),
+                    format!("a store of the cache {text}"),
+                    INFO,
+                ));
+            }
         }
         found
     }
@@ -38,24 +65,33 @@ impl Warning {
     fn of_silent_store(store: &CacheStore) -> Option<Self> {
         let state = match store.health {
             StoreHealth::Ok => return None,
+            StoreHealth::Unknown => "did not report its state",
             StoreHealth::Suspect => "does not answer on the cluster bus",
             StoreHealth::Failed => "has failed",
         };
         let text = format!("store {} {state}", store.name);
-        let (text, command) = match store.slots.first() {
-            Some([first, _]) => (
-                format!("{text}, and still owns {} of the slots", store.slots_len()),
-                format!("trine explain slot {first}"),
-            ),
-            None => (text, "trine cache info".to_owned()),
+        let Some([first, _]) = store.slots.first() else {
+            return Some(Self::of_stores("store-down", &[store], text, INFO));
         };
-        Some(Self::of_cache("store-down", &[store], text, &command))
+        let text = format!("{text}, and still owns {} of the slots", store.slots_len());
+        let command = format!("trine explain slot {first}");
+        Some(
+            Self::of_stores("owner-down", &[store], text, &command)
+                .with("slots", store.slots_len()),
+        )
     }
 
-    fn of_cache(kind: &str, stores: &[&CacheStore], text: String, command: &str) -> Self {
-        let mut nodes: Vec<String> = stores.iter().filter_map(|store| store.node.clone()).collect();
-        nodes.sort_unstable();
-        nodes.dedup();
-        Self { kind: kind.to_owned(), nodes, service: None, text, command: command.to_owned() }
+    pub(super) fn of_stores(
+        kind: &str,
+        stores: &[&CacheStore],
+        text: String,
+        command: &str,
+    ) -> Self {
+        let nodes = stores.iter().filter_map(|store| store.node.clone()).collect();
+        Self::new(kind, nodes, text, command).with("stores", names(stores))
     }
+}
+
+pub(super) fn names(stores: &[&CacheStore]) -> String {
+    stores.iter().map(|store| store.name.as_str()).collect::<Vec<_>>().join(", ")
 }

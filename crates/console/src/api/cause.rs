@@ -239,6 +239,8 @@ pub enum MissingCause {
         /// Trigger of the registration.
         by: Trigger,
     },
+    /// The node knows no service of this name in this namespace and group.
+    ServiceUnknown {},
     /// The service's instance list became shorter. This may be when the instance was removed.
     ListShrank {
         /// Node with this list.
@@ -349,6 +351,26 @@ pub enum LockCause {
         /// Fencing token of the lease.
         token: u64,
         /// Time of the expiry.
+        at: Time,
+    },
+    /// The last lease of the lock ended, because the connection of its holder closed.
+    LeaseDisconnected {
+        /// Owner of the lease, if known.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        owner: Option<String>,
+        /// Fencing token of the lease.
+        token: u64,
+        /// Time at which the lease ended.
+        at: Time,
+    },
+    /// The last lease of the lock ended at once, because its client had stopped waiting for it.
+    LeaseUndelivered {
+        /// Owner of the lease, if known.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        owner: Option<String>,
+        /// Fencing token of the lease.
+        token: u64,
+        /// Time at which the lease ended.
         at: Time,
     },
 }
@@ -467,11 +489,11 @@ impl JsonSchema for Time {
     }
 }
 
-impl From<&journal::Cause> for Trigger {
-    fn from(cause: &journal::Cause) -> Self {
+impl Trigger {
+    pub(crate) fn of(cause: &journal::Cause, names: &cluster::Names) -> Self {
         match cause {
             journal::Cause::Connection(id) => Self::Connection { connection: id.to_string() },
-            journal::Cause::Peer(node) => Self::Message { from: node.to_string() },
+            journal::Cause::Peer(node) => Self::Message { from: names.of(*node) },
             journal::Cause::Timer => Self::Deadline,
             journal::Cause::Start => Self::Start,
             journal::Cause::Log(index) => Self::LogEntry { index: index.0 },

@@ -61,7 +61,7 @@ pub struct History {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct NodeState {
-    /// Short name of the node.
+    /// Name of the node.
     pub node: String,
     /// Whether the node lists the instance.
     pub lists: bool,

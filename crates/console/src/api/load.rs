@@ -1,7 +1,6 @@
 //! Load of the nodes by minute.
 
 use crate::dates::{parse_rfc3339, rfc3339};
-use base::NodeId;
 #[cfg(test)]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -39,11 +38,11 @@ impl Load {
     pub(crate) fn of_node(minutes: &[edge::LoadMinute], from_ms: u64, to_ms: u64) -> Self {
         let first_known = minutes.first().map_or(u64::MAX, |one| one.minute);
         let known = minutes.iter().map(|one| (one.minute, one.load)).collect();
-        Self::new(&known, first_known.max(from_ms / MINUTE_MS)..to_ms / MINUTE_MS, &[])
+        Self::new(&known, first_known.max(from_ms / MINUTE_MS)..to_ms / MINUTE_MS, Vec::new())
     }
 
     /// Sums the counts of several nodes.
-    pub(crate) fn of_parts(parts: &[Self], silent: &[NodeId]) -> Self {
+    pub(crate) fn of_parts(parts: &[Self], silent: Vec<String>) -> Self {
         let mut minutes: BTreeMap<u64, edge::Load> = BTreeMap::new();
         for part in parts {
             for (start_ms, load) in part.steps() {
@@ -56,7 +55,7 @@ impl Load {
         Self::new(&minutes, start..end, silent)
     }
 
-    fn new(minutes: &BTreeMap<u64, edge::Load>, period: Range<u64>, silent: &[NodeId]) -> Self {
+    fn new(minutes: &BTreeMap<u64, edge::Load>, period: Range<u64>, silent: Vec<String>) -> Self {
         let start = period.start.clamp(period.end.saturating_sub(STEPS_MAX), period.end);
         let series = |number: fn(&edge::Load) -> u64| {
             (start..period.end).map(|minute| minutes.get(&minute).map_or(0, number)).collect()
@@ -68,7 +67,7 @@ impl Load {
             pushes: series(|load| load.pushes),
             config_writes: series(|load| load.config_writes),
             requests: series(|load| load.requests),
-            silent: silent.iter().map(ToString::to_string).collect(),
+            silent,
         }
     }
 

@@ -28,8 +28,10 @@ pub struct Cluster {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Member {
-    /// Short name of the node.
+    /// Name of the node. Its id until the cluster has granted a name.
     pub node: String,
+    /// Id of the node, which never changes. Requests accept it in place of the name.
+    pub id: String,
     /// `alive`, `suspect`, `down` or `left`.
     pub state: String,
     /// `voter`, `learner` or `none`.
@@ -149,14 +151,11 @@ impl Cluster {
             expires_at: rfc3339(token.expires_ms),
             reusable: token.admits == Admission::All,
             used_by: match token.admits {
-                Admission::Node(node) => Some(node.to_string()),
+                Admission::Node(node) => Some(view.names.of(node)),
                 Admission::All | Admission::First => None,
             },
         };
-        let member = |member: &cluster::Member| Member {
-            cache: view.cache == Some(member.node),
-            ..Member::from(member)
-        };
+        let member = |member: &cluster::Member| Member::of(member, view);
         Self {
             id: view.formation.cluster().map(|id| id.to_string()),
             formation: formation.to_owned(),
@@ -200,13 +199,13 @@ impl Cluster {
     }
 
     fn member(&mut self, node: NodeId) -> Option<&mut Member> {
-        let node = node.to_string();
-        self.members.iter_mut().find(|member| member.node == node)
+        let id = node.to_string();
+        self.members.iter_mut().find(|member| member.id == id)
     }
 }
 
-impl From<&cluster::Member> for Member {
-    fn from(member: &cluster::Member) -> Self {
+impl Member {
+    fn of(member: &cluster::Member, view: &View) -> Self {
         let text = |address: &cluster::Address| address.as_str().to_owned();
         let state = match member.state {
             State::Alive => "alive",
@@ -220,13 +219,14 @@ impl From<&cluster::Member> for Member {
             Role::None => "none",
         };
         Self {
-            node: member.node.to_string(),
+            node: view.names.of(member.node),
+            id: member.node.to_string(),
             state: state.to_owned(),
             role: role.to_owned(),
             leader: member.is_leader,
             is_self: member.is_self,
             linked: member.is_linked,
-            cache: false,
+            cache: view.cache == Some(member.node),
             peer: member.peer.as_ref().map(text),
             api: member.api.as_ref().map(text),
             started_at: member.started_ms.map(rfc3339),

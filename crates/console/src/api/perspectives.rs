@@ -19,7 +19,7 @@ pub struct Perspectives {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Perspective {
-    /// Short name of the node.
+    /// Name of the node.
     pub node: String,
     /// Last log index that the node knows to be committed.
     pub commit_index: u64,

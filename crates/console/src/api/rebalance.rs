@@ -37,7 +37,7 @@ pub struct RebalanceResult {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct NodeClients {
-    /// Short name of the node.
+    /// Name of the node.
     pub node: String,
     /// Clients with a stream, that is, gRPC SDKs. Only these can be asked to move.
     pub clients: u32,
@@ -65,25 +65,24 @@ impl RebalanceResult {
         moves: &[ClientMove],
         asked: u64,
         silent: &[NodeId],
+        names: &cluster::Names,
     ) -> Self {
+        let node = |&ClientCount { node, connections, streams, serves, .. }| NodeClients {
+            node: names.of(node),
+            clients: streams,
+            connections,
+            serves,
+        };
+        let planned = |&ClientMove { from, to, clients }| PlannedMove {
+            from: names.of(from),
+            to: names.of(to),
+            clients,
+        };
         Self {
-            nodes: counts.iter().map(NodeClients::from).collect(),
-            moves: moves.iter().map(PlannedMove::from).collect(),
+            nodes: counts.iter().map(node).collect(),
+            moves: moves.iter().map(planned).collect(),
             asked,
-            silent: silent.iter().map(ToString::to_string).collect(),
+            silent: names.of_all(silent),
         }
-    }
-}
-
-impl From<&ClientCount> for NodeClients {
-    fn from(count: &ClientCount) -> Self {
-        let ClientCount { node, connections, streams, serves, .. } = *count;
-        Self { node: node.to_string(), clients: streams, connections, serves }
-    }
-}
-
-impl From<&ClientMove> for PlannedMove {
-    fn from(&ClientMove { from, to, clients }: &ClientMove) -> Self {
-        Self { from: from.to_string(), to: to.to_string(), clients }
     }
 }

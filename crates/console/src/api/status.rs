@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Status {
-    /// Short name of the node.
+    /// Name of the node.
     pub node: String,
     /// Node state: `starting`, `ready` or `draining`.
     pub state: String,
@@ -87,21 +87,21 @@ pub(crate) fn state_name(state: NodePhase) -> &'static str {
 impl Status {
     pub(crate) fn of(status: &edge::Status, views: &dyn Views) -> Self {
         let server = views.server();
-        let cluster = views.cluster();
+        let (cluster, names) = (views.cluster(), crate::names::of_nodes(views));
         // The port for Redis clients is closed while another node runs the cache.
         let has_cache = cluster.as_ref().is_some_and(|view| view.cache == Some(status.node));
         let is_open = |at: &&edge::ListenAddress| at.kind != ListenerKind::Redis || has_cache;
         Self {
-            node: status.node.to_string(),
+            node: names.of(status.node),
             state: state_name(views.state()).to_owned(),
             version: server.version.to_owned(),
             uptime_s: status.uptime.as_secs(),
             raft: Raft {
                 term: status.term.0,
-                leader: status.leader.map(|node| node.to_string()),
+                leader: status.leader.map(|node| names.of(node)),
                 commit_index: status.commit.0,
                 applied_index: status.applied.0,
-                voters: status.voters.iter().map(ToString::to_string).collect(),
+                voters: names.of_all(&status.voters),
             },
             cluster: Cluster::of(cluster.as_deref()).with_lags(status),
             counts: Counts {

@@ -1,6 +1,6 @@
 //! Subscribers of a service, and the drain of an instance.
 
-use base::{ConnectionId, NodeId};
+use base::ConnectionId;
 use naming::{PushTransport, SubscribingClient};
 #[cfg(test)]
 use schemars::JsonSchema;
@@ -52,7 +52,7 @@ pub struct Subscriber {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct NodeList {
-    /// Short name of the node.
+    /// Name of the node.
     pub node: String,
     /// Version of the list. Each node counts its own versions.
     pub version: u64,
@@ -180,13 +180,13 @@ impl DrainEvent {
 impl Subscriber {
     /// Converts a subscriber of `node`. The subscriber is up to date if it has confirmed
     /// `list_version`, the version in which the list last changed.
-    pub(crate) fn of(node: NodeId, list_version: u64, client: &SubscribingClient) -> Self {
+    pub(crate) fn of(node: &str, list_version: u64, client: &SubscribingClient) -> Self {
         let SubscribingClient { connection, subscriber, acknowledged } = client;
         Self {
             application: Arc::clone(&subscriber.application),
             address: Arc::clone(&subscriber.address),
             sdk: Arc::clone(&subscriber.agent),
-            node: node.to_string(),
+            node: node.to_owned(),
             connection: ConnectionId::to_string(connection),
             by: match subscriber.transport {
                 PushTransport::Grpc => "connection",

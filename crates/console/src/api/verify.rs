@@ -1,5 +1,6 @@
 //! Comparison of the service lists of all nodes.
 
+use cluster::Names;
 use naming::{Difference, ServiceKey, VerifyReport};
 #[cfg(test)]
 use schemars::JsonSchema;
@@ -17,7 +18,7 @@ pub struct Verification {
     pub more_differences: bool,
     /// Nodes that were compared with the answering node.
     pub answered: Vec<String>,
-    /// Nodes that did not answer.
+    /// Members that were not compared, because they are down, have no link or did not answer.
     pub silent: Vec<String>,
     /// Start of the next page. Absent on the last one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -28,7 +29,7 @@ pub struct Verification {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct ServiceDifference {
-    /// Short name of the other node.
+    /// Name of the other node.
     pub node: String,
     /// Namespace of the service.
     pub namespace: String,
@@ -59,28 +60,33 @@ pub struct ServiceCursor {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Repair {
-    /// Short name of the node, as in `GET /v1/cluster/members`.
+    /// Name of the node, as in `GET /v1/cluster/members`.
     pub node: String,
 }
 
-impl From<&VerifyReport> for Verification {
-    fn from(report: &VerifyReport) -> Self {
+impl Verification {
+    pub(crate) fn of(report: &VerifyReport, names: &Names) -> Self {
         Self {
             services: report.services,
-            differences: report.differences.iter().map(ServiceDifference::from).collect(),
+            differences: report
+                .differences
+                .iter()
+                .map(|one| ServiceDifference::of(one, names))
+                .collect(),
             more_differences: report.more_differences,
-            answered: report.answered.iter().map(ToString::to_string).collect(),
-            silent: report.silent.iter().map(ToString::to_string).collect(),
+            answered: names.of_all(&report.answered),
+            silent: names.of_all(&report.silent),
             next: report.last.as_ref().map(ServiceCursor::from),
         }
     }
 }
 
-impl From<&Difference> for ServiceDifference {
-    fn from(Difference { peer, service, addresses_count, addresses }: &Difference) -> Self {
+impl ServiceDifference {
+    fn of(difference: &Difference, names: &Names) -> Self {
+        let Difference { peer, service, addresses_count, addresses } = difference;
         let ServiceCursor { namespace, group, service } = service.into();
         let shown = addresses.iter().map(|at| format!("{}:{}/{}", at.ip, at.port, at.cluster_name));
-        let (node, instances) = (peer.to_string(), *addresses_count);
+        let (node, instances) = (names.of(*peer), *addresses_count);
         Self { node, namespace, group, service, instances, places: shown.collect() }
     }
 }

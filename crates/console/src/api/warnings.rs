@@ -1,16 +1,17 @@
 //! Conditions that need the attention of an operator.
 
-use base::NodeId;
 use cluster::{Address, Role, State, Stranger};
 use naming::ServiceView;
 #[cfg(test)]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// A warning is reported if the registries of two nodes have differed for longer than this, in
 /// milliseconds.
 const LAG_MS_MAX: u128 = 5_000;
+
+const MEMBERS: &str = "trine cluster members";
 
 /// Conditions that need the attention of an operator, as all nodes see them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,10 +28,10 @@ pub struct Warnings {
 #[cfg_attr(test, derive(JsonSchema))]
 pub struct Warning {
     /// Kind of the warning: `no-leader`, `node-down`, `link-down`, `other-cluster`, `key-refused`,
-    /// `member-expected`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`,
-    /// `service-unhealthy` or `service-disabled`. A Redis Cluster adds `slots-unassigned`,
-    /// `store-down`, `cache-down` and `replica-link-down`, unless the request has the parameter
-    /// `node`.
+    /// `member-expected`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `two-voters`,
+    /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
+    /// `cache-silent`, `cache-down`, `cache-loading`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
+    /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`.
     pub kind: String,
     /// Nodes with this condition.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -40,8 +41,12 @@ pub struct Warning {
     pub service: Option<ServiceName>,
     /// Human-readable description of the condition.
     pub text: String,
-    /// `trine` command that shows details.
+    /// Command that shows details, or that repairs the layout of the cluster.
     pub command: String,
+    /// Further values of the text, for clients that render it in another language: `stores`, `addresses`, `slots`,
+    /// `primaries`, `of`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub values: BTreeMap<String, String>,
 }
 
 /// Full name of a service.
@@ -57,9 +62,16 @@ pub struct ServiceName {
 }
 
 impl Warning {
-    fn of_nodes(kind: &str, nodes: &[NodeId], text: String, command: &str) -> Self {
-        let nodes = nodes.iter().map(ToString::to_string).collect();
-        Self { kind: kind.to_owned(), nodes, service: None, text, command: command.to_owned() }
+    pub(super) fn new(kind: &str, mut nodes: Vec<String>, text: String, command: &str) -> Self {
+        nodes.sort_unstable();
+        nodes.dedup();
+        let (kind, command) = (kind.to_owned(), command.to_owned());
+        Self { kind, nodes, service: None, text, command, values: BTreeMap::new() }
+    }
+
+    pub(super) fn with(mut self, name: &str, value: impl ToString) -> Self {
+        self.values.insert(name.to_owned(), value.to_string());
+        self
     }
 
     /// Warning about a service whose instances are all unhealthy.
@@ -88,47 +100,53 @@ impl Warning {
             }),
             text: format!("{key} cannot be called: {instances} {state}"),
             command: "trine service get SERVICE".to_owned(),
+            values: BTreeMap::new(),
         }
     }
 
     /// Warnings about the cluster, derived from the status of one node.
     pub(crate) fn of_status(status: &edge::Status) -> Vec<Self> {
         let mut found = Vec::new();
-        let this = status.node;
-        let members = "trine cluster members";
+        let names = &status.cluster.names;
+        let this = names.of(status.node);
         if status.leader.is_none() {
             let text = format!("{this} knows no leader: writes of configs and locks wait");
-            found.push(Self::of_nodes("no-leader", &[this], text, members));
+            found.push(Self::new("no-leader", vec![this.clone()], text, MEMBERS));
         }
         if status.disk_full {
             let text = format!("the disk of {this} is nearly full: it accepts no writes");
-            found.push(Self::of_nodes("disk-full", &[this], text, "trine status"));
+            found.push(Self::new("disk-full", vec![this.clone()], text, "trine status"));
         }
         for member in status.cluster.members.iter().filter(|member| !member.is_self) {
-            let node = member.node;
+            let node = names.of(member.node);
             if [State::Down, State::Left].contains(&member.state) {
                 let is_down = member.state == State::Down;
                 let text = format!("{node} {}", if is_down { "is down" } else { "was stopped" });
-                found.push(Self::of_nodes("node-down", &[node], text, members));
+                found.push(Self::new("node-down", vec![node], text, MEMBERS));
             } else if !member.is_linked {
                 let text = format!("{this} has no link to {node}");
-                let pair = [this.min(node), this.max(node)];
-                found.push(Self::of_nodes("link-down", &pair, text, members));
+                found.push(Self::new("link-down", vec![this.clone(), node], text, MEMBERS));
             }
         }
-        found.extend(Self::of_formation(this, &status.cluster));
+        found.extend(Self::of_formation(&this, &status.cluster));
         for (node, lag) in status.lags.iter().filter(|(_, lag)| lag.as_millis() > LAG_MS_MAX) {
+            let node = names.of(*node);
             let text = format!("{this} and {node} differ for {} s", lag.as_secs());
-            let pair = [this.min(*node), this.max(*node)];
-            found.push(Self::of_nodes("registry-differs", &pair, text, "trine cluster verify"));
+            let pair = vec![this.clone(), node];
+            found.push(Self::new("registry-differs", pair, text, "trine cluster verify"));
+        }
+        if status.voters.len() == 2 {
+            let text = "with two voters, the loss of either stops writes of configs and locks: add a third node";
+            let voters = names.of_all(&status.voters);
+            found.push(Self::new("two-voters", voters, text.into(), "trine cluster join-token"));
         }
         found
     }
 
     /// Warns if the node seems to have formed a separate cluster by mistake, or would form one
     /// after losing its disk.
-    fn of_formation(this: NodeId, view: &cluster::View) -> Vec<Self> {
-        let warn = |kind, text| Self::of_nodes(kind, &[this], text, "trine cluster members");
+    fn of_formation(this: &str, view: &cluster::View) -> Vec<Self> {
+        let warn = |kind, text| Self::new(kind, vec![this.to_owned()], text, MEMBERS);
         let mut found = Vec::new();
         for (stranger, kind) in [
             (Stranger::OtherCluster, "other-cluster"),
@@ -138,7 +156,10 @@ impl Warning {
             let matching = view.strangers.iter().filter(|(_, other)| **other == stranger);
             let addresses: Vec<&str> = matching.map(|(address, _)| address.as_str()).collect();
             if !addresses.is_empty() {
-                found.push(warn(kind, stranger.explain(this, &addresses.join(", "))));
+                let addresses = addresses.join(", ");
+                found.push(
+                    warn(kind, stranger.explain(this, &addresses)).with("addresses", addresses),
+                );
             }
         }
         if found.is_empty() && !view.ignored_seeds.is_empty() {
@@ -147,7 +168,7 @@ impl Warning {
                 "{this} is the only member of its cluster, although `join` names {}",
                 seeds.join(", ")
             );
-            found.push(warn("join-ignored", text));
+            found.push(warn("join-ignored", text).with("addresses", seeds.join(", ")));
         }
         let is_voter = |member: &cluster::Member| !member.is_self && member.role == Role::Voter;
         if view.lacks_seeds && view.members.iter().any(is_voter) {
@@ -163,7 +184,7 @@ impl Warning {
 
 impl Warnings {
     /// Merges the conditions that several nodes see. Each condition is listed once.
-    pub(crate) fn of_parts(parts: Vec<Self>, silent: &[NodeId]) -> Self {
+    pub(crate) fn of_parts(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let mut items: Vec<Warning> = Vec::new();
         for item in parts.into_iter().flat_map(|part| part.items) {
             let is_same = |other: &Warning| {
@@ -175,6 +196,20 @@ impl Warnings {
             }
         }
         items.sort_by(|a, b| (a.service.as_ref(), &a.kind).cmp(&(b.service.as_ref(), &b.kind)));
-        Self { items, silent: silent.iter().map(ToString::to_string).collect() }
+        Self { items, silent }
+    }
+
+    /// Adds a warning about the silent nodes and stores whose silence no other warning explains. Their conditions are
+    /// unknown, so the list must not look like good news.
+    pub(crate) fn report_silent(&mut self) {
+        let down = self.items.iter().filter(|item| item.kind == "node-down");
+        let down: Vec<&String> = down.flat_map(|item| &item.nodes).collect();
+        let silent: Vec<String> =
+            self.silent.iter().filter(|it| !down.contains(it)).cloned().collect();
+        if !silent.is_empty() {
+            let text =
+                format!("{} did not answer: conditions there are unknown", silent.join(", "));
+            self.items.push(Warning::new("no-answer", silent, text, MEMBERS));
+        }
     }
 }

@@ -105,6 +105,9 @@ pub(super) fn finding(cause: &Cause, arguments: &Arguments) -> Finding {
         Cause::Missing(cause) if advice == Some(Advice::CorrectName) => {
             arguments.explain_other(cause).into_iter().collect()
         }
+        Cause::Missing(MissingCause::ServiceUnknown {}) => {
+            vec![format!("trine service list{}", scope(&arguments.namespace, names::DEFAULT_GROUP))]
+        }
         _ => advice.map(|advice| advice.commands(arguments)).unwrap_or_default(),
     };
     Finding { cause: cause.clone(), advice, commands }
@@ -138,7 +141,9 @@ fn missing(cause: &MissingCause) -> Option<Advice> {
         MissingCause::OtherCluster { .. }
         | MissingCause::OtherGroup { .. }
         | MissingCause::OtherNamespace { .. } => Some(Advice::CorrectName),
-        MissingCause::RemovalUnknown { .. } => Some(Advice::CheckRegistration),
+        MissingCause::RemovalUnknown { .. } | MissingCause::ServiceUnknown {} => {
+            Some(Advice::CheckRegistration)
+        }
         MissingCause::ListShrank { .. } => None,
     }
 }

@@ -11,7 +11,7 @@ pub(crate) fn explain_config(
     key: &ConfigKey,
     entry: Option<&Entry>,
 ) -> Explanation {
-    let node = timeline.node;
+    let node = timeline.node_name();
     let opening = match entry {
         Some(_) => format!("{node} has {key} "),
         None => format!("{node} does not have {key}: "),

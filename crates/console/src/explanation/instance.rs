@@ -1,6 +1,6 @@
 //! Explains why an instance is listed or missing.
 
-use super::{Explanation, Timeline, names};
+use super::{Explanation, Timeline};
 use crate::api::{
     COPIED_FROM, CallerCause, Cause, Instance, ListedCause, MissingCause, Time, Trigger,
 };
@@ -17,6 +17,8 @@ pub(crate) struct InstanceFacts {
     pub(crate) protection: Option<ListedCause>,
     /// Other cluster name, group or namespace in which the same address is registered.
     pub(crate) elsewhere: Option<MissingCause>,
+    /// Whether the node does not know the service of the instance.
+    pub(crate) is_service_unknown: bool,
     /// Other nodes that list the instance.
     pub(crate) listed_by: Vec<NodeId>,
     /// Nodes that this node cannot reach. Empty unless they are a majority of the other nodes.
@@ -31,7 +33,7 @@ pub(crate) fn explain_instance(
     name: &str,
     facts: &InstanceFacts,
 ) -> Explanation {
-    let node = timeline.node;
+    let node = timeline.node_name();
     let (opening, mut causes) = match &facts.listed {
         Some(instance) => {
             let causes = timeline.causes_of_listed(instance, facts.protection.as_ref());
@@ -63,14 +65,15 @@ impl Timeline<'_> {
         protection: Option<&ListedCause>,
     ) -> Vec<ListedCause> {
         let mut causes = vec![match (self.listed_since(), self.last(registers)) {
-            (Some(first), Some(last)) => {
-                ListedCause::Listed { since: self.time_of(first), by: Trigger::from(&last.cause) }
-            }
+            (Some(first), Some(last)) => ListedCause::Listed {
+                since: self.time_of(first),
+                by: Trigger::of(&last.cause, self.names),
+            },
             // The instance is listed despite a later removal event. Either that event removed
             // another client's registration at the same address, or the owner node has returned.
             (None, Some(last)) => ListedCause::StillListed {
                 registered_at: self.time_of(last),
-                by: Trigger::from(&last.cause),
+                by: Trigger::of(&last.cause, self.names),
             },
             (_, None) => ListedCause::ListedUnexplained { gap: self.gap() },
         }];
@@ -135,6 +138,13 @@ impl Timeline<'_> {
         if let Some(elsewhere) = elsewhere {
             return vec![elsewhere];
         }
+        if newest.is_none() && facts.is_service_unknown {
+            let gap = (!self.silent.is_empty()).then(|| Cause::Unknown(self.gap()));
+            return [Cause::Missing(MissingCause::ServiceUnknown {})]
+                .into_iter()
+                .chain(gap)
+                .collect();
+        }
         let cause = match newest {
             Some(registration) => self.unknown_removal(registration, facts),
             None => Cause::Unknown(self.gap()),
@@ -150,12 +160,16 @@ impl Timeline<'_> {
     /// Cause of a missing instance whose newest event is `event`. `None` if the event is a registration by a client
     /// that may still be connected.
     fn removal(&self, event: &Event, facts: &InstanceFacts) -> Option<MissingCause> {
-        let (at, by) = (self.time_of(event), Trigger::from(&event.cause));
+        let (at, by) = (self.time_of(event), Trigger::of(&event.cause, self.names));
         let owner_down = |hidden| {
             if facts.cut_off_from.is_empty() {
-                return MissingCause::OwnerDown { at, hidden, silent: names(self.silent) };
+                return MissingCause::OwnerDown {
+                    at,
+                    hidden,
+                    silent: self.names.of_all(self.silent),
+                };
             }
-            let (node, silent) = (self.node.to_string(), names(&facts.cut_off_from));
+            let (node, silent) = (self.node_name(), self.names.of_all(&facts.cut_off_from));
             MissingCause::LinkCut { node, at, silent }
         };
         Some(match &event.kind {
@@ -188,12 +202,17 @@ impl Timeline<'_> {
     /// Explains a missing instance whose newest event is a registration, so that no removal is
     /// recorded.
     fn unknown_removal(&self, registration: &Event, facts: &InstanceFacts) -> Cause {
-        let (registered_at, by) = (self.time_of(registration), Trigger::from(&registration.cause));
+        let (registered_at, by) =
+            (self.time_of(registration), Trigger::of(&registration.cause, self.names));
         let restart = self.last_start().filter(|start| start.id > registration.id);
         Cause::Missing(if !facts.listed_by.is_empty() {
-            MissingCause::NotReceived { registered_at, by, listed_by: names(&facts.listed_by) }
+            MissingCause::NotReceived {
+                registered_at,
+                by,
+                listed_by: self.names.of_all(&facts.listed_by),
+            }
         } else if let Some(start) = restart {
-            let (node, started_at) = (start.id.node.to_string(), self.time_of(start));
+            let (node, started_at) = (self.names.of(start.id.node), self.time_of(start));
             MissingCause::RemovalForgotten { registered_at, by, node, started_at }
         } else {
             MissingCause::RemovalUnknown { registered_at, by }
@@ -218,7 +237,7 @@ impl Timeline<'_> {
             let older = self.events[..index].iter().rev();
             let before =
                 older.filter(|older| older.id.node == event.id.node).find_map(list_length)?;
-            let (node, at) = (event.id.node.to_string(), self.time_of(event));
+            let (node, at) = (self.names.of(event.id.node), self.time_of(event));
             let shrank = MissingCause::ListShrank { node, at, before, after };
             (after < before).then_some(Cause::Missing(shrank))
         })

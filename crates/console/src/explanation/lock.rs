@@ -2,7 +2,7 @@
 
 use super::{Explanation, Timeline};
 use crate::api::{Cause, LockCause, Time};
-use journal::Kind;
+use journal::{Abandonment, Kind};
 
 /// Explains a lock. `view` is its current state, if it is held.
 pub(crate) fn explain_lock(
@@ -10,7 +10,7 @@ pub(crate) fn explain_lock(
     key: &str,
     view: Option<&lock::View>,
 ) -> Explanation {
-    let node = timeline.node;
+    let node = timeline.node_name();
     match view {
         Some(lock::View { lease, waiters, .. }) => Explanation {
             opening: format!("{node} has the lock {key} "),
@@ -38,7 +38,7 @@ pub(crate) fn explain_past_lock(
     key: &str,
     view: Option<&lock::View>,
 ) -> Explanation {
-    let node = timeline.node;
+    let node = timeline.node_name();
     let cause = timeline.past_lease(view).unwrap_or_else(|| timeline.end_of_lease());
     let (opening, exists) = match &cause {
         Cause::Lock(LockCause::Granted { .. }) => (format!("{node} has the lock {key} "), true),
@@ -60,7 +60,10 @@ impl Timeline<'_> {
         let changes = self.own_events().filter(|event| {
             matches!(
                 event.kind,
-                Kind::Granted { .. } | Kind::Released { .. } | Kind::LeaseEnded { .. }
+                Kind::Granted { .. }
+                    | Kind::Released { .. }
+                    | Kind::LeaseEnded { .. }
+                    | Kind::LeaseAbandoned { .. }
             )
         });
         // Orders by log index (the `cause`) instead of by time. A restarted node records its log
@@ -80,6 +83,12 @@ impl Timeline<'_> {
                 }
                 Kind::LeaseEnded { token } => {
                     Some(LockCause::LeaseExpired { owner: self.owner(token), token, at })
+                }
+                Kind::LeaseAbandoned { token, why: Abandonment::ConnectionClosed } => {
+                    Some(LockCause::LeaseDisconnected { owner: self.owner(token), token, at })
+                }
+                Kind::LeaseAbandoned { token, why: Abandonment::NotDelivered } => {
+                    Some(LockCause::LeaseUndelivered { owner: self.owner(token), token, at })
                 }
                 _ => None,
             }

@@ -128,6 +128,9 @@ impl MissingCause {
                 registered_at.text(now_ms),
                 client(by)
             ),
+            Self::ServiceUnknown {} => {
+                "it knows no service of this name in this namespace and group".to_owned()
+            }
             Self::ListShrank { node, at, before, after } => format!(
                 "the list of {node} last shrank at {}, from {before} to {after}",
                 at.text(now_ms)
@@ -222,6 +225,14 @@ impl LockCause {
             Self::LeaseExpired { owner, token, at } => {
                 format!("{} expired at {}", lease(owner, token), at.text(now_ms))
             }
+            Self::LeaseDisconnected { owner, token, at } => {
+                format!("{} ended with its connection at {}", lease(owner, token), at.text(now_ms))
+            }
+            Self::LeaseUndelivered { owner, token, at } => format!(
+                "{} ended at {}, because its client had stopped waiting for it",
+                lease(owner, token),
+                at.text(now_ms)
+            ),
         }
     }
 }

@@ -9,7 +9,6 @@ use crate::{
     past::{PERIOD_MS_DEFAULT, own_start_ms, past_time},
     problem::Problem,
 };
-use base::NodeId;
 use edge::DISAGREEMENT_KEPT;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -59,7 +58,8 @@ impl Operation for OwnAgreement {
             Some(edge::Reply::Agreement(peers)) => {
                 let started_ms = own_start_ms(cx.views).unwrap_or_default();
                 let period = self.period(cx.now.unix_ms, started_ms)?;
-                let agreement = Agreement::of_node(cx.facts.connection.node, &peers, period);
+                let agreement =
+                    Agreement::of_node(cx.facts.connection.node, &peers, period, &cx.names());
                 Ok(HttpResponse::json(&agreement))
             }
             other => unexpected_reply(&other),
@@ -68,7 +68,7 @@ impl Operation for OwnAgreement {
 }
 
 impl Merge for Agreement {
-    fn merge(parts: Vec<Self>, silent: &[NodeId]) -> Self {
+    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         Self::of_parts(parts, silent)
     }
 }

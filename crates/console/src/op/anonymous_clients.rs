@@ -9,7 +9,6 @@ use crate::{
     problem::Problem,
 };
 use access::{Action, Resource};
-use base::NodeId;
 use edge::{HostReply, HostRequest};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -37,7 +36,7 @@ impl Operation for OwnClients {
 }
 
 impl Merge for AnonymousClients {
-    fn merge(parts: Vec<Self>, silent: &[NodeId]) -> Self {
+    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         Self::of_parts(parts, silent)
     }
 }

@@ -11,7 +11,6 @@ use crate::{
     problem::Problem,
 };
 use access::Action;
-use base::NodeId;
 use config::ConfigKey;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -101,14 +100,14 @@ fn empty_count(key: &ConfigKey) -> ListenerCount {
 }
 
 impl Merge for ListenerCounts {
-    fn merge(parts: Vec<Self>, silent: &[NodeId]) -> Self {
+    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let mut parts = parts.into_iter().map(|part| part.items);
         let mut items = parts.next().unwrap_or_default();
         for other in parts {
             // All nodes count the same configs in the same order.
             items.iter_mut().zip(other).for_each(|(sum, count)| sum.add(count));
         }
-        Self { items, silent: silent.iter().map(ToString::to_string).collect() }
+        Self { items, silent }
     }
 }
 
@@ -131,6 +130,7 @@ impl ListenerCounter {
             None => {}
             Some(edge::Reply::Responses { responses, silent }) => {
                 match all_nodes::merge::<ListenerCounts>(
+                    cx.views,
                     cx.facts.connection.node,
                     responses,
                     silent,

@@ -9,7 +9,6 @@ use crate::{
     problem::Problem,
 };
 use access::Action;
-use base::NodeId;
 use config::{ConfigKey, KeyListener};
 use std::sync::Arc;
 
@@ -34,7 +33,7 @@ impl Operation for OwnListeners {
         if reply.is_none() {
             return Ok(Next::Request(request_listeners(self.key.clone())));
         }
-        let node = cx.facts.connection.node.to_string();
+        let node = cx.node_name();
         let items =
             listeners(cx, &self.key, reply)?.into_iter().map(|(listener, gray)| ConfigListener {
                 application: Arc::clone(&listener.audience.application),
@@ -77,8 +76,8 @@ pub(super) fn listeners(
 }
 
 impl Merge for ConfigListeners {
-    fn merge(parts: Vec<Self>, silent: &[NodeId]) -> Self {
+    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let items = parts.into_iter().flat_map(|part| part.items).collect();
-        Self { items, silent: silent.iter().map(ToString::to_string).collect() }
+        Self { items, silent }
     }
 }

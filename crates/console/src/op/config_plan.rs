@@ -51,7 +51,7 @@ impl Operation for ShowPlan {
                 return Ok(Next::Request(edge::Request::Config(check)));
             }
             Some(reply @ edge::Reply::Config(_)) => {
-                let location = format!("POST /v1/configs on {}", cx.facts.connection.node);
+                let location = format!("POST /v1/configs on {}", cx.node_name());
                 self.refusal = self.refusal(reply).map(|problem| problem.describe(&location));
                 let pairs = self.changes.iter().map(|change| contents(cx, change)).collect();
                 return Ok(Next::Request(HostRequest::Compare(pairs).into()));

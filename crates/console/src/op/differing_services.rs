@@ -3,7 +3,7 @@
 //! Comparing all lists costs more than reading one. So the lists are compared only while the nodes themselves report
 //! that their registries differ (`GET /v1/cluster/agreement`).
 
-use super::naming_reply;
+use super::{naming_reply, verify::with_all_members};
 use crate::{operation::unexpected_reply, problem::Problem};
 use base::NodeId;
 use naming::{Request, ServiceKey, VerifyReport};
@@ -41,15 +41,15 @@ impl DifferingServices {
     }
 
     /// Names of the nodes whose instance list for `service` differs from the local list.
-    pub(super) fn nodes(&self, service: &ServiceKey) -> Vec<String> {
-        let nodes = self.found.get(service).into_iter().flatten();
-        nodes.map(ToString::to_string).collect()
+    pub(super) fn nodes(&self, service: &ServiceKey, names: &cluster::Names) -> Vec<String> {
+        names.of_all(self.found.get(service).into_iter().flatten())
     }
 
     /// Continues with the reply to the last request. In the first step, `reply` is `None`. Returns
     /// the next request, or `None` at the end.
     pub(super) fn resume(
         &mut self,
+        views: &dyn edge::Views,
         reply: Option<edge::Reply>,
     ) -> Result<Option<edge::Request>, Problem> {
         match reply {
@@ -65,7 +65,9 @@ impl DifferingServices {
                 Ok(differs.then(|| compare(first)))
             }
             Some(reply) => match naming_reply(Some(reply))? {
-                naming::Reply::VerifyReport(report) => Ok(self.add(*report).map(compare)),
+                naming::Reply::VerifyReport(report) => {
+                    Ok(self.add(with_all_members(*report, views)).map(compare))
+                }
                 other => unexpected_reply(&Some(edge::Reply::Naming(other))),
             },
         }

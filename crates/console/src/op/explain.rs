@@ -54,6 +54,7 @@ pub(super) struct Events {
     pub(super) dropped: u64,
     /// Nodes whose events may be missing: they did not answer, or have restarted and lost them.
     pub(super) silent: Vec<NodeId>,
+    names: cluster::Names,
 }
 
 impl Events {
@@ -62,7 +63,7 @@ impl Events {
         at_ms: Option<u64>,
         (events, dropped, silent): (Vec<Event>, u64, Vec<NodeId>),
     ) -> Self {
-        let mut found = Self { events, dropped, silent };
+        let mut found = Self { events, dropped, silent, names: cx.names() };
         if let Some(at_ms) = at_ms {
             found.add_silent(started_after(cx.views, at_ms));
         }
@@ -100,6 +101,7 @@ impl Events {
             events: &self.events,
             dropped: self.dropped,
             silent: &self.silent,
+            names: &self.names,
         }
     }
 }
@@ -179,11 +181,11 @@ pub(super) fn respond(
     HttpResponse::json(&api::Explanation {
         history: api::History {
             subject: timeline.subject.to_string(),
-            events: event_data::events(&timeline.events.iter().collect::<Vec<_>>()),
+            events: event_data::events(&timeline.events.iter().collect::<Vec<_>>(), timeline.names),
             dropped: timeline.dropped,
-            silent: timeline.silent.iter().map(ToString::to_string).collect(),
+            silent: timeline.names.of_all(timeline.silent),
         },
-        node: timeline.node.to_string(),
+        node: timeline.node_name(),
         exists: explanation.exists,
         cause,
         also,

@@ -102,7 +102,7 @@ impl Operation for ExplainInstance {
                 }))
             }
             Some(edge::Reply::Responses { responses, silent }) => {
-                let found = all_nodes::merge::<Subscribers>(this, responses, silent);
+                let found = all_nodes::merge::<Subscribers>(cx.views, this, responses, silent);
                 let stale = found.ok().and_then(|found| stale_subscribers(cx.now.unix_ms, &found));
                 self.explain(cx, stale)
             }
@@ -175,6 +175,7 @@ impl ExplainInstance {
         let facts = InstanceFacts {
             elsewhere: if listed.is_none() { self.find_elsewhere(cx) } else { None },
             listed: listed.map(|instance| Instance::from(&**instance)),
+            is_service_unknown: view.is_none(),
             protection: view.and_then(|view| protection(&view)),
             listed_by: others
                 .clone()
@@ -186,13 +187,16 @@ impl ExplainInstance {
         };
         let name = format!("{} of {}", self.instance.address(), self.instance.service);
         let explanation = explain_instance(&timeline, &name, &facts);
-        let own = node_state(this, facts.listed.as_ref(), &explanation);
+        let own = node_state(timeline.node_name(), facts.listed.as_ref(), &explanation);
         let mut nodes = BTreeMap::from([(this, own)]);
         for (&node, listed) in others {
             let timeline = Timeline { node, ..timeline };
             let facts = InstanceFacts { listed: listed.clone(), ..InstanceFacts::default() };
             let explanation = explain_instance(&timeline, &name, &facts);
-            nodes.insert(node, node_state(node, facts.listed.as_ref(), &explanation));
+            nodes.insert(
+                node,
+                node_state(timeline.node_name(), facts.listed.as_ref(), &explanation),
+            );
         }
         let arguments = Arguments::of_instance(&self.instance.service, &self.instance.address());
         Ok(respond(cx, &timeline, &explanation, &arguments, nodes.into_values().collect()))
@@ -249,9 +253,9 @@ fn listed_by_others(
     listed.collect()
 }
 
-fn node_state(node: NodeId, listed: Option<&Instance>, explanation: &Explanation) -> NodeState {
+fn node_state(node: String, listed: Option<&Instance>, explanation: &Explanation) -> NodeState {
     NodeState {
-        node: node.to_string(),
+        node,
         lists: listed.is_some(),
         healthy: listed.map(|instance| instance.healthy),
         cause: explanation.main_cause().clone(),

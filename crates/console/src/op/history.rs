@@ -81,13 +81,13 @@ impl Operation for History {
         match reply {
             None => Events::request(cx, &self.subject, self.at_ms),
             Some(edge::Reply::Events { events, dropped, silent }) => {
-                let Events { events, dropped, silent } =
+                let Events { events, dropped, silent, .. } =
                     Events::new(cx, self.at_ms, (events, dropped, silent));
                 let own: Vec<_> = events.iter().filter(|event| self.is_own(event)).collect();
                 let newest = own.len().saturating_sub(self.limit);
-                let events = event_data::events(&own[newest..]);
+                let events = event_data::events(&own[newest..], &cx.names());
                 let subject = self.subject.to_string();
-                let silent = silent.iter().map(ToString::to_string).collect();
+                let silent = cx.names().of_all(&silent);
                 Ok(HttpResponse::json(&api::History { subject, events, dropped, silent }))
             }
             other => unexpected_reply(&other),

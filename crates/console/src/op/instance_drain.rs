@@ -173,7 +173,7 @@ impl Task for DrainTask {
     fn resume(
         &mut self,
         now: Now,
-        _views: &dyn Views,
+        views: &dyn Views,
         reply: Option<edge::Reply>,
         events: &mut BytesMut,
     ) -> Await {
@@ -184,7 +184,7 @@ impl Task for DrainTask {
                 return Await::Reply(Box::new(all_nodes::request(&self.principal, by, uri)));
             }
             Some(edge::Reply::Responses { responses, silent }) => {
-                all_nodes::merge::<Subscribers>(self.node, responses, silent).ok()
+                all_nodes::merge::<Subscribers>(views, self.node, responses, silent).ok()
             }
             Some(edge::Reply::Unavailable(_)) => None,
             other => unexpected_reply(&other),
@@ -197,7 +197,7 @@ impl Task for DrainTask {
                 let changed = self.progress.update(newest).into_iter();
                 changed.map(DrainEvent::Subscriber).for_each(&mut send);
             }
-            None => self.progress.update_failed(self.node),
+            None => self.progress.update_failed(crate::names::of_nodes(views).of(self.node)),
         }
         let result = self.progress.result();
         if std::mem::take(&mut self.progress.is_listed_again) {

@@ -12,7 +12,7 @@ use crate::{
     stream::empty_service,
 };
 use access::Action;
-use base::{ConnectionId, NodeId};
+use base::ConnectionId;
 use edge::{ConnectedClient, HostReply, HostRequest};
 use naming::{ClientName, InstanceAddress, ServiceKey};
 use std::{
@@ -78,13 +78,13 @@ impl OwnInstances {
             clients.iter().map(|client| (client.connection, client)).collect();
         let providers: BTreeMap<&InstanceAddress, &naming::Provider> =
             self.providers.iter().map(|provider| (&provider.address, provider)).collect();
-        let node = cx.facts.connection.node.to_string();
+        let node = cx.node_name();
         let items = view.instances.iter().map(|instance| {
             let provider = providers.get(&InstanceAddress::of(instance));
             ProvidedInstance {
                 instance: Instance::from(&**instance),
                 listed_by: vec![node.clone()],
-                provider: provider.map(|provider| describe(cx.now.unix_ms, provider, &clients)),
+                provider: provider.map(|provider| describe(cx, provider, &clients)),
             }
         });
         Ok(HttpResponse::json(&ProvidedInstances { items: items.collect(), silent: Vec::new() }))
@@ -99,15 +99,16 @@ fn connection_of(provider: &naming::Provider) -> Option<ConnectionId> {
 }
 
 fn describe(
-    now_ms: u64,
+    cx: &Context<'_>,
     provider: &naming::Provider,
     clients: &BTreeMap<ConnectionId, &ConnectedClient>,
 ) -> Provider {
     let connection = connection_of(provider);
     let client = connection.and_then(|id| clients.get(&id));
-    let last_beat = provider.silent.map(|silent| now_ms.saturating_sub(silent.as_millis() as u64));
+    let last_beat =
+        provider.silent.map(|silent| cx.now.unix_ms.saturating_sub(silent.as_millis() as u64));
     Provider {
-        owner: provider.owner.to_string(),
+        owner: cx.names().of(provider.owner),
         since: rfc3339(provider.since_ms),
         connection: connection.map(|id| id.to_string()),
         sdk: client.map(|client| Arc::clone(&client.agent)),
@@ -117,7 +118,7 @@ fn describe(
 }
 
 impl Merge for ProvidedInstances {
-    fn merge(parts: Vec<Self>, silent: &[NodeId]) -> Self {
+    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let mut merged: BTreeMap<(Arc<str>, u16, Arc<str>), ProvidedInstance> = BTreeMap::new();
         for item in parts.into_iter().flat_map(|part| part.items) {
             let Instance { ip, port, cluster, .. } = &item.instance;
@@ -134,7 +135,6 @@ impl Merge for ProvidedInstances {
                 known.provider = item.provider;
             }
         }
-        let silent = silent.iter().map(ToString::to_string).collect();
         Self { items: merged.into_values().collect(), silent }
     }
 }

@@ -61,7 +61,7 @@ impl Operation for CreateJoinToken {
                 reusable,
             })));
         }
-        match cluster_reply(reply)? {
+        match cluster_reply(cx, reply)? {
             cluster::Reply::Outcome(Outcome::Token(token)) => {
                 let view = cx.views.cluster();
                 // Prefer the expiry that the cluster plane has stored, if the view already shows it.
@@ -103,13 +103,13 @@ struct RevokeJoinToken {
 }
 
 impl Operation for RevokeJoinToken {
-    fn resume(&mut self, _cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
+    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         if reply.is_none() {
             return Ok(Next::Request(edge::Request::Cluster(cluster::Request::EndToken(
                 self.token,
             ))));
         }
-        match cluster_reply(reply)? {
+        match cluster_reply(cx, reply)? {
             cluster::Reply::Outcome(Outcome::Done) => {
                 Ok(HttpResponse::json(&WriteResult { revision: None, changed: true }))
             }

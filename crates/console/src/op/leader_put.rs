@@ -13,7 +13,6 @@ use access::{Action, Resource};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let Leadership { node } = request.json()?;
-    names::node(&node)?;
     Ok(Plan::new(Right::To(Action::Write, Resource::Server), LeaderPut { node }))
 }
 
@@ -29,9 +28,9 @@ impl Operation for LeaderPut {
             let request = cluster::Request::TransferLeader(node);
             return Ok(Next::Request(edge::Request::Cluster(request)));
         }
-        match cluster_reply(reply)? {
+        match cluster_reply(cx, reply)? {
             cluster::Reply::Leads(node) => {
-                Ok(HttpResponse::json(&Leadership { node: node.to_string() }))
+                Ok(HttpResponse::json(&Leadership { node: cx.names().of(node) }))
             }
             other => unexpected_reply(&Some(edge::Reply::Cluster(other))),
         }

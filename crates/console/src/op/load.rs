@@ -10,7 +10,6 @@ use crate::{
     problem::Problem,
 };
 use access::{Action, Resource};
-use base::NodeId;
 use edge::{HostReply, HostRequest};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -43,7 +42,7 @@ impl Operation for OwnLoad {
 }
 
 impl Merge for Load {
-    fn merge(parts: Vec<Self>, silent: &[NodeId]) -> Self {
+    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         Self::of_parts(&parts, silent)
     }
 }

@@ -314,15 +314,20 @@ fn config_outcome(reply: Option<edge::Reply>) -> Result<config::Outcome, Problem
 }
 
 /// Reply of the cluster plane. Refusals become problems.
-fn cluster_reply(reply: Option<edge::Reply>) -> Result<cluster::Reply, Problem> {
+fn cluster_reply(
+    cx: &crate::operation::Context<'_>,
+    reply: Option<edge::Reply>,
+) -> Result<cluster::Reply, Problem> {
     match reply {
-        Some(edge::Reply::Cluster(cluster::Reply::Refused(why))) => Err(cluster_refusal(&why)),
+        Some(edge::Reply::Cluster(cluster::Reply::Refused(why))) => {
+            Err(cluster_refusal(&why, &cx.names()))
+        }
         Some(edge::Reply::Cluster(reply)) => Ok(reply),
         other => unexpected_reply(&other),
     }
 }
 
-fn cluster_refusal(why: &cluster::Refusal) -> Problem {
+fn cluster_refusal(why: &cluster::Refusal, names: &cluster::Names) -> Problem {
     use cluster::Refusal;
     match why {
         Refusal::NotFormed => Problem::new(
@@ -332,10 +337,7 @@ fn cluster_refusal(why: &cluster::Refusal) -> Problem {
             "this node belongs to no cluster yet",
             "wait until /readyz?verbose reports a cluster, or use another node",
         ),
-        Refusal::UnknownNode(node) => Problem::not_found(
-            format!("there is no member {node}"),
-            "`trine cluster members` lists all members",
-        ),
+        Refusal::UnknownNode(node) => crate::names::no_member(&names.of(*node)),
         Refusal::UnknownToken(id) => Problem::not_found(
             format!("there is no join token {id}"),
             "`trine cluster join-token list` lists the valid ones",
@@ -354,13 +356,13 @@ fn cluster_refusal(why: &cluster::Refusal) -> Problem {
             "the member was not removed",
             format!(
                 "the remaining voters {} do not answer; if they have crashed, the cluster could accept no writes",
-                nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
+                names.of_all(nodes).join(", ")
             ),
             "start them first, or use `--force` (`force=true`) if the other voters are a majority",
         ),
         Refusal::CannotLead(node) => Problem::conflict(
             "the leader has not changed",
-            format!("{node} has no vote, or is not alive"),
+            format!("{} has no vote, or is not alive", names.of(*node)),
             "choose a voter that is alive; `trine cluster members` lists them",
         ),
         Refusal::TimedOut => Problem::new(

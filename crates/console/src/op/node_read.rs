@@ -1,6 +1,7 @@
 //! The parameter `node=` of `GET` requests, which makes the named node answer from its own state.
 
 use crate::{
+    names,
     operation::{Context, Next, Operation, unexpected_reply},
     problem::Problem,
 };
@@ -23,10 +24,7 @@ impl Operation for ReadElsewhere {
                 let is_member =
                     |view: &cluster::View| view.members.iter().any(|member| member.node == node);
                 if !cluster.as_deref().is_some_and(is_member) {
-                    return Err(Problem::not_found(
-                        format!("there is no member {node}"),
-                        "`trine cluster members` lists all members",
-                    ));
+                    return Err(names::no_member(&cx.names().of(node)));
                 }
                 let (by, from, read) = (cx.quota_owner(), Some(node), self.read.clone());
                 Ok(Next::Request(edge::Request::Read { by, from, read }))
@@ -36,7 +34,7 @@ impl Operation for ReadElsewhere {
                 None => Err(Problem::new(
                     503,
                     "unreachable",
-                    format!("{node} did not answer"),
+                    format!("{} did not answer", cx.names().of(node)),
                     "there is no link to it, or it did not answer in time",
                     "leave out `node`, or ask this node at its own address",
                 )),

@@ -9,7 +9,6 @@ use crate::{
     problem::Problem,
 };
 use access::{Action, Resource};
-use base::NodeId;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let right = Right::To(Action::Read, Resource::Server);
@@ -30,7 +29,7 @@ impl Operation for OwnPerspective {
             Some(edge::Reply::Status(status)) => {
                 let server = cx.views.server();
                 let perspective = Perspective {
-                    node: status.node.to_string(),
+                    node: cx.node_name(),
                     commit_index: status.commit.0,
                     applied_index: status.applied.0,
                     connections: server.connections,
@@ -46,8 +45,8 @@ impl Operation for OwnPerspective {
 }
 
 impl Merge for Perspectives {
-    fn merge(parts: Vec<Self>, silent: &[NodeId]) -> Self {
+    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let nodes = parts.into_iter().flat_map(|part| part.nodes).collect();
-        Self { nodes, silent: silent.iter().map(ToString::to_string).collect() }
+        Self { nodes, silent }
     }
 }

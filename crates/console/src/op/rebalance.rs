@@ -52,7 +52,11 @@ impl Operation for RebalanceClients {
                 let moves = cluster::plan_rebalance(&counts, self.tolerance);
                 if moves.is_empty() || self.dry_run {
                     return Ok(HttpResponse::json(&RebalanceResult::of(
-                        &counts, &moves, 0, &silent,
+                        &counts,
+                        &moves,
+                        0,
+                        &silent,
+                        &cx.names(),
                     )));
                 }
                 let by = cx.quota_owner();
@@ -62,7 +66,8 @@ impl Operation for RebalanceClients {
             }
             (Some(edge::Reply::Moved { clients, silent }), Some(plan)) => {
                 let silent = [&plan.silent[..], &silent].concat();
-                let result = RebalanceResult::of(&plan.counts, &plan.moves, clients, &silent);
+                let result =
+                    RebalanceResult::of(&plan.counts, &plan.moves, clients, &silent, &cx.names());
                 Ok(HttpResponse::json(&result))
             }
             (other, _) => unexpected_reply(&other),

@@ -137,15 +137,17 @@ impl Selection {
             Order::Changed => found.items.sort_by_key(|view| Reverse(view.version)),
             Order::Instances => found.items.sort_by_key(|view| Reverse(view.instances.len())),
         }
+        let node_names = crate::names::of_nodes(views);
         let skipped = if is_sorted { 0 } else { offset };
         let items = found.items.iter().skip(skipped).take(limit);
         let items = items.map(|view| ServiceSummary {
-            differs_on: differing.map_or_else(Vec::new, |differing| differing.nodes(&view.key)),
+            differs_on: differing
+                .map_or_else(Vec::new, |differing| differing.nodes(&view.key, &node_names)),
             ..ServiceSummary::from(&**view)
         });
         let page = List { count: found.count, offset, items: items.collect() };
         let silent = differing.iter().flat_map(|differing| &differing.silent);
-        let silent = silent.map(ToString::to_string).collect();
+        let silent = silent.map(|node| node_names.of(*node)).collect();
         let more_differences = differing.is_some_and(|differing| differing.is_truncated);
         ServiceList { page, states: states.get(), silent, more_differences }
     }
@@ -184,7 +186,7 @@ struct CountedList {
 impl Operation for ListServices {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         let reply = match &mut self.differing {
-            Some(differing) if self.found.is_none() => match differing.resume(reply)? {
+            Some(differing) if self.found.is_none() => match differing.resume(cx.views, reply)? {
                 Some(request) => return Ok(Next::Request(request)),
                 None => None,
             },
@@ -198,9 +200,10 @@ impl Operation for ListServices {
             None => {}
             Some(edge::Reply::Responses { responses, silent }) => {
                 let node = cx.facts.connection.node;
-                let merged = all_nodes::merge::<SubscriberCounts>(node, responses, silent);
+                let merged =
+                    all_nodes::merge::<SubscriberCounts>(cx.views, node, responses, silent);
                 // The merge only fails if this node answered with a problem. Then no subscribers are counted.
-                let own = SubscriberCounts { counts: Vec::new(), silent: vec![node.to_string()] };
+                let own = SubscriberCounts { counts: Vec::new(), silent: vec![cx.node_name()] };
                 let SubscriberCounts { counts, silent } = merged.unwrap_or(own);
                 found.add(&counts);
                 found.list.silent.extend(silent);

@@ -11,7 +11,6 @@ use crate::{
     problem::Problem,
 };
 use access::Action;
-use base::NodeId;
 use naming::ServiceKey;
 use std::sync::Arc;
 
@@ -66,12 +65,12 @@ impl Operation for OwnCounts {
 }
 
 impl Merge for SubscriberCounts {
-    fn merge(parts: Vec<Self>, silent: &[NodeId]) -> Self {
+    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let mut counts = Vec::new();
         for part in parts {
             counts.resize(counts.len().max(part.counts.len()), 0);
             counts.iter_mut().zip(part.counts).for_each(|(sum, count)| *sum += count);
         }
-        Self { counts, silent: silent.iter().map(ToString::to_string).collect() }
+        Self { counts, silent }
     }
 }

@@ -11,7 +11,6 @@ use crate::{
     problem::Problem,
 };
 use access::Action;
-use base::NodeId;
 use cluster::Formation;
 use naming::{ServiceKey, SubscribingClients};
 use std::sync::Arc;
@@ -60,21 +59,24 @@ struct OwnSubscribers {
 
 impl OwnSubscribers {
     fn response(&self, cx: &Context<'_>, found: &SubscribingClients) -> Subscribers {
-        let node = cx.facts.connection.node;
+        let node = cx.node_name();
         let SubscribingClients { view, changed_at, count, clients } = found;
         let contains = |instance: &InstanceKey| {
             let listed = view.as_deref().and_then(|view| instance.find_in(view));
             listed.is_some_and(|instance| instance.enabled)
         };
         let list = NodeList {
-            node: node.to_string(),
+            node: node.clone(),
             version: *changed_at,
             contains: self.instance.as_ref().map(contains),
             restarted: has_restarted(cx),
         };
         Subscribers {
             count: *count,
-            items: clients.iter().map(|client| Subscriber::of(node, *changed_at, client)).collect(),
+            items: clients
+                .iter()
+                .map(|client| Subscriber::of(&node, *changed_at, client))
+                .collect(),
             lists: vec![list],
             silent: Vec::new(),
         }
@@ -108,8 +110,7 @@ impl Operation for OwnSubscribers {
 }
 
 impl Merge for Subscribers {
-    fn merge(parts: Vec<Self>, silent: &[NodeId]) -> Self {
-        let silent = silent.iter().map(ToString::to_string).collect();
+    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let mut merged = Self { count: 0, items: Vec::new(), lists: Vec::new(), silent };
         for part in parts {
             merged.count += part.count;

@@ -12,8 +12,8 @@ use crate::{
     problem::Problem,
 };
 use access::{Action, Resource};
-use base::NodeId;
-use naming::{Request, ServiceKey};
+use edge::Views;
+use naming::{Request, ServiceKey, VerifyReport};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let after = after(&mut request.params)?;
@@ -23,7 +23,6 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 
 pub(crate) fn parse_repair(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let Repair { node } = request.json()?;
-    let node = names::node(&node)?;
     Ok(Plan::new(Right::To(Action::Write, Resource::Server), RepairNode { node }))
 }
 
@@ -46,6 +45,17 @@ fn after(params: &mut Params) -> Result<Option<ServiceKey>, Problem> {
     }
 }
 
+/// Lists every other member that was not compared as silent. The registry itself asks only nodes that it considers
+/// alive, so a node that is cut off asks none.
+pub(super) fn with_all_members(mut report: VerifyReport, views: &dyn Views) -> VerifyReport {
+    let cluster = views.cluster();
+    let others = cluster.iter().flat_map(|view| &view.members).filter(|member| !member.is_self);
+    report.silent.extend(others.map(|it| it.node).filter(|node| !report.answered.contains(node)));
+    report.silent.sort_unstable();
+    report.silent.dedup();
+    report
+}
+
 #[derive(Debug)]
 struct Verify {
     after: Option<ServiceKey>,
@@ -53,11 +63,11 @@ struct Verify {
 
 #[derive(Debug)]
 struct RepairNode {
-    node: NodeId,
+    node: String,
 }
 
 impl Operation for Verify {
-    fn resume(&mut self, _cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
+    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         if reply.is_none() {
             return Ok(Next::Request(edge::Request::Naming(Request::Verify {
                 after: self.after.take(),
@@ -65,7 +75,8 @@ impl Operation for Verify {
         }
         match naming_reply(reply)? {
             naming::Reply::VerifyReport(found) => {
-                Ok(HttpResponse::json(&Verification::from(&*found)))
+                let report = with_all_members(*found, cx.views);
+                Ok(HttpResponse::json(&Verification::of(&report, &cx.names())))
             }
             other => unexpected_reply(&Some(edge::Reply::Naming(other))),
         }
@@ -73,12 +84,13 @@ impl Operation for Verify {
 }
 
 impl Operation for RepairNode {
-    fn resume(&mut self, _cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
+    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
+        let peer = names::member(&self.node, cx.views)?;
         if reply.is_none() {
-            return Ok(Next::Request(edge::Request::Naming(Request::Repair { peer: self.node })));
+            return Ok(Next::Request(edge::Request::Naming(Request::Repair { peer })));
         }
         match naming_reply(reply)? {
-            naming::Reply::Done => Ok(HttpResponse::json(&Repair { node: self.node.to_string() })),
+            naming::Reply::Done => Ok(HttpResponse::json(&Repair { node: cx.names().of(peer) })),
             other => unexpected_reply(&Some(edge::Reply::Naming(other))),
         }
     }

@@ -10,7 +10,6 @@ use crate::{
     problem::Problem,
 };
 use access::{Action, Resource};
-use base::NodeId;
 use naming::{ServiceKey, ServiceView};
 use std::sync::Arc;
 
@@ -25,7 +24,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     })
 }
 
-/// Collects the warnings of all nodes, and then those of the Redis Cluster. The stores are queried
+/// Collects the warnings of all nodes, and then those of the cache. The stores are queried
 /// in a separate request, so that a busy store cannot hide the other warnings of its node.
 #[derive(Debug)]
 struct AllWarnings {
@@ -42,16 +41,23 @@ impl Operation for AllWarnings {
         };
         if let Some(mut warnings) = self.of_nodes.take() {
             cache::status::add_warnings(cx, responses, &silent, &mut warnings);
+            warnings.report_silent();
             return Ok(HttpResponse::json(&warnings));
         }
-        Ok(match all_nodes::merge::<Warnings>(cx.facts.connection.node, responses, silent) {
-            Err(response) => Next::Relay(response),
-            Ok(warnings) if cache::single_owner(cx).is_some() => HttpResponse::json(&warnings),
-            Ok(warnings) => {
-                self.of_nodes = Some(warnings);
-                cache::ask_all_nodes(cx, cache::status::PATH.into())
-            }
-        })
+        Ok(
+            match all_nodes::merge::<Warnings>(
+                cx.views,
+                cx.facts.connection.node,
+                responses,
+                silent,
+            ) {
+                Err(response) => Next::Relay(response),
+                Ok(warnings) => {
+                    self.of_nodes = Some(warnings);
+                    cache::ask_all_nodes(cx, cache::status::PATH.into())
+                }
+            },
+        )
     }
 }
 
@@ -113,7 +119,7 @@ impl OwnWarnings {
 }
 
 impl Merge for Warnings {
-    fn merge(parts: Vec<Self>, silent: &[NodeId]) -> Self {
+    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         Self::of_parts(parts, silent)
     }
 }

@@ -88,7 +88,7 @@ mod tests {
         assert_eq!(find(&Method::HEAD, "/v1/login").expect_err("POST only").status, 405);
         let problem = find(&Method::POST, "/v1/configs/x").expect_err("no POST");
         assert_eq!((problem.status, problem.allow.as_deref()), (405, Some("GET, PUT, DELETE")));
-        for path in ["/v1", "/v1/", "/v1/configs/x/y", "/v1/configs/", "/livez/"] {
+        for path in ["/v1/", "/v1/configs/x/y", "/v1/configs/", "/livez/"] {
             let found = find(&Method::GET, path).map(|(route, _)| route.path);
             // An empty segment counts as a name. Routes validate names themselves.
             if path == "/v1/configs/" {
@@ -106,7 +106,7 @@ mod tests {
     fn only_listed_routes_need_no_token() {
         let open = ROUTES.iter().filter(|route| route.token != TokenRule::Required);
         let open: Vec<_> = open.map(|route| route.path).collect();
-        assert_eq!(open, ["/livez", "/readyz", "/v1/login", "/v1/me", "/v1/openapi.json"]);
+        assert_eq!(open, ["/livez", "/readyz", "/v1/login", "/v1/me", "/v1", "/v1/openapi.json"]);
         assert!(ROUTES.iter().all(|route| crate::serves(route.path)));
     }
 }

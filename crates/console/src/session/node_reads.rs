@@ -36,7 +36,8 @@ pub(super) fn refuse(response: &HttpResponse) -> Option<Problem> {
 impl Session {
     /// Answers a read that another node has forwarded.
     pub(super) fn node_read(&mut self, now: Now, views: &dyn Views, call: CallId, read: NodeRead) {
-        let location = format!("GET {} on {}", read.uri, self.facts.connection.node);
+        let node = crate::names::of_nodes(views).of(self.facts.connection.node);
+        let location = format!("GET {} on {node}", read.uri);
         self.answered_read = Some(location.clone());
         let request = Request::get(&*read.uri).body(Bytes::new()).map_err(|error| {
             Problem::invalid("the other node sent an invalid path", error.to_string(), "report it")

@@ -24,6 +24,7 @@ fn explain(events: &[Event], dropped: u64, listed: Option<&Instance>) -> String 
         events,
         dropped,
         silent: &[],
+        names: &cluster::Names::default(),
     };
     explain_instance(&timeline, "10.0.0.1:8080", &facts).sentence(NOW_MS, NOW_MS)
 }
@@ -171,7 +172,7 @@ fn push_is_traced_to_registration_on_other_node() {
         event(4, Cause::Peer(NodeId(2)), listed, service.clone()),
         event(3, Cause::Timer, pushed, service),
     ];
-    let events = event_data::events(&events.iter().collect::<Vec<_>>());
+    let events = event_data::events(&events.iter().collect::<Vec<_>>(), &cluster::Names::default());
     let cause = |index: usize| events[index].caused_by.clone().map(|cause| (cause.node, cause.id));
     assert_eq!(cause(0), None);
     assert_eq!(cause(1), Some(("n2".to_owned(), events[0].id.clone())));
@@ -244,6 +245,7 @@ fn removed_config_explains_refused_write() {
         events: &events,
         dropped: 0,
         silent: &[],
+        names: &cluster::Names::default(),
     };
     assert_eq!(
         explain_config(&timeline, &key, None).sentence(NOW_MS, NOW_MS),
@@ -266,6 +268,7 @@ fn held_and_free_locks_are_explained() {
             events,
             dropped: 0,
             silent: &[],
+            names: &cluster::Names::default(),
         };
         explain_lock(&timeline, "job", view).sentence(NOW_MS, NOW_MS)
     };
@@ -278,6 +281,10 @@ fn held_and_free_locks_are_explained() {
     );
     let table = [
         (Kind::LeaseEnded { token: 41 }, "expired at"),
+        (
+            Kind::LeaseAbandoned { token: 41, why: journal::Abandonment::ConnectionClosed },
+            "ended with its connection at",
+        ),
         (Kind::Released { token: 41 }, "was released at"),
     ];
     for (kind, why) in table {

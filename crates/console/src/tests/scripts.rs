@@ -108,6 +108,7 @@ impl Conversation {
                 naming::Refusal::ServiceNotEmpty("g@@web".to_owned()),
             )),
             "verified" => edge::Reply::Naming(naming::Reply::VerifyReport(fake::verified().into())),
+            "verified alone" => edge::Reply::Naming(naming::Reply::VerifyReport(Box::default())),
             "last page verified" => {
                 let mut report = fake::verified();
                 report.last = None;
@@ -429,6 +430,12 @@ impl Subject for Conversation {
             }
             ["state", word] => self.views.state = state(word),
             ["three", "nodes"] => self.views.cluster = Some(fake::three_nodes().into()),
+            ["names", names @ ..] => {
+                let view = self.views.cluster.as_mut().map(Arc::make_mut).expect("a cluster");
+                for (node, name) in (1..).zip(names) {
+                    view.names.grant(NodeId(node), &Arc::from(*name), &view.removed);
+                }
+            }
             ["cache", "at", node] => {
                 let view = self.views.cluster.as_mut().map(Arc::make_mut).expect("a cluster");
                 view.cache =
@@ -648,6 +655,8 @@ testkit::scripts! {
         locks
         me
         migration
+        member_removal
+        node_names
         node_reads
         past
         probes_and_login

@@ -40,6 +40,12 @@ impl Host {
         self.views.cluster()
     }
 
+    /// Names of the nodes. A change raises `state_signal`.
+    #[must_use]
+    pub fn names(&self) -> cluster::Names {
+        self.views.cluster().map(|view| view.names.clone()).unwrap_or_default()
+    }
+
     /// Returns the shared key with this name, or `None` if this node does not know it. Both ends of a link prove that
     /// they know the key.
     #[must_use]

@@ -76,6 +76,10 @@ impl Model {
                 }
                 Some(Outcome::Ended)
             }
+            Command::Abandon { leases, .. } => {
+                leases.iter().for_each(|end| self.next(index, &end.key));
+                Some(Outcome::Ended)
+            }
             Command::Enter { key, owner, is_reentrant, .. } => {
                 Some(self.enter(index, key, owner, *is_reentrant))
             }

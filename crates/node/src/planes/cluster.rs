@@ -21,7 +21,7 @@ impl Plane for Cluster {
             | Command::Remove(_)
             | Command::MakeSingleToken { .. }
             | Command::UseToken { .. } => 1,
-            Command::ClaimCache(_) | Command::ReleaseCache(_) => 2,
+            Command::ClaimCache(_) | Command::ReleaseCache(_) | Command::Name { .. } => 2,
         }
     }
 

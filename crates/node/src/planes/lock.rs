@@ -19,7 +19,10 @@ impl Plane for Lock {
             | Command::Renew { .. }
             | Command::Release { .. }
             | Command::End { .. } => 1,
-            Command::Enter { .. } | Command::Leave { .. } | Command::KeepAlive { .. } => 2,
+            Command::Enter { .. }
+            | Command::Leave { .. }
+            | Command::KeepAlive { .. }
+            | Command::Abandon { .. } => 2,
         }
     }
 

@@ -109,11 +109,11 @@ pub struct RunningServer {
     listeners: Vec<JoinHandle<()>>,
     tasks: Vec<JoinHandle<()>>,
     threads: Threads,
-    /// Notified when the node becomes ready, has left, or halts.
+    /// Notified when the node becomes ready, has left, halts, or a name changes.
     state_changed: Arc<Notify>,
     /// Notified to reload settings and certificates.
     hangup: Arc<Notify>,
-    /// Adds the name of the node to log lines, because several nodes can run in one process.
+    /// Adds id and name of the node to log lines, because several nodes can run in one process.
     span: Span,
 }
 
@@ -180,7 +180,7 @@ impl BoundServer {
             state_changed,
             hangup: Arc::default(),
             // The span has the level `error`, so that it is enabled at every log level.
-            span: tracing::error_span!("node", node = %host.id()),
+            span: tracing::error_span!("node", node = %host.id(), name = tracing::field::Empty),
         };
         let span = server.span.clone();
         data.inspect(|data| span.in_scope(|| log::log_permissions(data, mode_before)));
@@ -294,6 +294,12 @@ impl RunningServer {
             spawn(run_timer(host(), self.clock, phase.clone())),
             spawn(machine_load::run(host(), phase.clone())),
             spawn(health_checks::run(host(), self.clock, phase.clone())),
+            spawn(log::follow_name(
+                host(),
+                self.state_changed.clone(),
+                self.span.clone(),
+                phase.clone(),
+            )),
             spawn(notices),
             spawn(denials),
         ];
@@ -382,6 +388,26 @@ impl RunningServer {
             }
             changed.await;
         }
+    }
+
+    /// Name of the node, or its id if it has none yet.
+    #[must_use]
+    pub fn name(&self) -> String {
+        self.host.names().of(self.host.id())
+    }
+
+    /// Waits until the cluster has granted a name to this node, but only for a few seconds.
+    pub async fn named(&self) {
+        let named = async {
+            loop {
+                let changed = self.state_changed.notified();
+                if self.host.names().get(self.host.id()).is_some() {
+                    return;
+                }
+                changed.await;
+            }
+        };
+        let _ = tokio::time::timeout(cache::DECISION_TIMEOUT, named).await;
     }
 
     /// Waits until the node has halted by itself, and returns the reason.

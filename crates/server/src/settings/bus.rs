@@ -12,7 +12,7 @@ use crate::Network;
 use resp::PreferredEndpoint;
 use serde::Deserialize;
 use std::{
-    net::{IpAddr, SocketAddr},
+    net::{IpAddr, Ipv4Addr, SocketAddr},
     ops::RangeInclusive,
     time::Duration,
 };
@@ -99,7 +99,7 @@ impl BusSettings {
             node_timeout,
             port: port(file.bus_port, cache.listen)?,
             allow: allow.map_err(|problem| invalid("cache.bus_allow", problem))?,
-            announced_ip: file.announce_ip.or(advertised_ip),
+            announced_ip: file.announce_ip.or(advertised_ip).or_else(|| listen_ip(cache.listen?)),
             announced_hostname: hostname.unwrap_or_else(|| advertised_name.to_owned()),
             announced_port: file.announce_port,
             announced_bus_port: file.announce_bus_port,
@@ -110,6 +110,12 @@ impl BusSettings {
             },
         })
     }
+}
+
+/// IP address of a specific listener. Other stores cannot learn it from the connections of this store, because the
+/// operating system chooses their source address. Only for 127.0.0.1 both are always the same.
+fn listen_ip(listen: SocketAddr) -> Option<IpAddr> {
+    Some(listen.ip()).filter(|ip| !ip.is_unspecified() && *ip != Ipv4Addr::LOCALHOST)
 }
 
 fn port(given: Option<u16>, listen: Option<SocketAddr>) -> Result<u16, SettingsError> {

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use std::{net::SocketAddr, path::Path};
 
 /// Default listen address for Redis clients, with the standard Redis port.
-pub(super) const REDIS_ADDRESS: &str = "0.0.0.0:6379";
+const REDIS_ADDRESS: &str = "0.0.0.0:6379";
 
 /// Lowest allowed memory limit per store. An empty store already needs half a megabyte.
 const MEMORY_BYTES_MIN: u64 = 1 << 20;
@@ -180,6 +180,44 @@ fn read_primary_login(
     Ok(Some((user.to_owned(), password.to_owned())))
 }
 
+/// Refuses a setting that has no effect in the chosen mode, because the operator probably expects another mode.
+fn check_effect(mode: CacheCluster, flags: &Flags, file: &FileCache) -> Result<(), SettingsError> {
+    let of_every_cache = [
+        ("cache.stores", flags.cache_stores.or(file.stores).is_some()),
+        ("cache.persist", flags.cache_persist.or(file.persist).is_some()),
+        ("cache.max_memory", flags.cache_max_memory.is_some() || file.max_memory.is_some()),
+        ("cache.eviction", flags.cache_eviction.is_some() || file.eviction.is_some()),
+        ("cache.primary_user", flags.cache_primary_user.is_some() || file.primary_user.is_some()),
+        (
+            "cache.primary_password_file",
+            flags.cache_primary_password_file.is_some() || file.primary_password_file.is_some(),
+        ),
+    ];
+    let of_bus = [
+        ("cache.node_timeout", flags.cache_node_timeout.is_some() || file.node_timeout.is_some()),
+        ("cache.bus_port", file.bus_port.is_some()),
+        ("cache.bus_allow", file.bus_allow.is_some()),
+        ("cache.announce_ip", file.announce_ip.is_some()),
+        ("cache.announce_hostname", file.announce_hostname.is_some()),
+        ("cache.announce_port", file.announce_port.is_some()),
+        ("cache.announce_bus_port", file.announce_bus_port.is_some()),
+        ("cache.endpoint", file.endpoint.is_some()),
+    ];
+    let given = |keys: &[(&'static str, bool)]| keys.iter().find(|key| key.1).map(|key| key.0);
+    match (given(&of_bus), given(&of_every_cache)) {
+        (Some(key), _) if mode != CacheCluster::Manual => Err(no_effect(key, "manual")),
+        (_, Some(key)) if mode == CacheCluster::Off => Err(no_effect(key, "single or manual")),
+        _ => Ok(()),
+    }
+}
+
+/// Error for a setting that has an effect only in other modes of the cache.
+fn no_effect(key: &str, modes: &str) -> SettingsError {
+    let problem =
+        format!("`{key}` has no effect in this mode: choose {modes}, or remove the setting");
+    SettingsError::Value { name: "cache-cluster", problem }
+}
+
 impl CacheSettings {
     /// # Errors
     /// If persistence is requested although the node has no data directory, or if another setting
@@ -187,10 +225,16 @@ impl CacheSettings {
     pub(super) fn resolve(
         flags: &Flags,
         file: &FileCache,
-        listen: Option<SocketAddr>,
+        listen: Option<&str>,
         data: Option<&Path>,
         node: &ClusterSettings,
     ) -> Result<Self, SettingsError> {
+        let cluster = flags.cache_cluster.or(file.cluster).unwrap_or_default();
+        check_effect(cluster, flags, file)?;
+        if cluster == CacheCluster::Off && listen.is_some_and(|text| !text.is_empty()) {
+            return Err(no_effect("listen.redis", "single or manual"));
+        }
+        let listen = super::address("listen-redis", listen.unwrap_or(REDIS_ADDRESS))?;
         let has_data = data.is_some();
         let persist = match flags.cache_persist.or(file.persist) {
             Some(CachePersist::Everysec | CachePersist::Always) if !has_data => {
@@ -204,7 +248,7 @@ impl CacheSettings {
             chosen => chosen.unwrap_or_default(),
         };
         let mut settings = Self {
-            cluster: flags.cache_cluster.or(file.cluster).unwrap_or_default(),
+            cluster,
             stores: flags.cache_stores.or(file.stores).unwrap_or(1),
             persist,
             listen,
@@ -215,5 +259,44 @@ impl CacheSettings {
             BusSettings::resolve(&settings, flags.cache_node_timeout.clone(), file, node)?;
         stores::check(&settings, data)?;
         Ok(settings)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Flags, Settings};
+
+    fn resolve(text: &str) -> Result<Settings, String> {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        std::fs::write(file.path(), format!("memory = true\n{text}")).expect("written");
+        Settings::resolve(Flags::default(), Some(file.path())).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn setting_without_effect_in_the_mode_is_refused() {
+        for (text, key) in [
+            ("[cache]\nmax_memory = '1GiB'", "cache.max_memory"),
+            ("[listen]\nredis = '127.0.0.1:6379'", "listen.redis"),
+            ("[cache]\ncluster = 'single'\nbus_allow = ['10.0.0.0/8']", "cache.bus_allow"),
+            ("[cache]\ncluster = 'single'\nannounce_ip = '10.0.0.1'", "cache.announce_ip"),
+        ] {
+            let error = resolve(text).expect_err(text);
+            assert!(error.contains(&format!("`{key}` has no effect")), "{error}");
+        }
+        resolve("[listen]\nredis = ''").expect("a closed port");
+        resolve("[cache]\ncluster = 'single'\nmax_memory = '1GiB'").expect("it has an effect");
+    }
+
+    #[test]
+    fn store_announces_its_specific_listen_address() {
+        let announced = |advertise: &str, listen: &str| {
+            let text =
+                format!("{advertise}\n[listen]\nredis = '{listen}'\n[cache]\ncluster = 'manual'");
+            resolve(&text).expect("valid").cache.bus.announced_ip.map(|ip| ip.to_string())
+        };
+        assert_eq!(announced("", "127.0.0.2:6379").as_deref(), Some("127.0.0.2"));
+        assert_eq!(announced("advertise = 'a'", "10.0.0.2:6379").as_deref(), Some("10.0.0.2"));
+        assert_eq!(announced("advertise = '10.0.0.9'", "10.0.0.2:1").as_deref(), Some("10.0.0.9"));
+        assert_eq!(announced("", "0.0.0.0:6379"), None);
     }
 }

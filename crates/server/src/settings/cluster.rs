@@ -6,6 +6,7 @@ use std::{
     collections::BTreeSet,
     net::SocketAddr,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 /// Default port for connections between nodes.
@@ -16,6 +17,8 @@ const SECRET_FILE_BYTES_MAX: usize = 64 * 1024;
 /// Settings for the connection to other nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ClusterSettings {
+    /// Name that the node requests. With `None`, the node is known by its id.
+    pub name: Option<Arc<str>>,
     /// Address that other nodes connect to; detected if `None`.
     pub advertise: Option<Advertise>,
     /// Addresses at which other nodes may be found.
@@ -42,6 +45,7 @@ pub struct Advertise {
 /// Unchecked cluster settings from flags, environment variables and the settings file.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ClusterInput {
+    pub(crate) name: Option<String>,
     pub(crate) advertise: Option<String>,
     pub(crate) join: Vec<String>,
     pub(crate) expect: Option<u32>,
@@ -85,6 +89,7 @@ pub(crate) fn resolve(
         (None, None) => None,
     };
     let settings = ClusterSettings {
+        name: name(input.name)?,
         advertise: input.advertise.map(|text| advertise(&text)).transpose()?,
         join: input.join.iter().map(|text| join(text)).collect::<Result<_, _>>()?,
         expect: input.expect,
@@ -94,6 +99,17 @@ pub(crate) fn resolve(
     };
     check(&settings, token_setting, restarted)?;
     Ok(settings)
+}
+
+/// The given name, or else the first label of the host name, if that is a valid name.
+fn name(given: Option<String>) -> Result<Option<Arc<str>>, SettingsError> {
+    if let Some(name) = given {
+        cluster::check_name(&name).map_err(|rule| invalid("name", format!("`{name}`: {rule}")))?;
+        return Ok(Some(name.into()));
+    }
+    let system = rustix::system::uname();
+    let label = system.nodename().to_str().ok().and_then(|host| host.split('.').next());
+    Ok(label.filter(|label| cluster::check_name(label).is_ok()).map(Arc::from))
 }
 
 fn read_token(path: &Path) -> Result<JoinToken, String> {
@@ -309,6 +325,10 @@ mod tests {
         let five = ["a", "b", "c", "d", "e"];
         let token = "trine-0000000000000abc-".to_owned() + &"07".repeat(32);
         for (input, expected) in [
+            (
+                ClusterInput { name: Some("a/b".into()), ..input(&[], None) },
+                "--name: `a/b`: a name",
+            ),
             (input(&["a"], None), "--join: other nodes cannot authenticate"),
             (
                 ClusterInput { expect: Some(3), ..input(&[], secret) },

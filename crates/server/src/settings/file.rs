@@ -19,6 +19,7 @@ use std::{
 pub(super) struct File {
     pub(super) data: Option<PathBuf>,
     pub(super) memory: Option<bool>,
+    pub(super) name: Option<String>,
     pub(super) advertise: Option<String>,
     pub(super) listen: FileListen,
     pub(super) join: Option<Vec<String>>,
@@ -111,6 +112,7 @@ const KEYS: &[(&str, &[&str])] = &[
         &[
             "data",
             "memory",
+            "name",
             "advertise",
             "listen",
             "join",

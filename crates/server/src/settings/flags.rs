@@ -43,6 +43,9 @@ pub struct Flags {
     /// Keep nothing on disk
     #[arg(long, env = "TRINE_MEMORY", num_args = 0..=1, default_missing_value = "true", require_equals = true)]
     pub memory: Option<bool>,
+    /// Show this node under this name; it gets a suffix if another node has it [default: the host name]
+    #[arg(long, value_name = "NAME", env = "TRINE_NAME")]
+    pub name: Option<String>,
     /// Tell clients and other nodes to connect to this address [default: the address of --listen-peer]
     #[arg(long, value_name = "HOST[:PORT]", env = "TRINE_ADVERTISE")]
     pub advertise: Option<String>,
@@ -76,7 +79,7 @@ pub struct Flags {
     /// Let resolvers keep DNS answers for this time [default: 5s]
     #[arg(long, value_name = "TIME", env = "TRINE_DNS_TTL")]
     pub dns_ttl: Option<String>,
-    /// Serve Redis clients on this address, if there is a cache; "" disables it [default: 0.0.0.0:6379]
+    /// Serve Redis clients on this address; needs --cache-cluster; "" disables it [default: 0.0.0.0:6379]
     #[arg(long, value_name = "ADDR", env = "TRINE_LISTEN_REDIS")]
     pub listen_redis: Option<String>,
     /// Run a cache for Redis clients on this node [default: off]

@@ -54,6 +54,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "listen.redis, cache.cluster, cache.stores, cache.persist, cache.primary_user, cache.primary_password_file" cache: Restart;
     "tls.cert, tls.key, tls.client_ca" tls: Restart;
     "dns" dns: Restart;
+    "name" cluster.name: Restart;
     "advertise" cluster.advertise: Restart;
     "join" cluster.join: Restart;
     "expect" cluster.expect: FirstStart;
@@ -140,6 +141,7 @@ mod tests {
         other.proxies.reject_forwarded = true;
         other.limits.calls_max += 1;
         other.stop_timeout += Duration::from_secs(1);
+        other.cluster.name = Some("other".into());
         other.log_format = LogFormat::Json;
         other.log_level = Some(LogLevel::Trace);
         other

@@ -19,7 +19,7 @@ mod nacos;
 pub(crate) mod stores;
 
 use self::{
-    cache::{CacheMemory, CacheSettings, REDIS_ADDRESS},
+    cache::{CacheMemory, CacheSettings},
     cluster::PEER_PORT,
     file::{File, FileTls, read_file},
 };
@@ -169,7 +169,6 @@ impl Settings {
         let is_restart = data.as_deref().is_some_and(is_used);
         let cluster = cluster::resolve(input, is_restart)?;
         let redis = flags.listen_redis.as_deref().or(file.listen.redis.as_deref());
-        let redis = address("listen-redis", redis.unwrap_or(REDIS_ADDRESS))?;
         let cache = CacheSettings::resolve(&flags, &file.cache, redis, data.as_deref(), &cluster)?;
         let cache_memory = CacheMemory::resolve(&flags, &file.cache, cache.stores)?;
         let cache_scripts = cache::resolve_scripts(&flags, &file.cache)?;
@@ -395,6 +394,7 @@ fn cluster_input(flags: &Flags, file: &File) -> cluster::ClusterInput {
         flags.join.clone()
     };
     cluster::ClusterInput {
+        name: either(&flags.name, &file.name),
         advertise: either(&flags.advertise, &file.advertise),
         join,
         expect: either(&flags.expect, &file.expect),

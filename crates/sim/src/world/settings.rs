@@ -64,6 +64,7 @@ pub(super) fn cluster_settings(machine: usize, machines: usize) -> host::Cluster
         cluster::Address::new(&text).expect("an address is plain text")
     };
     host::ClusterSettings {
+        name: None,
         advertise: name(machine, PEER_PORT),
         api: Some(name(machine, 8848)),
         seeds: (0..machines).map(|machine| name(machine, PEER_PORT)).collect(),

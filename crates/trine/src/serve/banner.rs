@@ -1,9 +1,11 @@
 //! Messages on standard output when a node is ready.
 
+use serde_json::json;
 use server::{Auth, RunningServer, Settings};
 use std::{
     io::Write,
     net::{Ipv4Addr, SocketAddr},
+    sync::atomic::Ordering,
     time::Duration,
 };
 
@@ -16,6 +18,10 @@ macro_rules! print_line {
 
 /// Prints the start message of `trine dev`: addresses, password, warnings, and a command to try.
 pub(super) fn dev(settings: &Settings, running: &RunningServer, elapsed: Duration) {
+    if super::IS_JSON.load(Ordering::Relaxed) {
+        let password = running.take_generated_password().filter(|_| needs_password(settings));
+        return print_json(std::slice::from_ref(running), password.as_deref());
+    }
     print_line!("\n  trine {}  one node, {}", env!("CARGO_PKG_VERSION"), data_location(settings));
     print_listeners(settings, running);
     if needs_password(settings) {
@@ -34,6 +40,9 @@ pub(super) fn cluster(
     password: Option<&str>,
     elapsed: Duration,
 ) {
+    if super::IS_JSON.load(Ordering::Relaxed) {
+        return print_json(nodes, password);
+    }
     let data = match settings.first().and_then(|settings| settings.data.as_deref()?.parent()) {
         Some(path) => format!("data in {}", path.display()),
         None => "data in memory only".to_owned(),
@@ -43,8 +52,8 @@ pub(super) fn cluster(
         env!("CARGO_PKG_VERSION"),
         nodes.len()
     );
-    for ((number, node), settings) in (1..).zip(nodes).zip(settings) {
-        print_line!("  node {number}");
+    for (node, settings) in nodes.iter().zip(settings) {
+        print_line!("  node {}", node.name());
         print_listeners(settings, node);
     }
     if let Some(password) = password {
@@ -65,7 +74,12 @@ pub(super) fn cluster(
 
 /// Prints the start message of `trine server`: like `dev`, without advice for beginners.
 pub(super) fn server(settings: &Settings, running: &RunningServer, elapsed: Duration) {
-    print_line!("trine {}  {}", env!("CARGO_PKG_VERSION"), data_location(settings));
+    if super::IS_JSON.load(Ordering::Relaxed) {
+        let password = running.take_generated_password();
+        return print_json(std::slice::from_ref(running), password.as_deref());
+    }
+    let (version, name) = (env!("CARGO_PKG_VERSION"), running.name());
+    print_line!("trine {version}  node {name}, {}", data_location(settings));
     print_listeners(settings, running);
     print_generated_password(running);
     match settings.auth {
@@ -76,6 +90,24 @@ pub(super) fn server(settings: &Settings, running: &RunningServer, elapsed: Dura
         ),
     }
     print_line!("  ready in {} ms", elapsed.as_millis());
+}
+
+/// Prints the start message for `-o json`, on one line.
+fn print_json(nodes: &[RunningServer], password: Option<&str>) {
+    let describe = |node: &RunningServer| {
+        json!({
+            "node": node.name(),
+            "api": node.api,
+            "grpc": node.grpc,
+            "peer": node.peer,
+            "dns": node.dns,
+            "metrics": node.metrics,
+            "redis": node.store_addresses().collect::<Vec<_>>(),
+        })
+    };
+    let nodes: Vec<_> = nodes.iter().map(describe).collect();
+    let version = env!("CARGO_PKG_VERSION");
+    print_line!("{}", json!({ "version": version, "nodes": nodes, "admin_password": password }));
 }
 
 /// Whether a generated administrator password must be shown: logins are enabled now, or the data is

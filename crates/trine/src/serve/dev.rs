@@ -6,14 +6,18 @@ use std::{convert::Infallible, net::SocketAddr, process::ExitCode, task::Poll};
 
 /// Distance between the ports of two successive nodes.
 const PORT_DISTANCE: u16 = 10;
+/// Default name of the first node. The others are `n2`, `n3` and so on.
+const FIRST_NAME: &str = "n1";
 
 /// Sets the defaults of `trine dev`. The help of `Dev` describes them.
 pub(super) fn with_defaults(mut flags: Flags) -> Flags {
     flags.memory.get_or_insert(flags.data.is_none());
     flags.listen_api.get_or_insert_with(|| "127.0.0.1:8848".to_owned());
     flags.listen_peer.get_or_insert_with(|| "127.0.0.1:7848".to_owned());
-    flags.listen_redis.get_or_insert_with(|| "127.0.0.1:6379".to_owned());
-    flags.cache_cluster.get_or_insert(CacheCluster::Single);
+    if *flags.cache_cluster.get_or_insert(CacheCluster::Single) != CacheCluster::Off {
+        flags.listen_redis.get_or_insert_with(|| "127.0.0.1:6379".to_owned());
+    }
+    flags.name.get_or_insert_with(|| FIRST_NAME.to_owned());
     flags.auth.get_or_insert(Auth::Off);
     flags
 }
@@ -46,6 +50,11 @@ fn settings_of_node(base: &Settings, node: u16) -> Result<Settings, String> {
     }
     if node > 0 {
         settings.cache.cluster = CacheCluster::Off;
+        let prefix = match base.cluster.name.as_deref() {
+            None | Some(FIRST_NAME) => "n".to_owned(),
+            Some(name) => format!("{name}-"),
+        };
+        settings.cluster.name = Some(format!("{prefix}{}", node + 1).into());
     }
     settings.data =
         base.data.as_ref().map(|directory| directory.join(format!("node-{}", node + 1)));
@@ -87,6 +96,7 @@ pub(super) async fn serve(mut settings: Vec<Settings>) -> ExitCode {
         for node in &nodes {
             node.ready().await;
             node.cache_decided().await;
+            node.named().await;
         }
         if nodes.iter().all(RunningServer::is_ready) {
             banner::cluster(&settings, &nodes, password.as_deref(), started.elapsed());
@@ -169,6 +179,8 @@ mod tests {
         };
         let ports: Vec<[u16; 3]> = nodes.iter().map(ports).collect();
         assert_eq!(ports, [[8848, 9848, 7848], [8858, 9858, 7858], [8868, 9868, 7868]]);
+        let names: Vec<_> = nodes.iter().filter_map(|node| node.cluster.name.as_deref()).collect();
+        assert_eq!(names, ["n1", "n2", "n3"]);
         assert_eq!(nodes[2].data.as_deref(), Some(Path::new("d/node-3")));
     }
 

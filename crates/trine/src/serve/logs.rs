@@ -11,6 +11,7 @@ use tracing::{
     Event, Level, Subscriber,
     field::{Field, Visit},
     level_filters::LevelFilter,
+    span::Record,
 };
 use tracing_subscriber::{
     field::RecordFields,
@@ -35,7 +36,10 @@ pub(super) fn start(format: LogFormat, level: LogLevel) -> impl Fn(LogLevel) + S
     let json = match format {
         LogFormat::Json => true,
         LogFormat::Pretty => false,
-        LogFormat::Auto => !std::io::stderr().is_terminal(),
+        LogFormat::Auto => {
+            super::IS_JSON.load(std::sync::atomic::Ordering::Relaxed)
+                || !std::io::stderr().is_terminal()
+        }
     };
     let (levels, handle) = reload::Layer::new(levels(level));
     let lines = tracing_subscriber::fmt::layer()
@@ -109,6 +113,19 @@ impl<'w> FormatFields<'w> for SpanFields {
         let mut own = Fields::default();
         fields.record(&mut own);
         write!(writer, "{}", Value::Object(own.others))
+    }
+
+    /// Replaces the fields that are recorded again. The default would append a second JSON object.
+    fn add_fields(
+        &self,
+        current: &'w mut FormattedFields<Self>,
+        fields: &Record<'_>,
+    ) -> fmt::Result {
+        let mut own = Fields::default();
+        fields.record(&mut own);
+        own.add_span(&current.fields);
+        current.fields = Value::Object(own.others).to_string();
+        Ok(())
     }
 }
 

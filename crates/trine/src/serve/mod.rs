@@ -6,11 +6,16 @@ mod logs;
 mod signals;
 
 use server::{
-    Auth, Flags, Listen, ListenerKind, LogLevel, RunningServer, Settings, SettingsSource,
-    StartError,
+    Auth, CacheCluster, Flags, Listen, ListenerKind, LogLevel, RunningServer, Settings,
+    SettingsSource, StartError,
 };
 use std::{
-    collections::BTreeMap, convert::Infallible, path::PathBuf, process::ExitCode, time::Duration,
+    collections::BTreeMap,
+    convert::Infallible,
+    path::PathBuf,
+    process::ExitCode,
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
 };
 use tracing::Instrument;
 
@@ -26,10 +31,19 @@ const INTERNAL_ERROR: u8 = 70;
 
 const DEV_NODES: u16 = 3;
 
+/// Whether the start message, errors and the log are JSON.
+static IS_JSON: AtomicBool = AtomicBool::new(false);
+
+/// Honours `-o json`.
+pub fn use_json() {
+    IS_JSON.store(true, Ordering::Relaxed);
+}
+
 /// Arguments of `trine dev`. The help shows the defaults of this command instead of those of `trine server`.
 #[derive(Debug, clap::Args)]
 #[command(
     mut_arg("data", |arg| arg.help("Store all data in this directory [default: keep it in memory]")),
+    mut_arg("name", |arg| arg.help("Show the first node under this name [default: n1]")),
     mut_arg("listen_api", |arg| arg.help(
         "Serve HTTP and gRPC clients on this loopback address [default: 127.0.0.1:8848]"
     )),
@@ -168,7 +182,7 @@ async fn serve(
     // first node of a cluster becomes ready only when enough other nodes have started.
     let show_banner = async {
         running.ready().await;
-        running.cache_decided().await;
+        tokio::join!(running.cache_decided(), running.named());
         if running.is_ready() {
             print_banner(&settings, &running, started.elapsed());
         }
@@ -234,12 +248,19 @@ fn fail_halted(halt: &host::Halt) -> ExitCode {
 }
 
 fn fail(code: u8, what: &str, why: &str) -> ExitCode {
-    eprintln!("error: {what}\n  because   {why}");
+    if IS_JSON.load(Ordering::Relaxed) {
+        let (why, next) = why.split_once("\n  next      ").unwrap_or((why, ""));
+        let code = if code == INVALID_SETTINGS { "usage" } else { "server" };
+        cli::print_json_error(code, what, why, next);
+    } else {
+        eprintln!("error: {what}\n  because   {why}");
+    }
     ExitCode::from(code)
 }
 
 fn is_loopback(settings: &Settings) -> bool {
     let Listen { api, grpc, peer, metrics, console, dns } = settings.listen;
-    let addresses = [api, grpc, peer, metrics, console, dns, settings.cache.listen];
+    let redis = settings.cache.listen.filter(|_| settings.cache.cluster != CacheCluster::Off);
+    let addresses = [api, grpc, peer, metrics, console, dns, redis];
     addresses.into_iter().flatten().all(|address| address.ip().is_loopback())
 }

@@ -119,7 +119,7 @@ fn confirm(count: usize) -> Result<(), Failure> {
             "use --dry-run to see the plan, and --yes to confirm it",
         ));
     }
-    eprint!("Copy these {count} items? Type `yes`: ");
+    output::prompt(&format!("Copy these {count} items? Type `yes`:"));
     let mut line = String::new();
     if io::stdin().read_line(&mut line).is_ok() && line.trim() == "yes" {
         return Ok(());

@@ -72,7 +72,7 @@ impl ExplainSlot {
         let subject = format!("slot {}", state.slot);
         Explanation {
             history: History { subject, events: Vec::new(), dropped: 0, silent: Vec::new() },
-            node: cx.facts.connection.node.to_string(),
+            node: cx.node_name(),
             exists: explanation.exists,
             cause,
             also,

@@ -82,11 +82,11 @@ struct StoreReplies {
 
 impl StoreReplies {
     fn new(cx: &Context<'_>, all: Vec<CacheReply>) -> Result<Self, Problem> {
-        let node = cx.facts.connection.node;
+        let node = cx.node_name();
         if all.is_empty() {
             return Err(no_cache(format!("{node} runs no store")));
         }
-        let named = (1..).map(|number| store_name(node, number)).zip(all);
+        let named = (1..).map(|number| store_name(&node, number)).zip(all);
         let (silent, replies): (Vec<_>, Vec<_>) =
             named.partition(|(_, reply)| *reply == CacheReply::Unavailable);
         if replies.is_empty() {
@@ -101,6 +101,7 @@ struct NodeResponses {
     responses: Vec<(NodeId, NodeResponse)>,
     /// Names of the nodes that did not answer.
     silent: Vec<String>,
+    names: cluster::Names,
 }
 
 impl NodeResponses {
@@ -110,27 +111,33 @@ impl NodeResponses {
         silent: &[NodeId],
     ) -> Result<Self, Problem> {
         responses.retain(|(_, response)| problem_code(response).as_deref() != Some("no-cache"));
-        let names: Vec<String> = silent.iter().map(ToString::to_string).collect();
+        let names = cx.names().of_all(silent);
         if !responses.is_empty() {
-            Ok(Self { responses, silent: names })
+            Ok(Self { responses, silent: names, names: cx.names() })
         } else if silent.contains(&cx.facts.connection.node) {
             Err(no_answer())
         } else if silent.is_empty() {
             Err(no_cache("no node runs a store".to_owned()))
         } else {
-            Err(no_cache(format!("no node runs a store, but {} did not answer", names.join(", "))))
+            Err(Problem::new(
+                503,
+                "unreachable",
+                "the state of the cache is unknown",
+                format!("{} did not answer, and no other node runs a store", names.join(", ")),
+                "`trine cluster members` shows which nodes are alive",
+            ))
         }
     }
 
     /// Returns the parsed bodies of the successful responses, and the names of the nodes that
     /// failed or did not answer. If no response is successful, returns one of the error responses.
     fn parts<T: DeserializeOwned>(self) -> Result<(Vec<T>, Vec<String>), NodeResponse> {
-        let Self { mut responses, mut silent } = self;
+        let Self { mut responses, mut silent, names } = self;
         let mut parts = Vec::new();
         for (node, response) in &responses {
             match serde_json::from_slice(response.body.as_bytes()) {
                 Ok(part) if response.status == 200 => parts.push(part),
-                Ok(_) | Err(_) => silent.push(node.to_string()),
+                Ok(_) | Err(_) => silent.push(names.of(*node)),
             }
         }
         if parts.is_empty() { Err(responses.swap_remove(0).1) } else { Ok((parts, silent)) }
@@ -146,7 +153,7 @@ pub(super) fn single_owner(cx: &Context<'_>) -> Option<NodeId> {
     cx.views.cluster()?.cache
 }
 
-fn store_name(node: NodeId, number: usize) -> String {
+fn store_name(node: &str, number: usize) -> String {
     format!("{node}/{number}")
 }
 

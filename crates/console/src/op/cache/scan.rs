@@ -73,7 +73,7 @@ impl Operation for Scan {
         match reply {
             None if self.node_only => Ok(ask_stores(CacheRequest::Status)),
             None => match single_owner(cx) {
-                Some(node) => self.list(cx, &[store_name(node, 1)], Vec::new()),
+                Some(node) => self.list(cx, &[store_name(&cx.names().of(node), 1)], Vec::new()),
                 None => Ok(ask_all_nodes(cx, status::PATH.into())),
             },
             Some(edge::Reply::Responses { responses, silent }) => {
@@ -133,7 +133,7 @@ impl Scan {
         self.position =
             Some(Position { store: store.clone(), next_store: rest.next().cloned(), missing });
         let (pattern, cursor, limit) = (self.pattern.as_str(), self.cursor, self.limit);
-        if node == cx.facts.connection.node.to_string() {
+        if node == cx.node_name() {
             let pattern = pattern.into();
             return Ok(ask_stores(CacheRequest::Keys { store: number, pattern, cursor, limit }));
         }
@@ -141,9 +141,7 @@ impl Scan {
             .extend_pairs([("store", store.as_str()), ("pattern", pattern)])
             .finish();
         let uri = format!("/v1/cache/keys?{query}&cursor={cursor}&limit={limit}");
-        let cluster = cx.views.cluster();
-        let mut members = cluster.iter().flat_map(|view| &view.members).map(|member| member.node);
-        let node = members.find(|it| it.to_string() == node).ok_or_else(|| self.unknown_store())?;
+        let node = crate::names::member(node, cx.views).map_err(|_| self.unknown_store())?;
         self.elsewhere.insert(read_at(cx, node, uri.into())).resume(cx, None)
     }
 

@@ -38,7 +38,7 @@ impl Operation for SetKey {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         match reply {
             None => match single_owner(cx).filter(|node| *node != cx.facts.connection.node) {
-                Some(node) => Err(other_node(cx, &node.to_string(), "runs the cache")),
+                Some(node) => Err(other_node(cx, &cx.names().of(node), "runs the cache")),
                 None => Ok(ask_stores(self.request.clone())),
             },
             Some(edge::Reply::Host(HostReply::Cache(replies))) => {
@@ -84,7 +84,7 @@ impl SetKey {
 fn other_node(cx: &Context<'_>, node: &str, reason: &str) -> Problem {
     let cluster = cx.views.cluster();
     let member =
-        cluster.iter().flat_map(|view| &view.members).find(|it| it.node.to_string() == node);
+        cluster.iter().flat_map(|view| &view.members).find(|it| cx.names().of(it.node) == node);
     let address = member.and_then(|member| member.api.as_ref());
     let address = address.map_or_else(String::new, |address| format!(" at {address}"));
     Problem::conflict(

@@ -36,10 +36,10 @@ impl CacheRead for ReadSlots {
             }));
             known.extend(stores::known_to(cx, name, *state));
         }
-        Ok(self.respond(known, largest, replies.silent))
+        Ok(self.respond(stores::merge(known), largest, replies.silent))
     }
 
-    fn merge(&self, _: &Context<'_>, responses: NodeResponses) -> Next {
+    fn merge(&self, cx: &Context<'_>, responses: NodeResponses) -> Next {
         responses.parts::<CacheSlots>().map_or_else(Next::Relay, |(parts, mut silent)| {
             let (mut known, mut largest) = (Vec::new(), Vec::new());
             for part in parts {
@@ -47,7 +47,9 @@ impl CacheRead for ReadSlots {
                 largest.extend(part.largest);
                 silent.extend(part.silent);
             }
-            self.respond(known, largest, silent)
+            let mut stores = stores::merge(known);
+            stores::mark_unknown(cx, &mut stores, &silent);
+            self.respond(stores, largest, silent)
         })
     }
 }
@@ -55,11 +57,10 @@ impl CacheRead for ReadSlots {
 impl ReadSlots {
     fn respond(
         &self,
-        known: Vec<CacheStore>,
+        stores: Vec<CacheStore>,
         mut largest: Vec<SlotKeys>,
         silent: Vec<String>,
     ) -> Next {
-        let stores = stores::merge(known);
         let mut ranges: Vec<SlotRange> = stores.iter().flat_map(ranges).collect();
         ranges.sort_by_key(|range| range.from);
         let owners: Vec<_> = stores.iter().filter(|store| stores::has_own_keys(store)).collect();

@@ -1,6 +1,6 @@
 //! GET /v1/cache: statistics of the cache, and its stores.
 
-use super::{CacheRead, NodeResponses, StoreReplies, stores, unexpected_store_reply};
+use super::{CacheRead, NodeResponses, StoreReplies, single_owner, stores, unexpected_store_reply};
 use crate::{
     api::{CacheStatus, Warning, Warnings},
     operation::{Context, HttpRequest, HttpResponse, Next, Plan, Right},
@@ -52,25 +52,45 @@ pub(super) fn of_cluster(
     cx: &Context<'_>,
     responses: NodeResponses,
 ) -> Result<CacheStatus, NodeResponse> {
-    responses.parts().map(|(parts, silent)| sum(cx, parts, silent))
+    let (parts, silent) = responses.parts()?;
+    let mut status = sum(cx, parts, silent);
+    stores::mark_unknown(cx, &mut status.stores, &status.silent);
+    Ok(status)
 }
 
-/// Adds the warnings about the Redis Cluster. `responses` are the responses of all nodes to
-/// `GET /v1/cache`.
+/// Merges the responses of all nodes to `GET /v1/cache`. `Ok(None)` if none of the answering nodes runs a store, and
+/// `Err` with the names of the nodes that do if none of their stores has answered.
+pub(crate) fn of_responses(
+    cx: &Context<'_>,
+    responses: Vec<(NodeId, NodeResponse)>,
+    silent: &[NodeId],
+) -> Result<Option<CacheStatus>, Vec<String>> {
+    let Ok(responses) = NodeResponses::new(cx, responses, silent) else { return Ok(None) };
+    let nodes = cx.names().of_all(responses.responses.iter().map(|(node, _)| node));
+    of_cluster(cx, responses).map(Some).map_err(|_| nodes)
+}
+
+/// Adds the warnings about the cache. `responses` are the responses of all nodes to `GET /v1/cache`.
 pub(crate) fn add_warnings(
     cx: &Context<'_>,
     responses: Vec<(NodeId, NodeResponse)>,
     silent: &[NodeId],
     warnings: &mut Warnings,
 ) {
-    let responses = NodeResponses::new(cx, responses, silent).ok();
-    match responses.and_then(|responses| of_cluster(cx, responses).ok()) {
-        Some(status) => {
-            warnings.items.extend(Warning::of_stores(&status.stores));
+    let owner = single_owner(cx).map(|owner| cx.names().of(owner));
+    let has_peers = cx.views.cluster().is_some_and(|view| view.members.len() > 1);
+    match of_responses(cx, responses, silent) {
+        Ok(Some(status)) => {
+            warnings.items.extend(Warning::of_cache(&status));
+            if has_peers {
+                warnings.items.extend(Warning::of_layout(&status.stores));
+            }
             warnings.silent.extend(status.silent);
         }
-        None => warnings.silent.extend(silent.iter().map(ToString::to_string)),
+        Ok(None) => warnings.items.extend(owner.map(|owner| Warning::cache_silent(vec![owner]))),
+        Err(nodes) => warnings.items.push(Warning::cache_silent(nodes)),
     }
+    warnings.silent.extend(cx.names().of_all(silent));
     warnings.silent.sort_unstable();
     warnings.silent.dedup();
 }
@@ -78,7 +98,7 @@ pub(crate) fn add_warnings(
 fn of_store(cx: &Context<'_>, name: String, state: StoreState) -> CacheStatus {
     let status = state.status;
     CacheStatus {
-        node: cx.facts.connection.node.to_string(),
+        node: cx.node_name(),
         keys: status.keys,
         memory_bytes: status.memory_bytes,
         memory_bytes_max: status.memory_bytes_max,
@@ -102,7 +122,7 @@ fn sum(
     silent: Vec<String>,
 ) -> CacheStatus {
     let mut total = parts.into_iter().reduce(add).expect("a store has answered");
-    total.node = cx.facts.connection.node.to_string();
+    total.node = cx.node_name();
     total.stores = stores::merge(total.stores);
     let owners = total.stores.iter().filter(|store| stores::has_own_keys(store));
     total.keys = owners.filter_map(|store| store.numbers.as_ref()).map(|it| it.keys).sum();

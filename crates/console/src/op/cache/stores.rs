@@ -23,7 +23,7 @@ pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreState) -> Vec
         lease_ms: lease.map(|end| end.since(cx.now.instant).as_millis() as u64),
         link_up: status.is_link_up,
     };
-    let node = Some(cx.facts.connection.node.to_string());
+    let node = Some(cx.node_name());
     let myself = CacheStore { name, node, numbers: Some(numbers), ..describe(myself) };
     std::iter::once(myself).chain(others.into_iter().map(describe)).collect()
 }
@@ -80,6 +80,21 @@ pub(super) fn merge(descriptions: impl IntoIterator<Item = CacheStore>) -> Vec<C
     stores.sort_by_cached_key(|store| (store.node.is_none(), store.name.len(), store.name.clone()));
     resolve_claims(&mut stores);
     stores
+}
+
+/// Withdraws the health `Ok` of stores that did not answer themselves, unless they are certainly servers outside of
+/// Trine. The cluster bus notices a dead store only after its node timeout, and never one without an address. Call it
+/// after `merge`, with the nodes and stores that did not answer.
+pub(super) fn mark_unknown(cx: &Context<'_>, stores: &mut [CacheStore], silent: &[String]) {
+    let cluster = cx.views.cluster();
+    let mut members = cluster.iter().flat_map(|view| &view.members);
+    // Stopped nodes are not asked, so they are not silent.
+    let is_incomplete = !silent.is_empty() || members.any(|it| it.state == cluster::State::Left);
+    for store in stores.iter_mut().filter(|store| store.node.is_none()) {
+        if is_incomplete || store.id.as_ref() == Some(&store.address) {
+            store.health = store.health.max(StoreHealth::Unknown);
+        }
+    }
 }
 
 fn update(known: &mut CacheStore, other: CacheStore) {

@@ -41,7 +41,7 @@ impl JournalTopic {
             return Ok(Self { position: None, node: None, sent: None, has_more: false });
         };
         let id = text.split_once('-').and_then(|(node, at)| {
-            let (node, at) = (names::node(node).ok()?, at.parse().ok()?);
+            let (node, at) = (names::node_id(node)?, at.parse().ok()?);
             Some((Some(node), at))
         });
         let time = || Some((None, HybridTime::from_unix_ms(parse_rfc3339(text)?)));
@@ -81,7 +81,9 @@ impl JournalTopic {
                 && resource(&event.subject).is_some_and(|resource| reader.may_read(&resource))
         };
         let shown: Vec<&Event> = found.iter().filter(is_shown).collect();
-        for (event, data) in shown.iter().zip(event_data::events(&shown)) {
+        for (event, data) in
+            shown.iter().zip(event_data::events(&shown, &names::of_nodes(reader.views)))
+        {
             let event_id = id(reader.node, event.id.at);
             events
                 .extend_from_slice(&ServerEvent::new("journal", &data).with_id(event_id).encode());

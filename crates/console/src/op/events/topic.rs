@@ -103,7 +103,8 @@ impl Topic {
         if let Err(problem) = &permission
             && !self.is_refused
         {
-            let problem = problem.describe(&format!("GET /v1/events on {}", reader.node));
+            let node = names::of_nodes(reader.views).of(reader.node);
+            let problem = problem.describe(&format!("GET /v1/events on {node}"));
             let refused = RefusedTopic { topic: self.name.clone(), problem };
             events.extend_from_slice(&ServerEvent::new("refused", &refused).encode());
         }
@@ -165,12 +166,12 @@ impl Topic {
                 send_change("status", newest, sent, without_times, events);
             }
             (State::Agreement(sent), Some(edge::Reply::Responses { responses, silent })) => {
-                if let Ok(newest) = all_nodes::merge(reader.node, responses, silent) {
+                if let Ok(newest) = all_nodes::merge(reader.views, reader.node, responses, silent) {
                     send_change("agreement", newest, sent, without_period, events);
                 }
             }
             (State::Perspectives(sent), Some(edge::Reply::Responses { responses, silent })) => {
-                if let Ok(newest) = all_nodes::merge(reader.node, responses, silent) {
+                if let Ok(newest) = all_nodes::merge(reader.views, reader.node, responses, silent) {
                     // Unlike for `status`, a changed lag or round-trip time causes an event,
                     // because the web console shows these values.
                     send_change("perspectives", newest, sent, |newest| newest, events);

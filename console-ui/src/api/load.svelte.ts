@@ -3,6 +3,9 @@ import { LastRead } from './last_read'
 import { session } from './session.svelte'
 import type { Problem } from './types'
 
+/** For data whose changes the stream of the page does not report. */
+export const ALWAYS = { isReported: false }
+
 /**
  * Data for a component. It is read when the component starts, when a value that `read` uses changes, and after changes on the
  * server, at most `every` so many milliseconds. Old data stays until new data has arrived.
@@ -12,7 +15,7 @@ export class Loader<T> {
   problem = $state.raw<Problem>()
   #reloads = $state(0)
 
-  constructor(read: (signal: AbortSignal) => Promise<T> | undefined, every?: number) {
+  constructor(read: (signal: AbortSignal) => Promise<T> | undefined, every?: number, { isReported } = { isReported: true }) {
     $effect(() => {
       void this.#reloads
       void session.login
@@ -21,7 +24,7 @@ export class Loader<T> {
       let isLoaded = false
       const lastRead = new LastRead()
       const run = async () => {
-        if (isLoaded && (document.hidden || lastRead.isCurrent)) return schedule()
+        if (isLoaded && (document.hidden || (isReported && lastRead.isCurrent))) return schedule()
         lastRead.begin()
         try {
           const reading = read(abort.signal)

@@ -18,7 +18,9 @@ export interface Problem {
 }
 
 export interface Member {
+  /** Name, or the id until the cluster has granted a name. */
   node: string
+  id: string
   state: 'alive' | 'suspect' | 'down' | 'left'
   role: 'voter' | 'learner' | 'none'
   leader: boolean
@@ -171,6 +173,8 @@ export interface Config extends ConfigSummary {
   description: string
   tags: string
   app: string
+  /** Key of an encrypted content. */
+  encrypted_data_key?: string
 }
 
 export interface GrayVersion extends Config {
@@ -247,6 +251,7 @@ export interface ConfigChange {
   address: string
   gray?: string
   content?: string
+  encrypted_data_key?: string
 }
 
 export interface ConfigHistory {
@@ -385,6 +390,8 @@ export interface Warning {
   service?: { namespace: string; group: string; name: string }
   text: string
   command: string
+  /** Further values of the text, such as `stores`. */
+  values?: Record<string, string>
 }
 
 export interface Warnings {
@@ -443,7 +450,7 @@ export interface CacheStore {
   /** Id of the primary. */
   primary?: string
   epoch: number
-  health: 'ok' | 'suspect' | 'failed'
+  health: 'ok' | 'unknown' | 'suspect' | 'failed'
   /** First and last slot of each range. */
   slots: [number, number][]
   numbers?: { keys: number; cluster_down: boolean; lease_ms?: number; link_up?: boolean }

@@ -39,7 +39,8 @@
       {#each others as node (node)}
         <li>
           <NodeName {node} />
-          {#if verification.data.silent.includes(node)}<span class="warn">{t('agree.silent')}</span>
+          {#if verification.problem || !verification.data.answered.includes(node)}<span class="warn">{t('agree.silent')}</span>
+          {:else if differences(node) === 0 && verification.data.more_differences}<span class="warn">{t('agree.unknown')}</span>
           {:else if differences(node) === 0}<span>{t('agree.same')}</span>
           {:else}<span class="warn">{t('agree.differs', { n: differences(node) })}</span><button class="button" onclick={() => repair(node)}>{t('agree.repair')}</button>{/if}
         </li>

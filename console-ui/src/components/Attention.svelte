@@ -6,20 +6,10 @@
   import { ago } from '../lib/format'
   import { partlyHealthy, withStopped } from '../lib/overview'
   import { link } from '../lib/router.svelte'
-  import { t, type TextKey } from '../lib/text'
+  import { t } from '../lib/text'
+  import { isOfCache, isRisk } from '../lib/warnings'
   import Say from './Say.svelte'
-
-  const TEXTS: Record<string, TextKey> = {
-    'no-leader': 'warning.no_leader',
-    'node-down': 'warning.node_down',
-    'node-stopped': 'warning.node_stopped',
-    'link-down': 'warning.link_down',
-    'registry-differs': 'warning.registry_differs',
-    'disk-full': 'warning.disk_full',
-    'service-unhealthy': 'warning.service_unhealthy',
-    'service-disabled': 'warning.service_disabled',
-  }
-  const OF_CACHE = ['slots-unassigned', 'store-down', 'cache-down', 'replica-link-down']
+  import WarningText from './WarningText.svelte'
 
   let { warnings, services }: { warnings: Warnings; services: ServiceSummary[] } = $props()
   const shown = $derived(withStopped(warnings.items, cluster.stopped))
@@ -30,13 +20,13 @@
   <h2>{t('warning.title')}</h2>
   {#if shown.length + partly.length === 0}<p class="quiet">{t('warning.none')}</p>{/if}
   <ul>
-    {#each shown as { kind, nodes = [], service, text, command }}
-      {const key = $derived(TEXTS[kind])}
+    {#each shown as warning}
+      {const { service, command } = $derived(warning)}
       <li>
-        <a href={service ? link('service', [service.group, service.name], { namespace: service.namespace }) : link(OF_CACHE.includes(kind) ? 'cache' : 'cluster')}>
-          <i class="mark bad"></i>
+        <a href={service ? link('service', [service.group, service.name], { namespace: service.namespace }) : link(isOfCache(warning) ? 'cache' : 'cluster')}>
+          <i class={['mark', { bad: !isRisk(warning) }]}></i>
           <span>
-            {#if key}<Say text={key} values={{ nodes: { nodes }, service: { bold: service?.name ?? '' } }} />{:else}{text}{/if}
+            <WarningText {warning} />
             <small>{service ? `${service.namespace} · ${service.group}` : command}</small>
           </span>
         </a>

@@ -12,9 +12,9 @@
   let { namespace, group, data_id } = $state({ ...config })
 
   async function submit() {
-    const { content, type, description, tags, app } = config
+    const { content, type, description, tags, app, encrypted_data_key } = config
     // An empty md5 requires that the config does not exist.
-    await send('POST', 'v1/configs', { body: [{ namespace, group, data_id, content, type, description, tags, app, cas_md5: '' }] })
+    await send('POST', 'v1/configs', { body: [{ namespace, group, data_id, content, type, description, tags, app, encrypted_data_key, cas_md5: '' }] })
     notify(t('config.cloned', { name: data_id }))
   }
 </script>

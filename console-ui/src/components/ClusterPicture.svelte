@@ -3,44 +3,46 @@
   import type { Member } from '../api/types'
   import { cluster } from '../lib/cluster.svelte'
   import { count, roundTrip } from '../lib/format'
-  import { pairs, pointsOnCircle } from '../lib/circle'
+  import { pairs } from '../lib/circle'
+  import { clip, hasLinkLabels, HEIGHT, LINE, SEAT, seats, WIDTH } from '../lib/picture'
   import { t } from '../lib/text'
 
   let { clients }: { clients: Record<string, number | undefined> } = $props()
 
   const members = $derived(cluster.members)
-  const points = $derived(pointsOnCircle(members.length, [150, members.length === 3 ? 118 : 104], members.length > 3 ? 76 : 88))
+  const places = $derived(seats(members.length))
+  const points = $derived(places.map(({ x, y }) => [x, y]))
   const links = $derived(pairs(members.map((_, at) => at)))
   const isApart = (member: Member) => cluster.apart.includes(member.node)
-  const isBelow = (y: number) => y > 90 || members.length === 1
-  const label = $derived(cluster.apart.length > 0 ? t('picture.cut', { names: cluster.apart.map(cluster.name).join(', ') }) : t('picture.whole', { n: members.length }))
+  const cutOff = $derived(cluster.apart.length > 0 ? cluster.apart : cluster.nodes.filter((node) => cluster.nodes.some((other) => !cluster.isLinked(node, other))))
+  const description = $derived(cutOff.length > 0 ? t('picture.cut', { names: cutOff.join(', ') }) : t('picture.whole', { n: members.length }))
+
+  /** Second line of a label. The leader's has room for only the number of its clients. */
+  function detail(node: string): string {
+    const n = clients[node]
+    if (cluster.leader === node) return n ? `Leader · ${count(n)}` : 'Leader'
+    return n === undefined ? '' : t('picture.clients', { n: count(n) })
+  }
 </script>
 
-<svg class="cluster-picture" viewBox="0 0 300 216" role="img" aria-label={label}>
+<svg class="cluster-picture" viewBox="0 0 {WIDTH} {HEIGHT}" role="img" aria-label={description}>
   {#each links as [a, b], turn}
     {const line = $derived(`M${points[a].join(' ')}L${points[b].join(' ')}`)}
     {const isCut = $derived(!cluster.isLinked(members[a].node, members[b].node))}
     <path class={['link', { cut: isCut }]} d={line} />
     {const time = $derived(cluster.opinion(members[a].node, members[b].node)?.round_trip_us)}
     {#if !isCut}<circle class="message" r="2.2" style:offset-path="path('{line}')" style:animation-delay="{turn * 1.3}s" />{/if}
-    {#if isCut || time !== undefined}
+    {#if hasLinkLabels(members.length) && (isCut || time !== undefined)}
       <text class={['time', { cut: isCut }]} x={(points[a][0] + points[b][0]) / 2} y={(points[a][1] + points[b][1]) / 2 + 4}>{isCut ? t('picture.no_link') : roundTrip(time!)}</text>
     {/if}
   {/each}
   {#each members as member, at (member.node)}
-    {const [x, y] = $derived(points[at])}
-    {const below = $derived(isBelow(y))}
+    {const { x, y, label } = $derived(places[at])}
     {const colour = $derived(cluster.colour(member.node))}
-    {#if cluster.leader === member.node}<circle class="leader {colour}" cx={x} cy={y} r="14.5" />{/if}
+    {#if cluster.leader === member.node}<circle class="leader {colour}" cx={x} cy={y} r={SEAT} />{/if}
     <circle class={['seat', colour, { apart: isApart(member) }]} cx={x} cy={y} r="10" />
-    <text x={x + (below ? 0 : 23)} y={below ? y + 29 : y} text-anchor={below ? 'middle' : 'start'}>
-      {cluster.name(member.node)}{#if cluster.leader === member.node}<tspan class="role" dx="6">Leader</tspan>{/if}
-    </text>
-    {#if clients[member.node] !== undefined}
-      <text class="role" x={x + (below ? 0 : 23)} y={below ? y + 46 : y + 17} text-anchor={below ? 'middle' : 'start'}>
-        {t('picture.clients', { n: count(clients[member.node]!) })}
-      </text>
-    {/if}
+    <text x={label.x} y={label.y} text-anchor={label.anchor}><title>{member.node}</title>{clip(member.node)}</text>
+    <text class="role" x={label.x} y={label.y + LINE} text-anchor={label.anchor}>{detail(member.node)}</text>
   {/each}
 </svg>
 
@@ -57,5 +59,5 @@
   .time.cut { fill: var(--warn); }
   .message { fill: var(--ink); offset-rotate: 0deg; animation: message 5.2s linear infinite; opacity: 0; }
   @keyframes message { 0% { offset-distance: 8%; opacity: 0; } 3% { opacity: 0.7; } 15% { opacity: 0.7; } 18%, 100% { offset-distance: 92%; opacity: 0; } }
-  @media (max-width: 760px) { .cluster-picture { max-width: 300px; justify-self: center; } }
+  @media (max-width: 760px) { .cluster-picture { max-width: 400px; justify-self: center; } }
 </style>

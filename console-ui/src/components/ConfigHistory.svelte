@@ -20,7 +20,7 @@
     dataId: string
     current?: Config
     /** Absent if the user may not change the config. */
-    restore?: (text: string) => void
+    restore?: (text: string, key?: string) => void
     hasDraft: boolean
   }
   let { namespace, group, dataId, current, restore, hasDraft }: Props = $props()
@@ -43,8 +43,8 @@
     change ??= changes[0]
   })
 
-  function restoreVersion({ content, revision }: ConfigChange) {
-    restore!(content!)
+  function restoreVersion({ content, revision, encrypted_data_key }: ConfigChange) {
+    restore!(content!, encrypted_data_key)
     notify(t('history.restored', { revision }))
   }
 </script>

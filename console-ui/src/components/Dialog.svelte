@@ -11,10 +11,12 @@
     action: string
     isDangerous?: boolean
     submit: () => Promise<unknown>
+    /** Offered after the server has refused `submit` as a conflict, below its reason. */
+    force?: { action: string; submit: () => Promise<unknown> }
     close: () => void
     children?: Snippet
   }
-  let { title, action, isDangerous = false, submit, close, children }: Props = $props()
+  let { title, action, isDangerous = false, submit, force, close, children }: Props = $props()
 
   let dialog: HTMLDialogElement
   let problem = $state.raw<Problem>()
@@ -22,12 +24,12 @@
 
   $effect(() => dialog.showModal())
 
-  async function run(event: SubmitEvent) {
+  async function run(event: Event, send = submit) {
     event.preventDefault()
     isBusy = true
     problem = undefined
     try {
-      await submit()
+      await send()
       close()
     } catch (error) {
       problem = problemOf(error)
@@ -44,6 +46,7 @@
     {#if problem}<ProblemView {problem} />{/if}
     <p class="acts">
       <button class="button {isDangerous ? 'danger' : 'strong'}" disabled={isBusy}>{action}</button>
+      {#if force && problem?.status === 409}<button class="button danger" type="button" onclick={(event) => run(event, force.submit)}>{force.action}</button>{/if}
       <button class="button" type="button" onclick={close}>{t('act.cancel')}</button>
     </p>
   </form>

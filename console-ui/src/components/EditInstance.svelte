@@ -10,15 +10,19 @@
   // svelte-ignore state_referenced_locally
   const before = formatMetadata(instance.metadata)
   // svelte-ignore state_referenced_locally
-  let weight = $state(instance.weight)
+  const weightBefore = instance.weight
+  let weight = $state(weightBefore)
   let text = $state(before)
   const metadata = $derived(parseMetadata(text))
   let field: HTMLTextAreaElement
 
   $effect(() => field.setCustomValidity(metadata ? '' : t('instance.metadata_invalid')))
 
-  /** Unchanged metadata is not sent: it would stay as it is even if the application registers other values. */
-  const submit = () => send('PATCH', route, { query, body: { weight, metadata: text === before ? undefined : metadata } })
+  /** Unchanged fields are not sent: they would stay as they are even if the application registers other values. */
+  async function submit() {
+    const body = { weight: weight === weightBefore ? undefined : weight, metadata: text === before ? undefined : metadata }
+    if (body.weight !== undefined || body.metadata) await send('PATCH', route, { query, body })
+  }
 </script>
 
 <Dialog title="{instance.ip}:{instance.port}" action={t('act.save')} {submit} {close}>

@@ -31,7 +31,7 @@
 ]}>
   {#each members as member (member.node)}
     <Row onclick={() => (open = open === member.node ? '' : member.node)} isOpen={open === member.node}>
-      {#snippet name()}<NodeName node={member.node} />{#if cluster.name(member.node) !== member.node}<small class="mono id">{member.node}</small>{/if}{/snippet}
+      {#snippet name()}<NodeName node={member.node} />{#if member.id !== member.node}<small class="mono id">{member.id}</small>{/if}{/snippet}
       <span role="cell" class={{ warn: member.state === 'left' || cluster.apart.includes(member.node) }}>{describe(member)}</span>
       <span role="cell" class="mono">{member.api ?? '–'}</span>
       <span role="cell" class="end">{member.clients === undefined ? '–' : count(member.clients)}</span>

@@ -26,9 +26,7 @@
     await send('PUT', path`v1/namespaces/${id}`, { body: { name: name || id, description } })
   }
 
-  async function remove() {
-    await send('DELETE', path`v1/namespaces/${removed!.id}`)
-  }
+  const remove = (force?: true) => send('DELETE', path`v1/namespaces/${removed!.id}`, { query: { force } })
 </script>
 
 <div class="tools">
@@ -63,7 +61,7 @@
   </Dialog>
 {/if}
 {#if removed}
-  <Dialog title={t('config.delete', { name: removed.id })} action={t('act.delete')} isDangerous submit={remove} close={() => (removed = undefined)}>
+  <Dialog title={t('config.delete', { name: removed.id })} action={t('act.delete')} isDangerous submit={() => remove()} force={{ action: t('namespaces.delete_force'), submit: () => remove(true) }} close={() => (removed = undefined)}>
     <p>{t('namespaces.delete_why')}</p>
   </Dialog>
 {/if}

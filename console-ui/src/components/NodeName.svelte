@@ -4,4 +4,4 @@
   let { node }: { node: string } = $props()
 </script>
 
-<span class="node {cluster.colour(node)}" title={node}>{cluster.name(node)}</span>
+<span class="node {cluster.colour(node)}" title={cluster.name(node)}>{cluster.name(node)}</span>

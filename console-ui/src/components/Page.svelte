@@ -21,7 +21,7 @@
   let { title, up, detail, fills = false, hasHeading = true, children }: Props = $props()
 
   function askNext() {
-    const next = (cluster.nodes.indexOf(freshness.node) + 1) % cluster.nodes.length
+    const next = (cluster.nodes.indexOf(cluster.name(freshness.node)) + 1) % cluster.nodes.length
     answering.node = cluster.nodes[next]
   }
 </script>

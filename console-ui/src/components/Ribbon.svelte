@@ -51,7 +51,7 @@
 
 <div class="ribbon">
   <div class="ribbon-lines" title={t('time.hint')}>
-    <svg viewBox="0 0 {WIDTH} 26" preserveAspectRatio="none" role="img" aria-label={agreement.spans.length > 0 ? t('time.differed', { n: agreement.spans.length }) : t('time.agreed')}>
+    <svg viewBox="0 0 {WIDTH} 26" preserveAspectRatio="none" role="img" aria-label={agreement.spans.length > 0 ? t('time.differed', { n: agreement.spans.length }) : t(agreement.data?.agree ? 'time.agreed' : 'headline.unknown')}>
       {#each marked as { from, to }}
         <rect class="trouble" x={x(from) - 2} y="0" width={x(to ?? clock.now) - x(from) + 4} height="26" />
       {/each}

@@ -1,7 +1,6 @@
 <!-- The members of a Redis Cluster. -->
 <script lang="ts">
   import type { CacheStore } from '../api/types'
-  import { cluster } from '../lib/cluster.svelte'
   import { count, span } from '../lib/format'
   import { t } from '../lib/text'
   import NodeName from './NodeName.svelte'
@@ -11,18 +10,17 @@
   let { stores }: { stores: CacheStore[] } = $props()
 
   const number = (store: CacheStore) => store.name.slice(store.node?.length)
-  const shortName = (store: CacheStore) => (store.node ? cluster.name(store.node) + number(store) : store.name)
   const ranges = (store: CacheStore) => store.slots.map(([from, to]) => (from === to ? from : `${from}–${to}`)).join(', ')
 
   function role(store: CacheStore) {
     if (store.role === 'primary') return t('store.primary')
     const primary = stores.find(({ id }) => id === store.primary)
-    return t('store.replica', { primary: primary ? shortName(primary) : '?' })
+    return t('store.replica', { primary: primary?.name ?? '?' })
   }
 
   /** The most serious problem. */
   function problem({ health, numbers }: CacheStore) {
-    if (health !== 'ok') return t(health === 'failed' ? 'store.failed' : 'store.suspect')
+    if (health !== 'ok') return t(({ unknown: 'store.unknown', suspect: 'store.suspect', failed: 'store.failed' } as const)[health])
     if (numbers?.cluster_down) return t('store.cluster_down')
     if (numbers?.lease_ms === 0) return t('store.no_lease')
     return numbers?.link_up === false ? t('store.link_down') : undefined

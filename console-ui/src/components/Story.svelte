@@ -5,6 +5,7 @@
   import { describeEvent, describeSource, toneOf } from '../lib/event_text'
   import { span, time } from '../lib/format'
   import { joinEvents, mainEvents } from '../lib/journal'
+  import { clip } from '../lib/picture'
   import { type Arrow, CLIENT_LANE, isPause, storyArrows, storyLanes, storyRows, triggerLane } from '../lib/story'
   import { t } from '../lib/text'
 
@@ -38,7 +39,7 @@
     if (fromRow === at) return `M${start} ${y(at)}H${end - side * 9}`
     return `M${start} ${y(fromRow)}V${y(at) - 9}q0 9 ${side * 9} 9H${end - side * 9}`
   }
-  const name = (lane: string) => (lane === CLIENT_LANE ? (isNarrow ? '' : t('story.client')) : cluster.name(lane))
+  const name = (lane: string) => (lane === CLIENT_LANE ? (isNarrow ? '' : t('story.client')) : clip(lane, isNarrow ? 6 : 9))
   /** Name of the subject, unless the event is about the explained subject itself, a node or a connection. */
   const other = (subject: string) => (subject === history.subject || /^(node|connection)\b/.test(subject) ? '' : subject.replace(/^.*(\/|@@)/, ''))
 </script>

@@ -5,21 +5,11 @@ import type { Member } from '../api/types'
 
 const COLOURS = 5
 
-const number = (node: string) => Number(node.slice(1))
 const isApart = (member: Member) => !member.linked || member.state === 'down' || member.state === 'suspect'
-
-/** Shortest names that tell the nodes apart: generated ids have ten digits. */
-export function shortNames(nodes: string[]): Map<string, string> {
-  const digits = nodes.map((node) => node.slice(1))
-  const isUnique = (length: number) => new Set(digits.map((text) => text.slice(-length))).size === digits.length
-  let length = 2
-  while (!isUnique(length) && length < 20) length++
-  return new Map(nodes.map((node) => [node, node.length <= 3 ? node : `n${node.slice(-length)}`]))
-}
 
 class ClusterState {
   status = $derived(live.status)
-  #known = $derived((this.status?.cluster.members ?? []).toSorted((a, b) => number(a.node) - number(b.node)))
+  #known = $derived((this.status?.cluster.members ?? []).toSorted((a, b) => a.node.localeCompare(b.node, 'en', { numeric: true })))
   /** All members, except stopped ones. */
   members = $derived(this.#known.filter(({ state }) => state !== 'left'))
   nodes = $derived(this.members.map((member) => member.node))
@@ -28,7 +18,6 @@ class ClusterState {
   /** Nodes that the answering node cannot reach. */
   apart = $derived(this.members.filter(isApart).map((member) => member.node))
   leader = $derived(this.status?.raft.leader ?? undefined)
-  #names = $derived(shortNames(this.#known.map(({ node }) => node)))
   /** The members, as each node sees them. */
   perspectives = $derived(live.perspectives?.nodes ?? [])
 
@@ -39,10 +28,11 @@ class ClusterState {
   isLinked = (a: string, b: string) =>
     !this.apart.includes(a) && !this.apart.includes(b) && this.opinion(a, b)?.linked !== false && this.opinion(b, a)?.linked !== false
 
-  name = (node: string) => this.#names.get(node) ?? node
+  /** Name of a node. Headers and the ids of connections contain its id instead. */
+  name = (node: string) => this.#known.find((member) => member.id === node)?.node ?? node
 
   /** Number of a node's colour, from 0. Other nodes that stop do not change it. */
-  colourNumber = (node: string) => this.#known.findIndex((member) => member.node === node) % COLOURS
+  colourNumber = (node: string) => this.#known.findIndex((member) => member.node === this.name(node)) % COLOURS
 
   /** Class with the colour of a node. It is the same on every page. */
   colour = (node: string) => {

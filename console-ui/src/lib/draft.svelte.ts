@@ -4,6 +4,8 @@ export interface DraftState {
   text: string
   /** Version that the draft changes. Its md5 is empty if the config does not exist. */
   base: { md5: string; content: string }
+  /** Earlier version that was restored, with the key of its content if that is encrypted. */
+  restored?: { text: string; key: string }
 }
 
 export class Draft {

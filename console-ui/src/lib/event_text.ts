@@ -18,6 +18,7 @@ const TONES: Record<string, Tone> = {
   removed: 'warn',
   'rolled-back': 'warn',
   'lease-ended': 'warn',
+  'lease-disconnected': 'warn',
   closed: 'warn',
 }
 
@@ -46,7 +47,7 @@ function editKind({ enabled, weight, metadata }: Record<string, unknown>): strin
 }
 
 /** Events that name their reason. The node noticed it while it processed something else, which would look like the reason. */
-const REASONED = ['became-unhealthy', 'connection-lost', 'expired', 'lease-ended', 'notified', 'orphaned', 'orphan-hidden', 'pushed']
+const REASONED = ['became-unhealthy', 'connection-lost', 'expired', 'lease-ended', 'lease-disconnected', 'lease-undelivered', 'notified', 'orphaned', 'orphan-hidden', 'pushed']
 
 /** What an event came from, if that explains it. A timer explains nothing. */
 export function describeSource({ kind, trigger }: Pick<JournalEvent, 'kind' | 'trigger'>): string {

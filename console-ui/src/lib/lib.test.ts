@@ -3,7 +3,6 @@ import { expect, test } from 'vitest'
 import { EventParser } from '../api/events'
 import type { ConfigChange, Instance, Role, Service } from '../api/types'
 import { agreedTimes } from './agreement.svelte'
-import { shortNames } from './cluster.svelte'
 import { shell, shorten, span } from './format'
 import { joinLists, trafficOf } from './instances'
 import { match } from './match'
@@ -15,6 +14,7 @@ import { format, parse } from './router.svelte'
 import { t, type TextKey } from './text'
 import { texts } from './texts'
 import { versionBefore } from './versions'
+import { anyFault, cacheOutage, warningText, worstRisk } from './warnings'
 
 test('both languages of a text have the same values', () => {
   const values = (text: string) => [...new Set([...text.matchAll(/\{(\w+)\}/g)].map((found) => found[1]))].sort()
@@ -35,7 +35,7 @@ test('every text is used', () => {
   const files = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter((name) => /\.(svelte|ts)$/.test(name) && !/texts\.ts$/.test(name))
   const code = files.map((name) => readFileSync(`src/${name}`, 'utf8')).join('\n')
   // Made from the ids of the server.
-  const isData = (key: string) => /^(cause|advice|event|trigger|explain)\./.test(key)
+  const isData = (key: string) => /^(cause|advice|event|warning|trigger|explain)\./.test(key)
   expect(Object.keys(texts).filter((key) => !isData(key) && !code.includes(`'${key}'`) && !code.includes(`"${key}"`))).toEqual([])
 })
 
@@ -68,9 +68,19 @@ test('span uses the largest unit', () => {
   expect([500, 59_000, 60_000, 7_200_000, 90_000_000].map(span)).toEqual(['0\u00a0s', '59\u00a0s', '1\u00a0min', '2\u00a0h', '1\u00a0d'])
 })
 
-test('node names are as short as possible', () => {
-  expect([...shortNames(['n1', 'n2']).values()]).toEqual(['n1', 'n2'])
-  expect([...shortNames(['n1335366657', 'n2875163757', 'n3894858527']).values()]).toEqual(['n657', 'n757', 'n527'])
+const warning = (kind: string) => ({ kind, text: '', command: '' })
+
+test('every warning of the server has a text in both languages', () => {
+  const { description } = JSON.parse(readFileSync('../crates/console/openapi.json', 'utf8')).components.schemas.Warning.properties.kind
+  const kinds = [...description.matchAll(/`(\w+(?:-\w+)+)`/g)].map(([, kind]) => kind)
+  expect(kinds.length).toBeGreaterThan(20)
+  expect(kinds.filter((kind) => !warningText(warning(kind)))).toEqual([])
+})
+
+test('outage of the cache is found, and an unknown warning is a fault', () => {
+  const all = ['replica-missing', 'owner-down', 'cache-down'].map(warning)
+  expect([cacheOutage(all)?.kind, worstRisk(all)?.kind]).toEqual(['cache-down', 'replica-missing'])
+  expect([anyFault([warning('replica-missing')]), anyFault([warning('new')])?.kind]).toEqual([undefined, 'new'])
 })
 
 test('line of a node begins at its start', () => {

@@ -12,6 +12,7 @@ export async function verify(signal: AbortSignal): Promise<Verification> {
     page = await get<Verification>('v1/cluster/verify', { after_namespace: namespace, after_group: group, after_service: service }, signal)
     all.services += page.services
     all.differences = [...all.differences, ...page.differences]
+    all.answered = all.answered.filter((node) => page.answered.includes(node))
     all.more_differences ||= page.more_differences
   }
   return all

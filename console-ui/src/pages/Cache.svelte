@@ -1,6 +1,6 @@
 <script lang="ts">
   import { get, path } from '../api/client'
-  import { Loader } from '../api/load.svelte'
+  import { ALWAYS, Loader } from '../api/load.svelte'
   import type { CacheKey, CacheKeys, CacheStatus, Explanation, HotKeys } from '../api/types'
   import CauseLine from '../components/CauseLine.svelte'
   import CodeBlock from '../components/CodeBlock.svelte'
@@ -31,7 +31,7 @@
   const ANY_NODE = { node: undefined }
 
   const pattern = $derived(router.route.query.get('pattern') ?? '')
-  const status = new Loader((signal) => get<CacheStatus>('v1/cache', ANY_NODE, signal), INTERVAL_MS)
+  const status = new Loader((signal) => get<CacheStatus>('v1/cache', ANY_NODE, signal), INTERVAL_MS, ALWAYS)
   const hot = new Loader((signal) => get<HotKeys>('v1/cache/hot', { ...ANY_NODE, limit: HOT_LIMIT }, signal), INTERVAL_MS)
   const found = new Loader((signal) => (pattern ? find(signal) : undefined))
 
@@ -79,7 +79,7 @@
   {#if isMissing}
     <Empty title={t('cache.none')} why={t('cache.none_why')}><CodeBlock text="trine server --cache-cluster single" /></Empty>
   {:else if status.problem}<ProblemView problem={status.problem} retry={status.reload} />{/if}
-  {#if now && !isMissing}
+  {#if now && !status.problem}
     <div class="summary">
       <SlotMap stores={now.stores} hot={hot.data?.keys ?? []} marked={location?.slot} />
       <dl class="facts">

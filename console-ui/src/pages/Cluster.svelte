@@ -13,6 +13,7 @@
   import Reachability from '../components/Reachability.svelte'
   import Say from '../components/Say.svelte'
   import Skeleton from '../components/Skeleton.svelte'
+  import { pairs } from '../lib/circle'
   import { cluster } from '../lib/cluster.svelte'
   import { curl, showCommand } from '../lib/command.svelte'
   import { time } from '../lib/format'
@@ -49,8 +50,8 @@
     const { asked } = (await (await send('POST', 'v1/cluster/rebalance', { body: {} })).json()) as RebalanceResult
     notify(t('clients.asked', { n: asked }))
   })
-  async function remove() {
-    await send('DELETE', path`v1/cluster/members/${removed!.node}`)
+  async function remove(force?: true) {
+    await send('DELETE', path`v1/cluster/members/${removed!.id}`, { query: { force } })
     members.reload()
   }
 
@@ -63,6 +64,7 @@
       {#if cluster.apart.length > 0}<Say text="headline.cut" values={{ nodes: { nodes: cluster.apart } }} />
       {:else if !cluster.leader}{t('headline.no_leader')}
       {:else if cluster.stopped.length > 0}<Say text="headline.stopped" values={{ nodes: { nodes: cluster.stopped } }} />
+      {:else if pairs(cluster.nodes).some(([a, b]) => !cluster.isLinked(a, b))}{t('cluster.link_missing')}
       {:else}<Say text="cluster.whole" values={{ node: { node: cluster.leader } }} />{/if}
     </p>
     <span class="grow"></span>
@@ -89,7 +91,7 @@
 </Page>
 
 {#if removed}
-  <Dialog title={t('cluster.remove', { node: removed.node })} action={t('cluster.remove_it')} isDangerous submit={remove} close={() => (removed = undefined)}>
+  <Dialog title={t('cluster.remove', { node: removed.node })} action={t('cluster.remove_it')} isDangerous submit={() => remove()} force={{ action: t('cluster.remove_force'), submit: () => remove(true) }} close={() => (removed = undefined)}>
     <p>{t('cluster.remove_why')}</p>
   </Dialog>
 {/if}

@@ -78,22 +78,24 @@
     // The editor also reports new versions of a read-only text.
     if (!mayChange) return
     const base = draft.current?.base ?? current
-    draft.set(text === base.content && base.md5 !== '' ? undefined : { text, base })
+    draft.set(text === base.content && base.md5 !== '' ? undefined : { text, base, restored: draft.current?.restored })
     if (!draft.current && tab === 'changes') tab = 'text'
   }
 
-  function restore(text: string) {
-    draft.set({ text, base: current })
+  function restore(text: string, key = '') {
+    draft.set({ text, base: current, restored: { text, key } })
     tab = 'text'
   }
 
   async function publish() {
     if (!own) return
-    const { text, base } = own
+    const { text, base, restored } = own
+    // The key of an encrypted version fits only its unchanged text.
+    const encrypted_data_key = restored?.text === text ? restored.key : undefined
     problem = undefined
     try {
-      if (base.md5) await send('PUT', route, { query, body: text, headers: { 'if-match': `"${base.md5}"` } })
-      else await send('POST', 'v1/configs', { body: [{ ...query, data_id: dataId, content: text, type, cas_md5: '' }] })
+      if (base.md5) await send('PUT', route, { query: { ...query, encrypted_data_key }, body: text, headers: { 'if-match': `"${base.md5}"` } })
+      else await send('POST', 'v1/configs', { body: [{ ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }] })
       // The stream delivers the new version later. Until then, the next draft would have the wrong base.
       config = await get<Config>(route, query)
       draft.set(undefined)

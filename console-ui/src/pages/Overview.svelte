@@ -1,25 +1,29 @@
 <script lang="ts">
   import { get } from '../api/client'
-  import { Loader } from '../api/load.svelte'
-  import type { Cluster, ConfigSummary, List, Load, ServiceSummary, Warnings } from '../api/types'
+  import { ALWAYS, Loader } from '../api/load.svelte'
+  import type { CacheStatus, Cluster, ConfigSummary, List, Load, ServiceSummary, Warnings } from '../api/types'
   import Attention from '../components/Attention.svelte'
   import ClusterPicture from '../components/ClusterPicture.svelte'
   import Page from '../components/Page.svelte'
   import Plane from '../components/Plane.svelte'
+  import ProblemView from '../components/ProblemView.svelte'
   import RecentChanges from '../components/RecentChanges.svelte'
   import Say from '../components/Say.svelte'
   import Headline from '../components/Headline.svelte'
   import { agreement } from '../lib/agreement.svelte'
   import { cluster } from '../lib/cluster.svelte'
   import { curl, showCommand } from '../lib/command.svelte'
-  import { count } from '../lib/format'
+  import { bytes, count } from '../lib/format'
   import { link, router } from '../lib/router.svelte'
   import { t, type TextKey } from '../lib/text'
+  import { cacheOutage } from '../lib/warnings'
 
   const LISTS_INTERVAL_MS = 10_000
+  const STATE_INTERVAL_MS = 3000
   const LOAD_INTERVAL_MS = 30_000
 
-  const warnings = new Loader((signal) => get<Warnings>('v1/warnings', { node: undefined }, signal), LISTS_INTERVAL_MS)
+  const warnings = new Loader((signal) => get<Warnings>('v1/warnings', { node: undefined }, signal), STATE_INTERVAL_MS, ALWAYS)
+  const cache = new Loader((signal) => get<CacheStatus>('v1/cache', { node: undefined }, signal), LISTS_INTERVAL_MS)
   const members = new Loader((signal) => get<Cluster>('v1/cluster/members', { clients: true }, signal), LISTS_INTERVAL_MS)
   const load = new Loader((signal) => get<Load>('v1/load', { node: undefined }, signal), LOAD_INTERVAL_MS)
   const lists = new Loader(async (signal) => {
@@ -35,12 +39,26 @@
   const status = $derived(cluster.status!)
   const figure = (text: TextKey, n: number): [string, string] => [t(text, { n }), count(n)]
 
+  /** Old data of a failed read is not shown as the current state. */
+  const known = $derived(warnings.problem ? undefined : warnings.data)
+  const stores = $derived(cache.problem ? undefined : cache.data)
+  const cacheFigures = $derived<[string, string][]>([
+    [t('figure.keys', { n: stores?.keys ?? 0 }), stores ? count(stores.keys) : '–'],
+    [t('figure.memory'), stores ? bytes(stores.memory_bytes) : '–'],
+    [t('figure.stores', { n: stores?.stores.length ?? 0 }), stores ? count(stores.stores.length) : '–'],
+  ])
+  const cacheText = $derived.by((): TextKey => {
+    if (cacheOutage(known?.items ?? [])) return 'headline.cache_down'
+    if (cache.problem?.code === 'no-cache') return 'plane.cache_none'
+    return stores && known ? 'plane.cache_serves' : 'plane.cache_unknown'
+  })
+
   showCommand(() => ({ cli: 'trine status', curl: curl('v1/status') }))
 </script>
 
 <Page title={t('nav.overview')} hasHeading={false}>
   <div class="top">
-    <Headline />
+    <Headline warnings={known?.items} />
     <ClusterPicture {clients} />
   </div>
   <div class="planes">
@@ -54,24 +72,30 @@
       figure('figure.index', status.raft.applied_index),
       figure('figure.term', status.raft.term),
     ]} load={{ values: load.data?.config_writes ?? [], label: t('load.config_writes') }}>{#if cluster.leader}<Say text="plane.config_leader" values={{ node: { node: cluster.leader } }} />{:else}{t('plane.config_read_only')}{/if}</Plane>
+    <Plane title={t('nav.cache')} href={link('cache')} figures={cacheFigures}>{t(cacheText)}</Plane>
     <Plane title={t('plane.clients')} href={link('cluster')} figures={[
       figure('figure.clients', clientsCount),
       figure('figure.connections', status.counts.connections),
       figure('figure.nodes', cluster.nodes.length),
     ]} load={{ values: load.data?.requests ?? [], label: t('load.requests') }}>{t('plane.clients_any')}</Plane>
   </div>
-  {#if lists.data && warnings.data}
+  {#if warnings.problem}<ProblemView problem={warnings.problem} retry={warnings.reload} />{/if}
+  {#if lists.data && known}
     <div class="two">
-      <Attention warnings={warnings.data} services={lists.data.services.items} />
+      <Attention warnings={known} services={lists.data.services.items} />
       <RecentChanges services={lists.data.services} configs={lists.data.configs} />
     </div>
   {/if}
 </Page>
 
 <style>
-  .top { display: grid; grid-template-columns: minmax(0, 1fr) 300px; gap: var(--s5); align-items: center; }
-  .planes { display: grid; grid-template-columns: repeat(3, minmax(0, 1fr)); border-block: 1px solid var(--line); }
+  .top { display: grid; grid-template-columns: minmax(0, 1fr) 400px; gap: var(--s5); align-items: center; }
+  .planes { display: grid; grid-template-columns: repeat(4, minmax(0, 1fr)); border-block: 1px solid var(--line); }
   .two { display: grid; grid-template-columns: repeat(2, minmax(0, 1fr)); gap: var(--s7); margin-top: var(--s2); }
+  @media (max-width: 1180px) {
+    .top { grid-template-columns: minmax(0, 1fr) 300px; }
+    .planes { grid-template-columns: repeat(2, minmax(0, 1fr)); }
+  }
   @media (max-width: 760px) {
     .top, .planes, .two { grid-template-columns: minmax(0, 1fr); }
     .top { gap: var(--s2); }

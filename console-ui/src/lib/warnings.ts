@@ -1,0 +1,26 @@
+// Warnings of the server: their texts in the user's language, and how bad they are.
+
+import type { Warning } from '../api/types'
+import type { TextKey } from './text'
+import { texts } from './texts'
+
+/** Clients of the cache receive errors. The worst comes first. */
+const CACHE_OUTAGES = ['cache-down', 'cache-silent', 'slots-unassigned', 'owner-down', 'lease-missing', 'cache-disk-failing', 'cache-loading']
+/** Everything works, but would not after the loss of one node. */
+const CACHE_RISKS = ['primaries-on-one-node', 'replica-missing', 'replica-link-down', 'store-down', 'cache-on-one-node']
+const RISKS = ['two-voters', 'join-missing', ...CACHE_RISKS]
+
+const first = (warnings: Warning[], kinds: string[]) => kinds.map((kind) => warnings.find((one) => one.kind === kind)).find(Boolean)
+
+export const isOfCache = ({ kind }: Warning) => CACHE_OUTAGES.includes(kind) || CACHE_RISKS.includes(kind)
+export const isRisk = ({ kind }: Warning) => RISKS.includes(kind)
+export const cacheOutage = (warnings: Warning[]) => first(warnings, CACHE_OUTAGES)
+export const worstRisk = (warnings: Warning[]) => first(warnings, RISKS)
+/** A fault of Trine itself, not of a service. Kinds that this console does not know count, too. */
+export const anyFault = (warnings: Warning[]) => warnings.find((one) => !isRisk(one) && !one.service)
+
+/** `undefined` for a kind that this console does not know. */
+export function warningText({ kind }: Warning): TextKey | undefined {
+  const key = `warning.${kind.replaceAll('-', '_')}`
+  return key in texts ? (key as TextKey) : undefined
+}

@@ -114,6 +114,10 @@ pub(crate) fn rollout_plan(plan: &RolloutPlan) -> Result<(), Refusal> {
     no_longer_than("service", &service.name, 512)
 }
 
+pub(crate) fn encrypted_data_key(key: &str) -> Result<(), Refusal> {
+    no_longer_than("encryptedDataKey", key, ENCRYPTED_DATA_KEY_CHARS_MAX)
+}
+
 /// Checks the lengths and normalizes the content type.
 pub(crate) fn details(details: Details) -> Result<Details, Refusal> {
     let Details {
@@ -126,7 +130,7 @@ pub(crate) fn details(details: Details) -> Result<Details, Refusal> {
         effect,
         schema,
     } = &details;
-    no_longer_than("encryptedDataKey", encrypted_data_key, ENCRYPTED_DATA_KEY_CHARS_MAX)?;
+    self::encrypted_data_key(encrypted_data_key)?;
     no_longer_than("appName", app_name, 128)?;
     no_longer_than("desc", description, 128)?;
     no_longer_than("use", usage, 32)?;

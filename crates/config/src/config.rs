@@ -218,8 +218,8 @@ impl Config {
             Request::Describe { key, details, author } => {
                 Self::describe(key, *details, author, at_ms).map(propose)
             }
-            Request::PatchGray { patch, author } => {
-                self.patch_gray(*patch, author, at_ms).map(propose)
+            Request::PatchGray { patch, encrypted_data_key, author } => {
+                self.patch_gray(*patch, encrypted_data_key, author, at_ms).map(propose)
             }
             Request::PromoteGray { key, name, cas_md5, author } => check_gray(&key, &name, &author)
                 .map(|()| propose(Command::PromoteGray { key, name, cas_md5, author, at_ms })),

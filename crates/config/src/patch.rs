@@ -136,6 +136,7 @@ impl Config {
     pub(crate) fn patch_gray(
         &self,
         patch: GrayPatch<Content>,
+        encrypted_data_key: Arc<str>,
         author: Author,
         at_ms: u64,
     ) -> Result<Command, Refusal> {
@@ -143,7 +144,8 @@ impl Config {
         self.check(&key, &content)?;
         check::gray_name(&name)?;
         rule.as_ref().map_or(Ok(()), check::gray_rule)?;
-        let content = stamp(content, Details::default(), &author)?;
+        let content =
+            stamp(content, Details { encrypted_data_key, ..Details::default() }, &author)?;
         let patch = Box::new(GrayPatch { key, name, rule, content, cas_md5 });
         Ok(Command::PatchGray { patch, author, at_ms })
     }
@@ -164,7 +166,10 @@ impl Config {
         };
         let replaced = current.map(|gray| &gray.entry);
         if let Some(model) = replaced.or_else(|| self.entry(&key).map(AsRef::as_ref)) {
-            content.details = DetailsPatch::default().applied_to(model, &content.md5);
+            let given = &content.details.encrypted_data_key;
+            let encrypted_data_key = (!given.is_empty()).then(|| Arc::clone(given));
+            let patch = DetailsPatch { encrypted_data_key, ..DetailsPatch::default() };
+            content.details = patch.applied_to(model, &content.md5);
         }
         let entry = by.entry(replaced, key, content);
         self.apply_publish_gray(Gray { rule, entry }, cas_md5.as_deref())

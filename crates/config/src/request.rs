@@ -85,6 +85,8 @@ pub enum Request {
     /// Change the content of a gray version, or create the version.
     PatchGray {
         patch: Box<GrayPatch<Content>>,
+        /// Key of an encrypted content; empty for plain text.
+        encrypted_data_key: Arc<str>,
         author: Author,
     },
     /// Publish a gray version to all clients and remove it, atomically.

@@ -102,6 +102,8 @@ pub enum RolloutRequest {
         key: ConfigKey,
         /// As in `Request::Publish`.
         content: Content,
+        /// As in `Details`.
+        encrypted_data_key: Arc<str>,
         /// Required md5 of the formal version.
         cas_md5: Option<Arc<str>>,
         plan: Box<RolloutPlan>,
@@ -196,6 +198,17 @@ pub enum RolloutCommand {
     },
     /// Replicated form of `RolloutRequest::Stop`.
     Stop { key: ConfigKey, author: Author, at_ms: u64 },
+    /// Like `Start`, for an encrypted content.
+    StartEncrypted {
+        key: ConfigKey,
+        content: Arc<str>,
+        encrypted_data_key: Arc<str>,
+        md5: Arc<str>,
+        cas_md5: Option<Arc<str>>,
+        plan: Box<RolloutPlan>,
+        author: Author,
+        at_ms: u64,
+    },
 }
 
 /// Reason why a rollout cannot start.
@@ -279,12 +292,26 @@ impl Config {
     ) -> Result<Output, Refusal> {
         let at_ms = now.unix_ms;
         let command = match request {
-            RolloutRequest::Start { key, content, cas_md5, plan, author } => {
+            RolloutRequest::Start { key, content, encrypted_data_key, cas_md5, plan, author } => {
                 self.check(&key, &content)?;
+                check::encrypted_data_key(&encrypted_data_key)?;
                 check::rollout_plan(&plan)?;
                 check::author(&author)?;
                 let (content, md5) = content.into_parts();
-                RolloutCommand::Start { key, content, md5, cas_md5, plan, author, at_ms }
+                if encrypted_data_key.is_empty() {
+                    RolloutCommand::Start { key, content, md5, cas_md5, plan, author, at_ms }
+                } else {
+                    RolloutCommand::StartEncrypted {
+                        key,
+                        content,
+                        encrypted_data_key,
+                        md5,
+                        cas_md5,
+                        plan,
+                        author,
+                        at_ms,
+                    }
+                }
             }
             RolloutRequest::Stop { key, author } => {
                 check::key(&key)?;

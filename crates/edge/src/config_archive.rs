@@ -42,6 +42,11 @@ pub enum ExportError {
     /// The selected configs of two namespaces have the same name.
     #[error("{0} cannot be exported with the others: two namespaces have a config with this name")]
     Name(ConfigKey),
+    /// The old format has no place for the key of an encrypted content.
+    #[error(
+        "{0} is encrypted, and the old format of archives would lose its key: use the new format"
+    )]
+    Encrypted(ConfigKey),
 }
 
 /// Part of an archive that is not imported.
@@ -84,6 +89,9 @@ pub fn config_files(
         let name: Arc<str> = file_name(&entry.key.group, &entry.key.data_id).into();
         if !names.insert(name.clone()) {
             return Err(ExportError::Name(entry.key.clone()));
+        }
+        if format == ArchiveFormat::Old && !entry.details.encrypted_data_key.is_empty() {
+            return Err(ExportError::Encrypted(entry.key.clone()));
         }
         files.push((name, entry.content.clone()));
     }

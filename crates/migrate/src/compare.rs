@@ -99,6 +99,7 @@ fn compare_config(
             fields([
                 ("content", gray.content != target.content),
                 ("rule", gray.rule != target.rule),
+                ("encrypted data key", gray.encrypted_data_key != target.encrypted_data_key),
             ])
         });
         push(found, || Item::Gray(key.clone(), name.clone()), state);

@@ -46,6 +46,7 @@ pub struct DumpError {
 
 /// Reads a dump. `utc_offset_minutes` is the time zone of the database, which stores the times of
 /// changes as local times. `database` selects the database to read if several have Nacos's tables.
+/// `version` is the major version of Nacos; without it, the rows decide.
 ///
 /// # Errors
 /// A statement for one of Nacos's tables has an unknown format, the end is missing, or it is not clear which database
@@ -54,6 +55,7 @@ pub fn read(
     text: &str,
     utc_offset_minutes: i64,
     database: Option<&str>,
+    version: Option<u8>,
 ) -> Result<Inventory, Error> {
     let count = |starts: &[&str]| {
         text.lines().filter(|line| starts.iter().any(|start| line.starts_with(start))).count()
@@ -63,7 +65,7 @@ pub fn read(
         return Err(Error::CutOff);
     }
     let mut databases: BTreeMap<String, (Tables, Result<(), DumpError>)> = BTreeMap::new();
-    sql::read_rows(text, &mut |row| {
+    sql::read_rows(text, &tables::USED, &mut |row| {
         let new = || (Tables::new(utc_offset_minutes), Ok(()));
         let (tables, result) = databases.entry(row.database.to_owned()).or_insert_with(new);
         // Keeps the first error of each database, and reports only that of the chosen database.
@@ -83,7 +85,7 @@ pub fn read(
     };
     let (tables, result) = chosen.ok_or(Error::Databases(names))?;
     result?;
-    let mut inventory = tables.finish();
+    let mut inventory = tables.finish(version);
     if ended == 0 {
         let reason = "it was written without comments, so a missing end cannot be noticed";
         let data = "the end of the dump".to_owned();
@@ -106,7 +108,7 @@ mod tests {
     }
 
     fn content(text: &str, database: Option<&str>) -> Result<String, Error> {
-        let inventory = read(text, 0, database)?;
+        let inventory = read(text, 0, database, None)?;
         let contents: Vec<&str> = inventory.configs.values().map(|one| &*one.content).collect();
         assert!(inventory.users.is_empty() && inventory.grants.is_empty());
         Ok(contents.join(","))
@@ -136,18 +138,44 @@ mod tests {
     }
 
     #[test]
+    fn statement_that_changes_read_rows_is_refused() {
+        for statement in [
+            "UPDATE config_info SET content = 'b';",
+            "update `a`.`config_info` set content = 'b';",
+            "DELETE FROM a.config_info WHERE id = 1;",
+            "TRUNCATE TABLE config_info;",
+            "DROP TABLE IF EXISTS `config_info`;",
+            "ALTER TABLE config_info DROP COLUMN content;",
+            "LOAD DATA INFILE 'f' INTO TABLE users;",
+            "ROLLBACK;",
+            "CALL repair();",
+        ] {
+            let error = content(&(database("a") + statement), None).expect_err(statement);
+            assert!(error.to_string().starts_with("line 5: "), "{statement}: {error}");
+        }
+        let harmless = "ALTER TABLE `config_info` ADD PRIMARY KEY (`id`);UPDATE orders SET note = 'config_info';\
+            LOCK TABLES `config_info` WRITE;UNLOCK TABLES;COMMIT;";
+        let text = format!("DELETE FROM config_info;{}{harmless}", database("a"));
+        assert_eq!(content(&text, None), Ok("a".to_owned()));
+    }
+
+    #[test]
     fn dump_without_its_end_is_refused() {
         let whole =
             format!("-- MySQL dump 10.13\n{}-- Dump completed on 2026-01-01\n", database("a"));
         assert!(
-            read(&whole, 0, None).expect("whole").gaps.iter().all(|gap| gap.data == "services")
+            read(&whole, 0, None, None)
+                .expect("whole")
+                .gaps
+                .iter()
+                .all(|gap| gap.data == "services")
         );
         let rows_end = whole.find("-- Dump").expect("it has an end");
         assert_eq!(content(&whole[..rows_end], None), Err(Error::CutOff));
         // A dump without comments has no `END` line. Truncation is then detected only if it cuts a
         // statement.
         let compact = database("a");
-        let gaps = read(&compact, 0, None).expect("perhaps whole").gaps;
+        let gaps = read(&compact, 0, None, None).expect("perhaps whole").gaps;
         assert!(gaps.iter().any(|gap| gap.data == "the end of the dump"), "{gaps:?}");
         for missing in 2..60 {
             assert!(content(&compact[..compact.len() - missing], None).is_err(), "{missing}");

@@ -9,6 +9,8 @@ use std::sync::Arc;
 pub(crate) struct HistoryRow {
     pub(crate) operation: Operation,
     pub(crate) content: Arc<str>,
+    /// Key of `content`; empty for plain text.
+    pub(crate) encrypted_data_key: Arc<str>,
     pub(crate) author: Author,
     /// Time of the change, in milliseconds since 1970.
     pub(crate) at_ms: u64,
@@ -24,8 +26,11 @@ pub(crate) fn past_versions(
 ) -> Vec<PastVersion> {
     let mut newest_ms = 0;
     let versions = rows.iter().enumerate().map(|(at, row)| {
-        let next = rows.get(at + 1).map_or(current, |next| &next.content);
-        let content = if row.operation == Operation::Update { next } else { &row.content };
+        let source = if row.operation == Operation::Update { rows.get(at + 1) } else { Some(row) };
+        let (content, encrypted_data_key) = source
+            .map_or((current, &details.encrypted_data_key), |row| {
+                (&row.content, &row.encrypted_data_key)
+            });
         // Makes the times strictly increasing. A database that stores whole seconds can give two
         // changes the same time.
         newest_ms = row.at_ms.max(newest_ms + 1);
@@ -33,7 +38,10 @@ pub(crate) fn past_versions(
             key: key.clone(),
             operation: row.operation,
             content: Arc::clone(content).into(),
-            details: details.clone(),
+            details: Details {
+                encrypted_data_key: Arc::clone(encrypted_data_key),
+                ..details.clone()
+            },
             author: row.author.clone(),
             at_ms: newest_ms,
         }
@@ -60,6 +68,7 @@ mod tests {
         let row = |operation, content: &str, at_ms| HistoryRow {
             operation,
             content: content.into(),
+            encrypted_data_key: format!("key of {content}").into(),
             author: Author::default(),
             at_ms,
         };
@@ -71,7 +80,11 @@ mod tests {
             row(Operation::Update, "v3", 5_000),
         ];
         let key = ConfigKey { namespace: "n".into(), group: "g".into(), data_id: "d".into() };
-        let versions = past_versions(&key, &Details::default(), &rows, &"v4".into());
+        let details = Details { encrypted_data_key: "key of v4".into(), ..Details::default() };
+        let versions = past_versions(&key, &details, &rows, &"v4".into());
+        for PastVersion { content, details, .. } in &versions {
+            assert_eq!(*details.encrypted_data_key, format!("key of {}", content.text()));
+        }
         let versions: Vec<_> =
             versions.iter().map(|version| (&*version.content, version.at_ms)).collect();
         let expected = [("v1", 1_000), ("v2", 2_000), ("v2", 2_001), ("v3", 4_000), ("v4", 5_000)];

@@ -51,6 +51,8 @@ pub struct GrayVersion {
     pub rule: GrayRule,
     /// Content for these clients.
     pub content: Arc<str>,
+    /// Key of an encrypted content; empty for plain text.
+    pub encrypted_data_key: Arc<str>,
 }
 
 /// Service with its ephemeral and persistent instances.
@@ -121,8 +123,27 @@ pub struct Gap {
 impl Gap {
     /// Creates the gap for an item that the source has listed, but then reported as missing.
     pub(crate) fn of_removed(data: String) -> Self {
-        let reason = "the source lists it, but answers that it does not exist".to_owned();
-        Self { data, reason, is_normal: false }
+        Self::failure(data, "the source lists it, but answers that it does not exist")
+    }
+
+    /// Creates a gap that fails the migration.
+    pub(crate) fn failure(data: String, reason: &str) -> Self {
+        Self { data, reason: reason.to_owned(), is_normal: false }
+    }
+}
+
+impl Inventory {
+    /// Adds a gap if configs have details for which the API of the target has no field.
+    pub(crate) fn name_uncopied_details(&mut self) {
+        // Some SQL scripts contain the text `null` in place of a missing value.
+        let is_set = |text: &Arc<str>| !matches!(text.trim(), "" | "null");
+        for (key, Config { details, .. }) in &self.configs {
+            if [&details.usage, &details.effect, &details.schema].into_iter().any(is_set) {
+                let data = format!("use, effect and schema of config {key}");
+                let reason = "the command does not copy them: publish them with the API of Nacos";
+                self.gaps.push(Gap::failure(data, reason));
+            }
+        }
     }
 }
 

@@ -11,6 +11,7 @@ mod answer;
 mod api;
 mod configs;
 mod connection;
+mod encryption;
 mod history;
 mod live;
 mod pages;
@@ -107,6 +108,14 @@ impl Source {
         inventory.services = self.all_services(&ids, gaps, progress).await?;
         self.accounts(&mut inventory).await?;
         inventory.remove_default_passwords();
+        inventory.name_uncopied_details();
+        let reason = "a running server does not list them: they are only in a dump of its database"
+            .to_owned();
+        inventory.gaps.push(Gap {
+            data: "gray versions for tags".to_owned(),
+            reason,
+            is_normal: true,
+        });
         // Nacos before version 3 ignores permissions that name `public`, but the target would apply them.
         if self.api.public.is_empty() && self.trine_node.is_none() {
             inventory.remove_wider_permissions();

@@ -38,11 +38,7 @@ impl Inventory {
     /// Removes permissions that name the namespace `public`: Nacos before version 3 ignores them, but Trine would apply them.
     /// In those versions the default namespace has an empty id, so only resources such as `:*:*` and `*:*:*` match it.
     pub(crate) fn remove_wider_permissions(&mut self) {
-        let (wider, kept) = std::mem::take(&mut self.permissions)
-            .into_iter()
-            .partition(|one: &RolePermission| names_public(&one.permission.resource));
-        self.permissions = kept;
-        for RolePermission { role, permission } in wider {
+        for RolePermission { role, permission } in self.take_permissions_for_public() {
             let (resource, action) = (&permission.resource, &permission.action);
             let reason = format!(
                 "Nacos before version 3 ignores it, but here it would permit access to the namespace public. If \
@@ -51,6 +47,24 @@ impl Inventory {
             let data = format!("permission {resource} {action} of role {role}");
             self.gaps.push(Gap { data, reason, is_normal: true });
         }
+    }
+
+    /// Removes the same permissions from a source of unknown version. They may have been in effect, so each is a failure.
+    pub(crate) fn remove_doubtful_permissions(&mut self) {
+        for RolePermission { role, permission } in self.take_permissions_for_public() {
+            let data =
+                format!("permission {} {} of role {role}", permission.resource, permission.action);
+            let reason = "only Nacos 3 applies it, and the dump does not show its version: name it with --dump-version";
+            self.gaps.push(Gap::failure(data, reason));
+        }
+    }
+
+    fn take_permissions_for_public(&mut self) -> BTreeSet<RolePermission> {
+        let (taken, kept) = std::mem::take(&mut self.permissions)
+            .into_iter()
+            .partition(|one: &RolePermission| names_public(&one.permission.resource));
+        self.permissions = kept;
+        taken
     }
 }
 

@@ -161,10 +161,10 @@ fn cluster_commands_need_login_and_valid_arguments() {
     assert!(server.run("status").contains("\ncluster\t"));
     assert!(
         server
-            .fails(2, "cluster remove web")
-            .starts_with("error[invalid]: `web` is not the name of a node")
+            .fails(3, "cluster remove no-such-name")
+            .starts_with("error[not-found]: there is no member no-such-name")
     );
-    server.fails(2, "cluster transfer-leader -- -1");
+    server.fails(3, "cluster transfer-leader -- -1");
     server.fails(2, "cluster join-token --ttl 5");
     // The only node is the leader, which cannot be removed.
     let me = cluster["members"][0]["node"].as_str().expect("the node itself").to_owned();
@@ -186,6 +186,42 @@ fn cluster_commands_need_login_and_valid_arguments() {
     server.fails(3, &format!("cluster join-token revoke {id}"));
     server.fails(2, "cluster join-token revoke x");
     assert_eq!(server.run("cluster join-token list").lines().count(), 1);
+}
+
+#[test]
+fn json_output_covers_messages_and_errors() {
+    let server = Server::start("json");
+    server.log_in();
+    for line in [
+        "health",
+        "cluster verify",
+        "cluster warnings",
+        "status --wrong",
+        "config get none",
+        "server --cache-stores 2",
+        "logout",
+    ] {
+        let (code, output, errors) = server.run_with(&format!("{line} -o json"), "");
+        assert_eq!(code == 0, !output.is_empty(), "{line}: {errors}");
+        let text = output + &errors;
+        let documents = serde_json::Deserializer::from_str(&text).into_iter::<serde_json::Value>();
+        let documents: Vec<_> = documents.collect::<Result<_, _>>().expect(&text);
+        assert!(
+            documents.iter().all(serde_json::Value::is_object) && !documents.is_empty(),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn next_server_answers_if_the_first_is_down() {
+    let server = Server::start("failover");
+    server.log_in();
+    // Nothing listens on port 1.
+    let servers = format!("--server 127.0.0.1:1,{}", server.url);
+    server.run(&format!("config put app --content a {servers}"));
+    assert_eq!(server.run(&format!("config get app {servers}")), "a");
+    server.fails(1, &format!("health {servers}"));
 }
 
 #[test]

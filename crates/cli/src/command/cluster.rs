@@ -277,7 +277,9 @@ fn print_verification(report: &Verification) -> Result<(), Failure> {
     let others = if report.answered.is_empty() {
         "no other node".to_owned()
     } else {
-        report.answered.join(", ")
+        let mut names = report.answered.clone();
+        names.sort_unstable();
+        names.join(", ")
     };
     output::message(&format!("{} services compared with {others}: no difference", report.services));
     Ok(())

@@ -132,6 +132,9 @@ pub(crate) struct PublishArgs {
     /// Name of the application that owns the config; default: unchanged
     #[arg(long)]
     app: Option<String>,
+    /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an encrypted content
+    #[arg(long, value_name = "KEY")]
+    encrypted_data_key: Option<String>,
 }
 
 impl ConfigArgs {
@@ -217,6 +220,7 @@ async fn put(
         .with("description", publish.description)
         .with("tags", publish.tags)
         .with("app", publish.app)
+        .with("encrypted_data_key", publish.encrypted_data_key)
         .body(content);
     if let Some(md5) = publish.if_md5 {
         call = call.header(header::IF_MATCH, format!("\"{md5}\""));

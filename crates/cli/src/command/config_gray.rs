@@ -32,6 +32,9 @@ pub(crate) enum Verb {
         /// unchanged
         #[arg(long, value_delimiter = ',', conflicts_with = "tag", value_name = "ADDRESSES")]
         ips: Option<Vec<Arc<str>>>,
+        /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an encrypted content
+        #[arg(long, value_name = "KEY")]
+        encrypted_data_key: Option<Arc<str>>,
     },
     /// Remove a gray version; its clients then get the same content as all others
     Delete(VersionArgs),
@@ -66,9 +69,9 @@ pub(super) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let list: List<GrayVersion> = client.call(config.call(Method::GET, &["gray"])).await?;
             output::write(format, &list, || rows(&list));
         }
-        Verb::Put { version, file, content: text, ips } => {
+        Verb::Put { version, file, content: text, ips, encrypted_data_key } => {
             let content = text_content(text, file.as_deref())?;
-            let update = GrayUpdate { content: content.into(), ips };
+            let update = GrayUpdate { content: content.into(), ips, encrypted_data_key };
             let written: WriteResult =
                 client.call(version.call(Method::PUT, &[]).json(&update)).await?;
             print_published(format, &written);

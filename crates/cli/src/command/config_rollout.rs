@@ -54,6 +54,9 @@ pub(crate) struct StartArgs {
     /// Content as text
     #[arg(long, conflicts_with = "file", value_name = "TEXT")]
     content: Option<String>,
+    /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an encrypted content
+    #[arg(long, value_name = "KEY")]
+    encrypted_data_key: Option<Arc<str>>,
     /// Share of the clients during each step, in percent
     #[arg(long, value_delimiter = ',', default_value = "10,50,100", value_name = "PERCENT")]
     steps: Vec<u8>,
@@ -103,11 +106,20 @@ pub(super) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
 }
 
 fn rollout(start: StartArgs) -> Result<RolloutStart, Failure> {
-    let StartArgs { file, content: text, steps, interval, guard, max_unhealthy, .. } = start;
+    let StartArgs {
+        file,
+        content: text,
+        encrypted_data_key,
+        steps,
+        interval,
+        guard,
+        max_unhealthy,
+        ..
+    } = start;
     let content = text_content(text, file.as_deref())?;
     let guard = guard.map(|service| RolloutGuard { service, max_unhealthy });
     let interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX);
-    Ok(RolloutStart { content: content.into(), steps, interval_ms, guard })
+    Ok(RolloutStart { content: content.into(), encrypted_data_key, steps, interval_ms, guard })
 }
 
 async fn read(client: &Client, config: &ConfigArgs) -> Result<Rollout, Failure> {

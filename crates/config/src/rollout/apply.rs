@@ -20,7 +20,32 @@ impl Config {
         match command {
             RolloutCommand::Start { key, content, md5, cas_md5, plan, author, at_ms } => {
                 let by = Publication { revision, at_ms, author };
-                self.apply_start(&key, (content, md5), cas_md5.as_deref(), *plan, by)
+                self.apply_start(
+                    &key,
+                    (content, md5, Arc::default()),
+                    cas_md5.as_deref(),
+                    *plan,
+                    by,
+                )
+            }
+            RolloutCommand::StartEncrypted {
+                key,
+                content,
+                encrypted_data_key,
+                md5,
+                cas_md5,
+                plan,
+                author,
+                at_ms,
+            } => {
+                let by = Publication { revision, at_ms, author };
+                self.apply_start(
+                    &key,
+                    (content, md5, encrypted_data_key),
+                    cas_md5.as_deref(),
+                    *plan,
+                    by,
+                )
             }
             RolloutCommand::Continue { key, started, step, below, baseline, at_ms } => {
                 let rollout = self.running_rollout(&key).filter(|rollout| {
@@ -55,7 +80,7 @@ impl Config {
     fn apply_start(
         &mut self,
         key: &ConfigKey,
-        (content, md5): (Arc<str>, Arc<str>),
+        (content, md5, encrypted_data_key): (Arc<str>, Arc<str>, Arc<str>),
         cas_md5: Option<&str>,
         plan: RolloutPlan,
         by: Publication,
@@ -78,7 +103,7 @@ impl Config {
                 return refused(RolloutRefusal::TooMany { limit });
             }
         }
-        let details = details_of_new_content(formal);
+        let details = details_of_new_content(formal, encrypted_data_key);
         let content = StampedContent { content, md5: Arc::clone(&md5), details };
         let entry = by.entry(None, key.clone(), content);
         let rule = GrayRule::Rollout { percent: 0, below: 0 };
@@ -120,7 +145,8 @@ impl Config {
             let former = self.entry(&key).map(AsRef::as_ref);
             // Uses the current details of the formal version. A publish with unchanged content may have changed them
             // since the rollout started.
-            let details = details_of_new_content(former.unwrap_or(&gray.entry));
+            let encrypted_data_key = Arc::clone(&gray.entry.details.encrypted_data_key);
+            let details = details_of_new_content(former.unwrap_or(&gray.entry), encrypted_data_key);
             let Entry { content, md5, .. } = gray.entry;
             let formal = by.entry(former, key, StampedContent { content, md5, details });
             self.set(formal, &mut rows);
@@ -270,10 +296,10 @@ impl Rollout {
     }
 }
 
-/// Details for the content of a rollout. They are copied from the formal version, except for `encrypted_data_key`, which is
-/// valid only for the formal content.
-fn details_of_new_content(formal: &Entry) -> Box<Details> {
-    Box::new(Details { encrypted_data_key: "".into(), ..formal.details.clone() })
+/// Details for the content of a rollout. They are copied from the formal version, except for `encrypted_data_key`, which
+/// belongs to the content.
+fn details_of_new_content(formal: &Entry, encrypted_data_key: Arc<str>) -> Box<Details> {
+    Box::new(Details { encrypted_data_key, ..formal.details.clone() })
 }
 
 /// Result of a command that changes nothing, because its rollout has ended or has already begun this step.

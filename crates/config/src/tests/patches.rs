@@ -56,7 +56,11 @@ fn describe(details: DetailsPatch) -> Request {
 fn beta(content: &str, ips: Option<&str>) -> Request {
     let (name, rule) = (GrayName::Beta, ips.map(|ips| GrayRule::Beta(ips.into())));
     let patch = GrayPatch { key: key("app"), name, rule, content: content.into(), cas_md5: None };
-    Request::PatchGray { patch: Box::new(patch), author: Author::default() }
+    Request::PatchGray {
+        encrypted_data_key: "".into(),
+        patch: Box::new(patch),
+        author: Author::default(),
+    }
 }
 
 fn promote() -> Request {

@@ -79,6 +79,7 @@ pub(super) fn start_rollout(
     Request::Rollout(RolloutRequest::Start {
         key: key(data_id),
         content: content.into(),
+        encrypted_data_key: "".into(),
         cas_md5: None,
         plan: Box::new(RolloutPlan { steps: steps.into(), interval_ms: 10_000, guard }),
         author: Author { user: "ann".into(), address: "10.0.0.1".into() },

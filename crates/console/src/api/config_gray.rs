@@ -45,6 +45,10 @@ pub struct GrayUpdate {
     /// Addresses of the clients that see the version `beta`, without port. Unchanged if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ips: Option<Vec<Arc<str>>>,
+    /// Key of an encrypted content, itself encrypted by the client; empty for plain text. Required if the content
+    /// replaces another one that is encrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encrypted_data_key: Option<Arc<str>>,
 }
 
 impl From<&config::Gray> for GrayVersion {

@@ -13,6 +13,10 @@ use std::sync::Arc;
 pub struct RolloutStart {
     /// New content.
     pub content: Arc<str>,
+    /// Key of an encrypted content, itself encrypted by the client; empty for plain text. Required if the content
+    /// replaces another one that is encrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encrypted_data_key: Option<Arc<str>>,
     /// Share of the listeners that have the content during each step, in percent. The values must
     /// increase, and the last must be 100.
     pub steps: Vec<u8>,

@@ -93,8 +93,8 @@ pub struct PlannedChange {
     /// Name of the application that owns the config. Unchanged if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub app: Option<Arc<str>>,
-    /// Encryption key of the new content, itself encrypted by the client. If absent, the config has no key afterwards,
-    /// because the old key fits only the old content.
+    /// Key of an encrypted content, itself encrypted by the client; empty for plain text. Required if the content
+    /// replaces another one that is encrypted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encrypted_data_key: Option<Arc<str>>,
 }
@@ -124,6 +124,9 @@ pub struct ConfigChange {
     /// Event of a rollout, if this change belongs to one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<RolloutChange>,
+    /// Key of an encrypted content, itself encrypted by the client.
+    #[serde(default, skip_serializing_if = "str::is_empty")]
+    pub encrypted_data_key: Arc<str>,
     /// Content, if it was requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<Arc<str>>,
@@ -159,6 +162,9 @@ pub struct PastChange {
     pub operation: PastOperation,
     /// Content after the change; for a removal, the removed content.
     pub content: Arc<str>,
+    /// Key of an encrypted content, itself encrypted by the client.
+    #[serde(default, skip_serializing_if = "str::is_empty")]
+    pub encrypted_data_key: Arc<str>,
     /// Content type: `yaml`, `json`, … The default is `text`.
     #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
     pub content_type: Option<Arc<str>>,

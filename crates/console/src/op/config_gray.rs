@@ -7,6 +7,7 @@
 
 use super::{
     config_delete::remove_result,
+    config_encryption::key_for,
     config_outcome,
     config_put::{self, cas_conflict, refuse_conditions, required_md5},
     config_right,
@@ -33,7 +34,7 @@ pub(crate) fn list(request: &mut HttpRequest) -> Result<Plan, Problem> {
 
 pub(crate) fn put(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (key, name) = parse_version(request)?;
-    let GrayUpdate { content, ips } = request.json()?;
+    let GrayUpdate { content, ips, encrypted_data_key } = request.json()?;
     for ip in ips.iter().flatten() {
         names::ip(ip)?;
     }
@@ -52,7 +53,8 @@ pub(crate) fn put(request: &mut HttpRequest) -> Result<Plan, Problem> {
         // Only the Nacos API can define a rule for labels.
         GrayName::Labels(_) | GrayName::Rollout => None,
     };
-    Ok(Plan::new(right, GrayPut(GrayPatch { key, name, rule, content: content.into(), cas_md5 })))
+    let patch = GrayPatch { key, name, rule, content: content.into(), cas_md5 };
+    Ok(Plan::new(right, GrayPut { patch, encrypted_data_key }))
 }
 
 pub(crate) fn delete(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -112,15 +114,24 @@ impl Operation for GrayList {
 }
 
 #[derive(Debug)]
-struct GrayPut(GrayPatch<Content>);
+struct GrayPut {
+    patch: GrayPatch<Content>,
+    encrypted_data_key: Option<Arc<str>>,
+}
 
 impl Operation for GrayPut {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
+        let GrayPatch { key, name, content, .. } = &self.patch;
         if reply.is_none() {
-            let (patch, author) = (Box::new(self.0.clone()), cx.author());
-            return Ok(Next::Request(edge::Request::Config(Request::PatchGray { patch, author })));
+            let (grays, formal) = (cx.views.grays(key), cx.views.config(key));
+            let gray = grays.as_ref().and_then(|grays| grays.versions.get(name));
+            let replaced = gray.map(|gray| &gray.entry).or(formal.as_deref());
+            let encrypted_data_key =
+                key_for(content.text(), self.encrypted_data_key.as_ref(), replaced)?;
+            let (patch, author) = (Box::new(self.patch.clone()), cx.author());
+            let request = Request::PatchGray { patch, encrypted_data_key, author };
+            return Ok(Next::Request(edge::Request::Config(request)));
         }
-        let GrayPatch { key, name, .. } = &self.0;
         match (config_outcome(reply)?, name) {
             (Outcome::CasConflict { current_md5 }, _) => {
                 Err(cas_conflict(format!("{key} {name} has changed: its md5 is {current_md5}")))

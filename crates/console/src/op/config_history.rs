@@ -82,6 +82,7 @@ impl ConfigChanges {
             address: Arc::clone(&row.entry.author.address),
             gray: row.gray.as_ref().map(|rule| rule.name().to_string()),
             rollout,
+            encrypted_data_key: Arc::clone(&row.entry.details.encrypted_data_key),
             content: self.content.then(|| Arc::clone(&row.entry.content)),
         }
     }

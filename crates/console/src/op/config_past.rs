@@ -48,6 +48,7 @@ fn version(change: PastChange) -> Result<PastVersion, Problem> {
         content: change.content.into(),
         details: Details {
             content_type: change.content_type.unwrap_or_default(),
+            encrypted_data_key: change.encrypted_data_key,
             ..Details::default()
         },
         author: Author { user: change.modified_by, address: change.address },

@@ -2,6 +2,7 @@
 //! /v1/configs.
 
 use super::{
+    config_encryption::check_patch,
     config_listener_counts::ListenerCounter,
     config_publish::{ParsedChange, keys_of, parse_changes},
     config_put, config_refusal, config_reply,
@@ -46,7 +47,8 @@ impl Operation for ShowPlan {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         let listeners = match reply {
             None => {
-                let patches = self.changes.iter().map(ParsedChange::patch).collect();
+                let patches: Vec<_> = self.changes.iter().map(ParsedChange::patch).collect();
+                patches.iter().try_for_each(|patch| check_patch(cx, patch))?;
                 let check = config::Request::CheckMany { patches };
                 return Ok(Next::Request(edge::Request::Config(check)));
             }

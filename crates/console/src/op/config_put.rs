@@ -1,7 +1,7 @@
 //! PUT /v1/configs/{data_id}: publishes the body as content. With `If-Match: "md5"`, only if the
 //! current content has this md5. Omitted details, such as type and description, stay unchanged.
 
-use super::{config_outcome, config_right, quota_exceeded};
+use super::{config_encryption::check_patch, config_outcome, config_right, quota_exceeded};
 use crate::{
     api::WriteResult,
     operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
@@ -21,8 +21,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let mut text = |name| request.params.take(name).map(Arc::from);
     let (content_type, app_name): (Option<Arc<str>>, _) = (text("type"), text("app"));
     let (description, tags) = (text("description"), text("tags"));
-    let details =
-        DetailsPatch { content_type, app_name, description, tags, encrypted_data_key: None };
+    let encrypted_data_key = text("encrypted_data_key");
+    let details = DetailsPatch { content_type, app_name, description, tags, encrypted_data_key };
     check_type(&details)?;
     let cas_md5 = required_md5(&request.headers)?;
     let content = std::str::from_utf8(&request.body).map_err(|error| {
@@ -89,6 +89,7 @@ impl Operation for ConfigPut {
         if reply.is_some() {
             return respond(&[&self.0.key], config_outcome(reply)?);
         }
+        check_patch(cx, &self.0)?;
         let (patches, author) = (vec![self.0.clone()], cx.author());
         Ok(Next::Request(edge::Request::Config(Request::PatchMany { patches, author })))
     }

@@ -35,7 +35,7 @@ pub(crate) fn get(request: &mut HttpRequest) -> Result<Plan, Problem> {
 pub(crate) fn start(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let data_id = request.segment(0).to_owned();
     let key = request.params.config(&data_id)?;
-    let RolloutStart { content, steps, interval_ms, guard } = request.json()?;
+    let RolloutStart { content, encrypted_data_key, steps, interval_ms, guard } = request.json()?;
     let guard = guard.map(|guard| {
         let service = service_key(&key.namespace, &guard.service)?;
         Ok((service, guard.max_unhealthy))
@@ -43,7 +43,10 @@ pub(crate) fn start(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let guard = guard.transpose()?;
     let cas_md5 = required_md5(&request.headers)?;
     let right = config_right(Action::Write, &key);
-    Ok(Plan::new(right, StartRollout { key, content, cas_md5, steps, interval_ms, guard }))
+    Ok(Plan::new(
+        right,
+        StartRollout { key, content, encrypted_data_key, cas_md5, steps, interval_ms, guard },
+    ))
 }
 
 pub(crate) fn stop(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -103,6 +106,7 @@ fn may_read_service(cx: &Context<'_>, rollout: &config::Rollout) -> bool {
 struct StartRollout {
     key: ConfigKey,
     content: Arc<str>,
+    encrypted_data_key: Option<Arc<str>>,
     cas_md5: Option<Arc<str>>,
     steps: Vec<u8>,
     interval_ms: u64,
@@ -125,6 +129,11 @@ impl StartRollout {
         Ok(request(RolloutRequest::Start {
             key: self.key.clone(),
             content: Arc::clone(&self.content).into(),
+            encrypted_data_key: super::config_encryption::key_for(
+                &self.content,
+                self.encrypted_data_key.as_ref(),
+                cx.views.config(&self.key).as_deref(),
+            )?,
             cas_md5: self.cas_md5.clone(),
             plan: Box::new(RolloutPlan { steps, interval_ms, guard }),
             author: cx.author(),

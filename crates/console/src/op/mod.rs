@@ -8,6 +8,7 @@ pub(crate) mod cache;
 pub(crate) mod config_archive;
 mod config_at;
 pub(crate) mod config_delete;
+mod config_encryption;
 pub(crate) mod config_get;
 pub(crate) mod config_gray;
 pub(crate) mod config_history;

@@ -1,8 +1,11 @@
 //! Reads the rows in a MySQL dump. Knows `USE`, `CREATE TABLE`, which names the columns, and `INSERT`. Skips other
-//! statements.
+//! statements, unless they could change the rows.
 
 use super::DumpError;
-use std::{borrow::Cow, collections::BTreeMap};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 /// Row of a table. All values are text, including numbers; `None` stands for `NULL`.
 #[derive(Debug)]
@@ -20,7 +23,7 @@ pub(super) struct Row<'a> {
 impl Row<'_> {
     /// Value of a column. `None` for `NULL`, or if the table does not have the column.
     pub(super) fn get(&self, column: &str) -> Option<&str> {
-        let at = self.columns.iter().position(|name| name == column)?;
+        let at = self.columns.iter().position(|name| name.eq_ignore_ascii_case(column))?;
         self.values.get(at)?.as_deref()
     }
 }
@@ -49,10 +52,17 @@ struct Lexer<'a> {
     line: usize,
 }
 
-/// Calls `each` with every row of the dump.
-pub(super) fn read_rows(text: &str, each: &mut dyn FnMut(Row<'_>)) -> Result<(), DumpError> {
+/// Calls `each` with every row of the dump. Fails at a statement that could change the rows of one of the `used` tables
+/// in another way, because only a database can run it.
+pub(super) fn read_rows(
+    text: &str,
+    used: &[&str],
+    each: &mut dyn FnMut(Row<'_>),
+) -> Result<(), DumpError> {
     let mut lexer = Lexer { text, database: String::new(), at: 0, counted: 0, line: 1 };
     let mut columns: BTreeMap<TableName, Vec<Cow<'_, str>>> = BTreeMap::new();
+    // Used tables that have rows by now.
+    let mut filled = BTreeSet::new();
     while let Some(first) = lexer.next()? {
         // This `;` is left over from a conditional statement (`/*!…*/;`), which was skipped as a comment.
         if first == Token::Symbol(';') {
@@ -81,10 +91,35 @@ pub(super) fn read_rows(text: &str, each: &mut dyn FnMut(Row<'_>)) -> Result<(),
             lexer.expect_words(&["INTO"])?;
             let table = lexer.table_name()?;
             lexer.insert(&table, columns.get(&table), each)?;
+            filled.extend(used.iter().copied().find(|name| *name == table.1));
+        } else {
+            let (line, words) = (lexer.line(), lexer.rest_of_statement()?);
+            if let Token::Word(verb) = first
+                && changes_rows(&verb.to_ascii_uppercase(), &words, used, &filled)
+            {
+                let why = format!(
+                    "this command cannot run the statement {verb}, which may change the data: load the file into MySQL, and dump it again"
+                );
+                return Err(DumpError { line, why });
+            }
+            continue;
         }
-        lexer.skip_statement()?;
+        lexer.rest_of_statement()?;
     }
     Ok(())
+}
+
+/// Whether a statement may change the rows of the `used` tables. `words` are its keywords and names after `verb`.
+fn changes_rows(verb: &str, words: &[String], used: &[&str], filled: &BTreeSet<&str>) -> bool {
+    let has = |wanted: &str| words.iter().any(|word| word.eq_ignore_ascii_case(wanted));
+    let names_filled = filled.iter().any(|table| has(table));
+    match verb {
+        "LOCK" | "SELECT" | "ANALYZE" | "OPTIMIZE" | "GRANT" | "CREATE" => false,
+        "ALTER" => names_filled && ["DROP", "RENAME", "CHANGE", "TRUNCATE"].into_iter().any(has),
+        "LOAD" | "RENAME" => used.iter().any(|table| has(table)),
+        "CALL" | "SOURCE" | "EXECUTE" | "ROLLBACK" => !filled.is_empty(),
+        _ => names_filled,
+    }
 }
 
 impl<'a> Lexer<'a> {
@@ -149,6 +184,10 @@ impl<'a> Lexer<'a> {
         let mut chars = rest.char_indices();
         while let Some((at, c)) = chars.next() {
             let replacement = if c == '\\' && quote != '`' {
+                // MySQL keeps the backslash before `%` and `_`.
+                if rest[at + 1..].starts_with(['%', '_']) {
+                    continue;
+                }
                 chars.next().map(|(_, escaped)| unescape(escaped))
             } else if c == quote {
                 if !rest[at + 1..].starts_with(quote) {
@@ -300,7 +339,7 @@ impl<'a> Lexer<'a> {
                     _ => return Err(self.error(format!("a text is missing after {word}"))),
                 },
                 Some(Token::Word(word)) if word.starts_with("0x") => Some(self.hex(&word[2..])?),
-                Some(Token::Word(word)) => Some(Cow::Borrowed(word)),
+                Some(Token::Word(word)) => Some(Cow::Borrowed(self.literal(word)?)),
                 Some(Token::Text(text)) => Some(text),
                 _ => return Err(self.error("a value is missing")),
             });
@@ -312,6 +351,18 @@ impl<'a> Lexer<'a> {
         }
     }
 
+    /// Value of a word without quotes. Fails for expressions such as `DEFAULT` or `@name`, which need a database.
+    fn literal(&mut self, word: &'a str) -> Result<&'a str, DumpError> {
+        match word.to_ascii_uppercase().as_str() {
+            "TRUE" => Ok("1"),
+            "FALSE" => Ok("0"),
+            // No column that is copied unparsed has a time.
+            "CURRENT_TIMESTAMP" => Ok(word),
+            _ if word.parse::<f64>().is_ok() => Ok(word),
+            _ => Err(self.error(format!("the value {word} is an expression"))),
+        }
+    }
+
     /// Decodes a text that `mysqldump --hex-blob` wrote.
     fn hex(&mut self, digits: &str) -> Result<Cow<'a, str>, DumpError> {
         let byte = |at| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok();
@@ -320,12 +371,16 @@ impl<'a> Lexer<'a> {
         text.map(Cow::Owned).ok_or_else(|| self.error("a hexadecimal value is not UTF-8"))
     }
 
-    /// Skips the rest of a statement, including its `;`. Fails if the file ends first, because the dump is truncated.
-    fn skip_statement(&mut self) -> Result<(), DumpError> {
+    /// Reads the rest of a statement, including its `;`, and returns its keywords and names. Fails if the file ends
+    /// first, because the dump is truncated.
+    fn rest_of_statement(&mut self) -> Result<Vec<String>, DumpError> {
+        let mut words = Vec::new();
         loop {
             match self.next()? {
-                Some(Token::Symbol(';')) => return Ok(()),
-                Some(_) => {}
+                Some(Token::Symbol(';')) => return Ok(words),
+                Some(Token::Word(word)) => words.extend(word.split('.').map(str::to_owned)),
+                Some(Token::Name(name)) => words.push(name.into_owned()),
+                Some(Token::Text(_) | Token::Symbol(_)) => {}
                 None => return Err(self.error("the last statement has no end")),
             }
         }
@@ -354,7 +409,7 @@ mod tests {
 
     fn rows(text: &str) -> Result<Rows, DumpError> {
         let mut rows = Vec::new();
-        read_rows(text, &mut |row| {
+        read_rows(text, &[], &mut |row| {
             let values = row.values.iter().map(|value| value.as_deref().map(str::to_owned));
             rows.push((row.table.to_owned(), values.collect()));
         })?;
@@ -380,7 +435,7 @@ mod tests {
             CREATE TABLE `t` (\n `id` bigint(20) NOT NULL COMMENT 'id, (1)',\n `a` text,\n PRIMARY KEY (`id`)\n) ENGINE=InnoDB;\n\
             INSERT INTO `t` VALUES (1,'it''s'),(-2,NULL);\nINSERT INTO t (`a`) VALUES (_binary 'x'),(0x6162);\n";
         let mut found = Vec::new();
-        read_rows(text, &mut |row| {
+        read_rows(text, &[], &mut |row| {
             found.push((
                 row.get("id").map(str::to_owned),
                 row.get("a").map(str::to_owned),
@@ -401,6 +456,13 @@ mod tests {
     }
 
     #[test]
+    fn values_are_read_as_by_mysql() {
+        let text = r"INSERT INTO t (a, b) VALUES ('100\% \\_ \x', FALSE);";
+        let values = [r"100\% \_ x", "0"].map(|text| Some(text.to_owned()));
+        assert_eq!(rows(text), Ok(vec![("t".to_owned(), values.to_vec())]));
+    }
+
+    #[test]
     fn broken_statement_is_an_error_with_its_line() {
         for text in [
             "\nINSERT INTO `t` VALUES (1);",
@@ -408,6 +470,7 @@ mod tests {
             "CREATE TABLE `t` (`a` int);\nINSERT INTO `t` VALUES ('a",
             "CREATE TABLE `t` (`a` int);\nINSERT INTO `t` VALUES (1) (2);",
             "\n/* no end",
+            "CREATE TABLE `t` (`a` int);\nINSERT INTO `t` VALUES (@content);",
         ] {
             assert_eq!(rows(text).expect_err(text).line, 2, "{text}");
         }

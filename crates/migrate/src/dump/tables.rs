@@ -8,7 +8,24 @@ use crate::{
 };
 use access::{Namespace, PUBLIC_NAMESPACE, Permission, means_public};
 use config::{Author, ConfigKey, Details, GrayRule, md5_hex};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+/// Tables that `Tables::add` reads.
+pub(super) const USED: [&str; 10] = [
+    "tenant_info",
+    "config_info",
+    "config_tags_relation",
+    "config_info_beta",
+    "config_info_tag",
+    "config_info_gray",
+    "his_config_info",
+    "users",
+    "roles",
+    "permissions",
+];
 
 /// Data of the tables that were read so far. Rows of different tables can come in any order.
 pub(super) struct Tables {
@@ -22,6 +39,11 @@ pub(super) struct Tables {
     /// Number of gray versions whose rule is neither a list of addresses nor a tag. They are not
     /// copied.
     unknown_grays: usize,
+    /// Configs that have two different rows for one version. They are not copied.
+    ambiguous: BTreeSet<ConfigKey>,
+    /// Configs whose rows name the default namespace by an empty id, and by `public`.
+    in_empty: BTreeSet<ConfigKey>,
+    in_public: BTreeSet<ConfigKey>,
 }
 
 fn text(row: &Row<'_>, column: &str) -> Arc<str> {
@@ -56,6 +78,9 @@ impl Tables {
             history: BTreeMap::new(),
             tags: BTreeMap::new(),
             unknown_grays: 0,
+            ambiguous: BTreeSet::new(),
+            in_empty: BTreeSet::new(),
+            in_public: BTreeSet::new(),
         }
     }
 
@@ -65,7 +90,12 @@ impl Tables {
             "tenant_info" => self.add_namespace(row)?,
             "config_info" => self.add_config(row)?,
             "config_tags_relation" => {
-                self.tags.entry(key(row)?).or_default().push(text(row, "tag_name").to_string());
+                let (tags, tag) =
+                    (self.tags.entry(key(row)?).or_default(), text(row, "tag_name").to_string());
+                // Version 3 can keep each row of the default namespace twice.
+                if !tags.contains(&tag) {
+                    tags.push(tag);
+                }
             }
             "config_info_beta" => {
                 self.add_gray(row, Some(GrayRule::Beta(required(row, "beta_ips")?)))?;
@@ -78,11 +108,7 @@ impl Tables {
                 self.add_gray(row, rule)?;
             }
             "his_config_info" => self.add_past_version(row)?,
-            // A disabled user cannot log in, so it is not copied.
-            "users" if row.get("enabled") != Some("0") => {
-                let user = User::with_hash(row.get("password").map(Arc::from));
-                self.inventory.users.insert(required(row, "username")?, user);
-            }
+            "users" => self.add_user(row)?,
             "roles" => {
                 let (user, role) = (required(row, "username")?, required(row, "role")?);
                 self.inventory.grants.insert(Grant { user, role });
@@ -95,6 +121,22 @@ impl Tables {
             _ => {}
         }
         Ok(())
+    }
+
+    fn add_user(&mut self, row: &Row<'_>) -> Result<(), DumpError> {
+        let name = required(row, "username")?;
+        if row.get("enabled") == Some("0") {
+            let reason = "it is disabled, so it cannot log in there either".to_owned();
+            self.inventory.gaps.push(Gap { data: format!("user {name}"), reason, is_normal: true });
+            return Ok(());
+        }
+        let user = User::with_hash(row.get("password").map(Arc::from));
+        match self.inventory.users.insert(Arc::clone(&name), user.clone()) {
+            Some(other) if other != user => {
+                Err(invalid(row, &format!("the user {name} has two passwords")))
+            }
+            Some(_) | None => Ok(()),
+        }
     }
 
     fn add_namespace(&mut self, row: &Row<'_>) -> Result<(), DumpError> {
@@ -116,10 +158,22 @@ impl Tables {
             encrypted_data_key: text(row, "encrypted_data_key"),
             app_name: text(row, "app_name"),
             description: text(row, "c_desc"),
+            usage: text(row, "c_use"),
+            effect: text(row, "effect"),
+            schema: text(row, "c_schema"),
             ..Details::default()
         };
-        let config = self.inventory.configs.entry(key).or_default();
-        (config.content, config.details) = (required(row, "content")?, details);
+        match &*text(row, "tenant_id") {
+            "" => drop(self.in_empty.insert(key.clone())),
+            PUBLIC_NAMESPACE => drop(self.in_public.insert(key.clone())),
+            _ => {}
+        }
+        let (content, config) =
+            (required(row, "content")?, self.inventory.configs.entry(key.clone()).or_default());
+        if !config.md5.is_empty() && (&config.content, &config.details) != (&content, &details) {
+            self.ambiguous.insert(key);
+        }
+        (config.content, config.details) = (content, details);
         config.md5 = md5_hex(&config.content).into();
         Ok(())
     }
@@ -130,8 +184,12 @@ impl Tables {
             return Ok(());
         };
         let config = self.inventory.configs.entry(key(row)?).or_default();
-        let content = required(row, "content")?;
-        config.grays.insert(rule.name(), GrayVersion { rule, content });
+        let (content, encrypted_data_key) =
+            (required(row, "content")?, text(row, "encrypted_data_key"));
+        let gray = GrayVersion { rule, content, encrypted_data_key };
+        if config.grays.insert(gray.rule.name(), gray.clone()).is_some_and(|other| other != gray) {
+            self.ambiguous.insert(key(row)?);
+        }
         Ok(())
     }
 
@@ -152,7 +210,8 @@ impl Tables {
             .ok_or_else(|| invalid(row, "the time or the operation of a version is unknown"))?;
         let author = Author { user: text(row, "src_user"), address: text(row, "src_ip") };
         let content = required(row, "content")?;
-        let version = HistoryRow { operation, content, author, at_ms };
+        let encrypted_data_key = text(row, "encrypted_data_key");
+        let version = HistoryRow { operation, content, encrypted_data_key, author, at_ms };
         self.history.entry(key(row)?).or_default().insert(number, version);
         Ok(())
     }
@@ -162,10 +221,29 @@ impl Tables {
         self.has_configs
     }
 
-    pub(super) fn finish(self) -> Inventory {
-        let Self { mut inventory, history, tags, unknown_grays, .. } = self;
+    /// Whether version 3 wrote the rows, if they show it. Version 3 stores each config of the default namespace under
+    /// the id `public`, and may keep a copy under the empty id. Older versions use only the empty id.
+    fn is_of_version_3(&self) -> Option<bool> {
+        let has_rows = !self.in_empty.is_empty() || !self.in_public.is_empty();
+        has_rows.then(|| self.in_empty.is_subset(&self.in_public))
+    }
+
+    /// `version` is the major version of Nacos, if the operator has named it.
+    pub(super) fn finish(self, version: Option<u8>) -> Inventory {
+        let is_of_version_3 = version.map(|version| version >= 3).or(self.is_of_version_3());
+        let Self { mut inventory, history, tags, unknown_grays, ambiguous, .. } = self;
         inventory.remove_default_passwords();
-        inventory.remove_wider_permissions();
+        match is_of_version_3 {
+            Some(true) => {}
+            Some(false) => inventory.remove_wider_permissions(),
+            None => inventory.remove_doubtful_permissions(),
+        }
+        for key in ambiguous {
+            inventory.configs.remove(&key);
+            let reason = "the dump has different rows for it, such as in the namespaces '' and 'public': publish the right one by hand";
+            inventory.gaps.push(Gap::failure(format!("config {key}"), reason));
+        }
+        inventory.name_uncopied_details();
         for (key, tags) in tags {
             if let Some(config) = inventory.configs.get_mut(&key) {
                 config.details.tags = tags.join(",").into();
@@ -198,7 +276,7 @@ mod tests {
     const DUMP: &str = include_str!("../../tests/nacos-2.5.sql");
 
     fn read(text: &str) -> Inventory {
-        dump::read(text, 8 * 60, None).expect("a dump")
+        dump::read(text, 8 * 60, None, None).expect("a dump")
     }
 
     #[test]
@@ -226,6 +304,41 @@ mod tests {
         assert_eq!(users, ["nacos", "orders"], "`old` is disabled");
         assert!(inventory.users["orders"].password_hash.is_some());
         assert_eq!((inventory.grants.len(), inventory.permissions.len()), (2, 1));
+    }
+
+    /// Reads a dump with a permission for `public`, and these rows of data id, namespace, content and key.
+    fn read_configs(rows: &str, version: Option<u8>) -> Inventory {
+        let text = format!(
+            "INSERT INTO config_info (data_id, tenant_id, content, encrypted_data_key, group_id) VALUES {};\
+             INSERT INTO permissions (role, resource, action) VALUES ('dev', 'public:*:*', 'r');",
+            rows.replace(')', ",'G')")
+        );
+        dump::read(&text, 0, None, version).expect("a dump")
+    }
+
+    fn failures(inventory: &Inventory) -> Vec<&str> {
+        inventory.gaps.iter().filter(|gap| !gap.is_normal).map(|gap| &*gap.data).collect()
+    }
+
+    #[test]
+    fn config_with_two_different_rows_is_named_not_copied() {
+        let rows = "('a','','1',''),('a','public','2',''),('b','','1','k'),('b','public','1','k')";
+        let inventory = read_configs(rows, None);
+        assert_eq!(inventory.configs.keys().map(|key| &*key.data_id).collect::<Vec<_>>(), ["b"]);
+        assert_eq!(failures(&inventory), ["config public/G/a"]);
+    }
+
+    #[test]
+    fn dump_of_version_3_keeps_its_permissions() {
+        let outcome = |rows, version| {
+            let inventory = read_configs(rows, version);
+            (inventory.permissions.len(), failures(&inventory).len())
+        };
+        assert_eq!(outcome("('a','public','1','')", None), (1, 0));
+        assert_eq!(outcome("('a','public','1',''),('a','','1','')", None), (1, 0));
+        assert_eq!(outcome("('a','','1','')", None), (0, 0), "version 2 ignores the permission");
+        assert_eq!(outcome("('a','dev','1','')", None), (0, 1), "the version is unknown");
+        assert_eq!(outcome("('a','dev','1','')", Some(3)), (1, 0));
     }
 
     #[test]

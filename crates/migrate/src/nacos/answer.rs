@@ -82,6 +82,10 @@ pub(super) struct ConfigAnswer {
     pub(super) app_name: Option<Arc<str>>,
     pub(super) desc: Option<Arc<str>>,
     pub(super) config_tags: Option<Arc<str>>,
+    #[serde(rename = "use")]
+    pub(super) usage: Option<Arc<str>>,
+    pub(super) effect: Option<Arc<str>>,
+    pub(super) schema: Option<Arc<str>>,
     pub(super) encrypted_data_key: Option<Arc<str>>,
 }
 
@@ -120,6 +124,8 @@ pub(super) struct HistoryAnswer {
     #[serde(rename = "srcIp")]
     pub(super) ip: Option<Arc<str>>,
     pub(super) content: Option<Arc<str>>,
+    pub(super) md5: Option<Arc<str>>,
+    pub(super) encrypted_data_key: Option<Arc<str>>,
 }
 
 /// Time in milliseconds, or as text with an offset.
@@ -164,6 +170,8 @@ pub(super) struct BetaAnswer {
     #[serde(rename = "dataId")]
     pub(super) _data_id: Arc<str>,
     pub(super) content: Option<Arc<str>>,
+    pub(super) md5: Option<Arc<str>>,
+    pub(super) encrypted_data_key: Option<Arc<str>>,
     /// Addresses, in version 1 and 2.
     pub(super) beta_ips: Option<Arc<str>>,
     /// JSON with the addresses, in version 3.

@@ -3,6 +3,7 @@
 use super::{
     Error, Progress, Source,
     answer::{BetaAnswer, ConfigAnswer, GrayRuleAnswer},
+    encryption::check_stored,
 };
 use crate::{Config, Gap, GrayVersion, in_parallel};
 use access::PUBLIC_NAMESPACE;
@@ -10,8 +11,8 @@ use config::{CONTENT_TYPES, ConfigKey, Details, GrayName, GrayRule, md5_hex};
 use std::{collections::BTreeMap, sync::Arc};
 
 impl Source {
-    /// Reads the configs of all namespaces. Adds a gap for each config that is listed, but then
-    /// cannot be found.
+    /// Reads the configs of all namespaces. Adds a gap for each config that is listed, but cannot be
+    /// copied.
     pub(super) async fn configs(
         self: &Arc<Self>,
         created: &[Arc<str>],
@@ -31,8 +32,8 @@ impl Source {
         let mut configs = BTreeMap::new();
         for (key, config) in read {
             match config {
-                Some(config) => drop(configs.insert(key, config)),
-                None => gaps.push(Gap::of_removed(format!("config {key}"))),
+                Ok(config) => drop(configs.insert(key, config)),
+                Err(gap) => gaps.push(gap),
             }
         }
         Ok(configs)
@@ -59,12 +60,12 @@ impl Source {
         if namespace == PUBLIC_NAMESPACE { self.api.public } else { namespace }
     }
 
-    /// Reads a config that was listed. `None` if the server does not have it any more.
+    /// Reads a config that was listed. Returns a gap if the server does not have it any more, or has decrypted it.
     pub(super) async fn config(
         &self,
         key: &ConfigKey,
         listed: ConfigAnswer,
-    ) -> Result<Option<Config>, Error> {
+    ) -> Result<Result<Config, Gap>, Error> {
         let query = [
             ("dataId", &*key.data_id),
             (self.api.group, &*key.group),
@@ -76,7 +77,7 @@ impl Source {
         let is_bare =
             listed.content.as_ref().is_some_and(|content| content.as_bytes() == reply.body);
         if reply.status == 404 || (reply.body.is_empty() && !is_bare) {
-            return Ok(None);
+            return Ok(Err(Gap::of_removed(format!("config {key}"))));
         }
         reply.require_success()?;
         let full = match reply.data::<ConfigAnswer>() {
@@ -86,33 +87,45 @@ impl Source {
             Err(error) => return Err(error),
         };
         let content = full.content.clone().ok_or_else(|| reply.unexpected("it has no content"))?;
-        let grays = self.beta(&query, &content).await?;
-        let grays = grays.into_iter().map(|gray| (GrayName::Beta, gray)).collect();
+        let stored = (full.md5.as_deref(), full.encrypted_data_key.as_deref());
+        let checked = check_stored(|| format!("config {key}"), &key.data_id, &content, stored);
+        let beta = match checked.and(self.beta(key, &query, &content).await?) {
+            Ok(beta) => beta,
+            Err(gap) => return Ok(Err(gap)),
+        };
+        let grays = beta.into_iter().map(|gray| (GrayName::Beta, gray)).collect();
         let (md5, details) = (md5_hex(&content).into(), details(&key.data_id, &full));
-        Ok(Some(Config { content, md5, details, grays }))
+        Ok(Ok(Config { content, md5, details, grays }))
     }
 
     /// Reads the beta version of a config, if there is one. `formal` is the content of the formal
     /// version.
     async fn beta(
         &self,
+        key: &ConfigKey,
         query: &[(&str, &str)],
         formal: &str,
-    ) -> Result<Option<GrayVersion>, Error> {
+    ) -> Result<Result<Option<GrayVersion>, Gap>, Error> {
         let reply = self.reply(&self.api.beta, query).await?;
         // Servers without gray versions answer 404, or with the formal version.
         if reply.status == 404 || reply.body == formal.as_bytes() {
-            return Ok(None);
+            return Ok(Ok(None));
         }
         reply.require_success()?;
-        let Some(answer) = reply.data::<Option<BetaAnswer>>()? else { return Ok(None) };
+        let Some(answer) = reply.data::<Option<BetaAnswer>>()? else { return Ok(Ok(None)) };
         let rule = match (answer.beta_ips, answer.gray_rule) {
             (Some(ips), _) => Some(GrayRule::Beta(ips)),
             (None, Some(rule)) => gray_rule("beta", &rule),
-            (None, None) => return Ok(None),
+            (None, None) => return Ok(Ok(None)),
         };
         match rule.zip(answer.content) {
-            Some((rule, content)) => Ok(Some(GrayVersion { rule, content })),
+            Some((rule, content)) => {
+                let stored = (answer.md5.as_deref(), answer.encrypted_data_key.as_deref());
+                let data = || format!("config {key} with its beta version");
+                let checked = check_stored(data, &key.data_id, &content, stored);
+                let encrypted_data_key = answer.encrypted_data_key.unwrap_or_default();
+                Ok(checked.map(|()| Some(GrayVersion { rule, content, encrypted_data_key })))
+            }
             None => Err(reply.unexpected("a gray version has no known rule, or no content")),
         }
     }
@@ -151,6 +164,8 @@ fn details(data_id: &str, answer: &ConfigAnswer) -> Details {
         app_name: text(&answer.app_name),
         description: text(&answer.desc),
         tags: text(&answer.config_tags),
-        ..Details::default()
+        usage: text(&answer.usage),
+        effect: text(&answer.effect),
+        schema: text(&answer.schema),
     }
 }

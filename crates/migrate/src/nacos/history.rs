@@ -3,6 +3,7 @@
 use super::{
     Error, Source,
     answer::{HistoryAnswer, PastTime},
+    encryption::check_stored,
     gap_or_error,
 };
 use crate::{
@@ -53,7 +54,13 @@ impl Source {
                 return Err(reply.unexpected("the time or the operation of a version is unknown"));
             };
             let author = Author { user: user.unwrap_or_default(), address: ip.unwrap_or_default() };
-            rows.push(HistoryRow { operation, content, author, at_ms });
+            let stored = (version.md5.as_deref(), version.encrypted_data_key.as_deref());
+            let data = || format!("the history of config {key}");
+            if let Err(gap) = check_stored(data, &key.data_id, &content, stored) {
+                return Ok(Err(gap));
+            }
+            let encrypted_data_key = version.encrypted_data_key.unwrap_or_default();
+            rows.push(HistoryRow { operation, content, encrypted_data_key, author, at_ms });
         }
         // The list begins with the newest version.
         rows.reverse();

@@ -69,13 +69,15 @@ impl Source {
         }
     }
 
-    /// Reads the configs whose md5 differs from the one in `known`. Updates `known`.
+    /// Reads the configs whose md5 differs from the one in `known`. Updates `known`. Adds a gap for each changed config
+    /// that cannot be copied.
     ///
     /// # Errors
     /// Fails if a request fails. Then `known` is unchanged.
     pub async fn changed_configs(
         self: &Arc<Self>,
         known: &mut BTreeMap<ConfigKey, Arc<str>>,
+        gaps: &mut Vec<Gap>,
     ) -> Result<Vec<(ConfigKey, Config)>, Error> {
         let mut changed = Vec::new();
         let namespaces = self.namespace_ids().await?;
@@ -91,10 +93,11 @@ impl Source {
         }
         let read = |(key, listed): (ConfigKey, ConfigAnswer)| {
             let source = Arc::clone(self);
-            async move { source.config(&key, listed).await.map(|config| Some((key, config?))) }
+            async move { source.config(&key, listed).await.map(|read| read.map(|config| (key, config))) }
         };
         let read = in_parallel(changed, read, |_| {}).await?;
-        let changed: Vec<(ConfigKey, Config)> = read.into_iter().flatten().collect();
+        let changed: Vec<(ConfigKey, Config)> =
+            read.into_iter().filter_map(|read| read.map_err(|gap| gaps.push(gap)).ok()).collect();
         known.extend(changed.iter().map(|(key, config)| (key.clone(), Arc::clone(&config.md5))));
         Ok(changed)
     }

@@ -33,12 +33,16 @@ impl Source {
             Some(total) if total > listed.len() => {
                 let progress = |done, total| progress("list of all configs", done, total);
                 let all = self.pages::<ConfigAnswer>(&self.api.search, &everywhere, progress);
-                listed.extend(all.await?.into_iter().filter_map(|config| {
+                let all = all.await?;
+                let twins = self.gaps_of_public(&all);
+                let named = twins.len();
+                gaps.extend(twins);
+                listed.extend(all.into_iter().filter_map(|config| {
                     let namespace = config.namespace.clone()?;
                     let is_listed = means_public(&namespace) || created.contains(&namespace);
                     (!is_listed).then_some((namespace, config))
                 }));
-                if listed.len() < total {
+                if listed.len() + named < total {
                     gaps.push(gap("configs"));
                 }
             }
@@ -46,6 +50,24 @@ impl Source {
             Some(_) | None => gaps.push(gap("configs")),
         }
         Ok(listed)
+    }
+
+    /// Before version 3, a namespace with the id `public` is not the default namespace, whose id is empty. The target
+    /// has only one namespace for both, so this function names the configs of the first.
+    fn gaps_of_public(&self, all: &[ConfigAnswer]) -> Vec<Gap> {
+        let is_separate = |config: &&ConfigAnswer| {
+            self.api.public.is_empty()
+                && self.trine_node.is_none()
+                && config.namespace.as_deref() == Some(access::PUBLIC_NAMESPACE)
+        };
+        let reason = "this server keeps it apart from the default namespace, but here both are the same: publish it by hand";
+        let gap = |ConfigAnswer { group, data_id, .. }: &ConfigAnswer| {
+            Gap::failure(
+                format!("config {group}/{data_id} of the namespace with the id `public`"),
+                reason,
+            )
+        };
+        all.iter().filter(is_separate).map(gap).collect()
     }
 
     /// Number of configs that match the query. `None` if the server refuses it.

@@ -206,7 +206,7 @@ impl CacheTask {
         if self.context.state.send_replace(CacheState::Closed) != CacheState::Closed {
             tracing::warn!(
                 address = %self.address,
-                %owner,
+                owner = self.context.host.names().of(owner),
                 "cache port closed: another node runs the cache of this cluster, and two caches would have different keys. \
                  Connect clients to that node, or restart it without --cache-cluster to move the cache here"
             );

@@ -98,7 +98,10 @@ fn failing_call_ends_migration_until_repeated() {
         assert!(code == 1 && errors.contains("status 503"), "{part}: {code} {errors}");
         old.set(Faults::default());
         let (code, _, errors) = server.run_with(&line, PASSWORD);
-        assert!(code == 0 && errors.ends_with("this cluster has all data\n"), "{part}: {errors}");
+        assert!(
+            code == 0 && errors.ends_with("not compared: gray versions for tags\n"),
+            "{part}: {errors}"
+        );
         let history = server.json("config history app2.yaml -g G");
         assert_eq!(history["changes"].as_array().map(Vec::len), Some(3), "{part}: {history}");
     }
@@ -111,10 +114,63 @@ fn missing_history_of_one_config_is_named() {
     old.set(Faults { status: Some((part, 404)), ..Faults::default() });
     let server = Server::start();
     let (code, report) = migrate(&server, &old, "--yes --overwrite");
-    let gap = report["gaps"][0].as_str().expect("a text");
+    let gap = report["gaps"][1].as_str().expect("a text");
     assert!(code == 5 && gap.starts_with("the history of config public/G/app1.yaml"), "{report}");
     let history = server.json("config history app2.yaml -g G");
     assert_eq!(history["changes"].as_array().map(Vec::len), Some(3), "{history}");
+}
+
+/// The histories are read in groups of 100 configs, in the order of their names.
+#[test]
+fn history_is_copied_after_100_configs_without_one() {
+    let old = OldServer::start(Version::V2, Size { configs: 200, services: 1 });
+    let part = "history?search=accurate&dataId=app";
+    old.set(Faults { status: Some((part, 404)), spared: Some("app2.yaml"), ..Faults::default() });
+    let server = Server::start();
+    assert_eq!(migrate(&server, &old, "--yes --overwrite").0, 5);
+    let history = server.json("config history app2.yaml -g G");
+    assert_eq!(history["changes"].as_array().map(Vec::len), Some(3), "{history}");
+}
+
+#[test]
+fn config_that_the_source_decrypts_is_named_not_copied() {
+    let old = OldServer::start(Version::V2, Size { configs: 3, services: 1 });
+    old.set(Faults { decrypted: Some("app2.yaml"), ..Faults::default() });
+    let server = Server::start();
+    let (code, report) = migrate(&server, &old, "--yes --overwrite");
+    let gap = report["gaps"][0].as_str().expect("a text");
+    assert!(code == 5 && gap.starts_with("config public/G/app2.yaml: it is encrypted"), "{report}");
+    assert_eq!(server.run_with("config get app2.yaml -g G", "").0, 3);
+}
+
+#[test]
+fn encrypted_content_keeps_its_key_in_every_version() {
+    let server = Server::start();
+    let directory = tempfile::tempdir().expect("a directory");
+    let dump = directory.path().join("nacos.sql");
+    let columns = "data_id, group_id, content, encrypted_data_key";
+    let text = format!(
+        "INSERT INTO config_info ({columns}) VALUES ('c','G','two','k2');\
+         INSERT INTO config_info_beta ({columns}, beta_ips) VALUES ('c','G','three','k3','1.2.3.4');\
+         INSERT INTO his_config_info ({columns}, nid, op_type, gmt_modified) VALUES ('c','G','one','k1',1,'I','{}');",
+        humantime::format_rfc3339_seconds(std::time::SystemTime::now())
+    );
+    std::fs::write(&dump, text).expect("written");
+    let run = |line: &str| server.run_with(line, "").0;
+    assert_eq!(run(&format!("migrate {} --yes", dump.display())), 0);
+    assert_eq!(run("config put c -g G --content two --description same"), 0);
+    assert_eq!(run("config put c -g G --content one"), 2, "its key is missing");
+    assert_eq!(run("config gray publish c -g G"), 0);
+    let rollout = "config rollout start c -g G --content four --steps 100 --interval 1s";
+    assert_eq!(run(rollout), 2);
+    assert_eq!(run(&format!("{rollout} --encrypted-data-key k4")), 0);
+    let history = server.json("config history c -g G");
+    let changes = history["changes"].as_array().expect("a list").iter();
+    let versions: std::collections::BTreeSet<_> =
+        changes.map(|one| (one["encrypted_data_key"].as_str(), one["bytes"].as_u64())).collect();
+    let expected = [("k1", 3), ("k2", 3), ("k3", 5), ("k4", 4)];
+    assert_eq!(versions, expected.map(|(key, bytes)| (Some(key), Some(bytes))).into());
+    assert_eq!(server.json("config get c -g G")["encrypted_data_key"], "k4");
 }
 
 #[test]
@@ -128,7 +184,7 @@ fn different_password_is_named_and_copied_on_request() {
     assert_eq!(output.matches(": differs in password\n").count(), 2, "nacos and orders: {output}");
     assert!(errors.contains("nacos keeps the password of this cluster"), "{errors}");
     let (code, _, errors) = server.run_with(&(line + " --overwrite"), PASSWORD);
-    assert!(code == 0 && errors.ends_with("this cluster has all data\n"), "{errors}");
+    assert!(code == 0 && errors.ends_with("not compared: gray versions for tags\n"), "{errors}");
     assert!(errors.contains("nacos now has the password of the source"), "{errors}");
     for user in ["nacos", "orders"] {
         assert_eq!(server.run_with(&format!("login {user}"), PASSWORD).0, 0, "{user}");

@@ -37,6 +37,10 @@ pub struct Size {
 pub struct Faults {
     /// Requests whose path or query contains this text receive this status.
     pub status: Option<(&'static str, u16)>,
+    /// Requests that contain this text are exempt from `status`.
+    pub spared: Option<&'static str>,
+    /// An encryption plugin returns this config decrypted, with the key and md5 of the stored content.
+    pub decrypted: Option<&'static str>,
     /// Maximum number of items in a page. If set, `totalCount` counts only the items in the page, not the whole list.
     pub page_items_max: Option<usize>,
     /// The server has restarted, and no application has connected again.
@@ -119,7 +123,8 @@ fn serve(
         let issued = token.and_then(|token| token.parse::<usize>().ok());
         let is_logged_in = issued.is_some_and(|issued| number < issued + 2_000);
         let faults = faults.lock().ok()?.clone();
-        let fault = faults.status.filter(|(part, _)| target.contains(part));
+        let is_spared = faults.spared.is_some_and(|part| target.contains(part));
+        let fault = faults.status.filter(|(part, _)| target.contains(part) && !is_spared);
         let (status, mut answer) = match fault {
             Some((_, status)) => (status, json!({"status": status, "error": "a fault"})),
             None => answer(Data { version, size, params: &params, faults }, path, is_logged_in),
@@ -384,8 +389,9 @@ impl Data<'_> {
     fn config(&self) -> Value {
         let data_id = self.param("dataId");
         let group = if self.version == Version::V2 { "group" } else { "groupName" };
+        let key = if self.faults.decrypted == Some(data_id) { "a2V5" } else { "" };
         json!({"id": "1098083274233745408", "dataId": data_id, group: "G", "content": format!("a: {data_id}"),
-            "encryptedDataKey": "", "appName": "", "type": "yaml", "createTime": 1_795_232_693_996_u64,
+            "md5": "270f9e65a80226eccd82c99cdd0dd2fb", "encryptedDataKey": key, "appName": "", "type": "yaml", "createTime": 1_795_232_693_996_u64,
             "modifyTime": 1_795_232_693_996_u64, "createUser": null, "createIp": "127.0.0.1",
             "desc": "hello", "use": null, "effect": null, "schema": null, "configTags": "t1,t2"})
     }

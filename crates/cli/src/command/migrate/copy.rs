@@ -113,7 +113,8 @@ fn write(source: &Inventory, item: &Item) -> Call {
                 GrayRule::Beta(ips) => Some(ips.split(',').map(|ip| ip.trim().into()).collect()),
                 GrayRule::Tag(_) | GrayRule::Rollout { .. } | GrayRule::Labels(_) => None,
             };
-            let update = GrayUpdate { content: Arc::clone(&gray.content), ips };
+            let encrypted_data_key = Some(Arc::clone(&gray.encrypted_data_key));
+            let update = GrayUpdate { content: Arc::clone(&gray.content), ips, encrypted_data_key };
             config_call(Method::PUT, key, &["gray", &name.to_string()]).json(&update)
         }
         Item::Service(key) => {

@@ -61,13 +61,14 @@ pub(super) async fn follow(global: &GlobalOptions, source: &ReadSource) -> Resul
     for (service, copy) in former_copies(&Arc::new(Client::new(global)?), source).await? {
         live.adopt(service, copy);
     }
-    let (mut reported, mut reported_problems) = (None, BTreeSet::new());
+    let (mut reported, mut reported_problems, mut reported_gaps) =
+        (None, BTreeSet::new(), BTreeSet::new());
     loop {
         // Creates a new client to read the login token again, because a token expires before a long
         // migration ends.
         let client = Arc::new(Client::new(global)?);
         let mut round = copy_instances(&client, &source.name, &live).await?;
-        copy_configs(&client, server, &mut known, &mut round.problems).await;
+        copy_configs(&client, server, &mut known, &mut reported_gaps, &mut round.problems).await;
         if reported != Some(round.copies) {
             message(&format!("{} instances are copied", round.copies));
             reported = Some(round.copies);
@@ -105,16 +106,21 @@ async fn copy_configs(
     client: &Client,
     server: &Arc<Source>,
     known: &mut BTreeMap<ConfigKey, Arc<str>>,
+    reported: &mut BTreeSet<String>,
     problems: &mut BTreeSet<String>,
 ) {
     let former = known.clone();
-    let changed = match server.changed_configs(known).await {
+    let mut gaps = Vec::new();
+    let changed = match server.changed_configs(known, &mut gaps).await {
         Ok(changed) => changed,
         Err(error) => {
             problems.insert(format!("configs are not copied now: {error}"));
             return;
         }
     };
+    for gap in gaps.iter().filter(|gap| reported.insert(gap.to_string())) {
+        note(&format!("not copied: {gap}"));
+    }
     for (key, Config { content, details, .. }) in changed {
         let former = former.get(&key);
         let change = PlannedChange {

@@ -62,13 +62,12 @@ pub(super) async fn copy(
         uncopied.refused.extend(record(client, histories).await?);
         done += keys.len();
         progress.show("copy", "the history of configs", done, planned.len());
-        if done == uncopied.gaps.len() {
-            // No config so far had a history. Assumes that the source offers none, and reports one
-            // gap for all configs.
-            let data = "the history of configs".to_owned();
-            uncopied.gaps = vec![Gap { data, ..uncopied.gaps.swap_remove(0) }];
-            return Ok(uncopied);
-        }
+    }
+    if done > 0 && done == uncopied.gaps.len() && uncopied.gaps.iter().all(|gap| gap.is_normal) {
+        // No config has a history, so the source offers none. One gap stands for all configs.
+        let data = "the history of configs".to_owned();
+        uncopied.gaps = vec![Gap { data, ..uncopied.gaps.swap_remove(0) }];
+        return Ok(uncopied);
     }
     // The source does offer histories, so each missing history is unexpected and fails the
     // migration.
@@ -116,6 +115,7 @@ fn change(version: &PastVersion) -> PastChange {
             Operation::Delete => PastOperation::Delete,
         },
         content: Arc::clone(content.text()),
+        encrypted_data_key: Arc::clone(&details.encrypted_data_key),
         content_type: Some(Arc::clone(&details.content_type)),
         modified_at: rfc3339(*at_ms),
         modified_by: Arc::clone(&author.user),

@@ -162,7 +162,9 @@ impl Report {
         }
         if dry_run {
             message("nothing was changed");
-            return Ok(());
+            let Some(gap) = self.gaps.iter().find(|gap| !gap.is_normal) else { return Ok(()) };
+            let (what, next) = ("not all data can be copied", "see the notes above");
+            return Err(Failure::new(Exit::Conflict, "differences", what, gap.to_string(), next));
         }
         if format == Format::Table {
             self.print_problems();

@@ -36,6 +36,10 @@ pub(super) struct SourceArgs {
     /// Name of the Nacos database in the dump; needed if several databases have Nacos tables
     #[arg(long, value_name = "NAME")]
     database: Option<String>,
+    /// Major version of the Nacos that wrote the dump; needed if the dump does not show whether permissions for the
+    /// namespace `public` were in effect
+    #[arg(long, value_name = "1|2|3", value_parser = clap::value_parser!(u8).range(1..=3))]
+    dump_version: Option<u8>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,7 +113,7 @@ async fn refuse_own_node(
 ) -> Result<(), Failure> {
     let Some(node) = server.trine_node() else { return Ok(()) };
     let status: Status = client.call(Call::get(&["v1", "status"])).await?;
-    if status.cluster.members.iter().all(|member| member.node != node) {
+    if status.cluster.members.iter().all(|member| member.id != node) {
         return Ok(());
     }
     Err(Failure::usage(
@@ -138,7 +142,7 @@ fn read_dump(path: &Path, args: &SourceArgs) -> Result<Inventory, Failure> {
     };
     let text =
         fs::read_to_string(path).map_err(|error| unreadable(error.to_string(), other_file))?;
-    let inventory = dump::read(&text, args.utc_offset, args.database.as_deref());
+    let inventory = dump::read(&text, args.utc_offset, args.database.as_deref(), args.dump_version);
     let inventory = inventory.map_err(|error| {
         let next = match &error {
             dump::Error::CutOff => "copy the whole file, or dump the database again",

@@ -139,7 +139,9 @@ fn gray(version: GrayVersion) -> (GrayName, migrate::GrayVersion) {
         Some(tag) => GrayRule::Tag(tag.into()),
         None => GrayRule::Beta(version.ips.join(",").into()),
     };
-    (rule.name(), migrate::GrayVersion { rule, content: version.config.content })
+    let (content, encrypted_data_key) =
+        (version.config.content, version.config.summary.encrypted_data_key);
+    (rule.name(), migrate::GrayVersion { rule, content, encrypted_data_key })
 }
 
 pub(super) fn service_call(method: http::Method, key: &ServiceKey, subpath: &[&str]) -> Call {

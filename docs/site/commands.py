@@ -44,7 +44,6 @@ VARYING = [
     (re.compile(r"\b\d{4}-\d\d-\d\dT"), ""),
     (re.compile(r"\b\d\d:\d\d:\d\d(\.\d+)?Z?"), "<time>"),
     (re.compile(r"\(\d+ (ms|s|min) ago\)"), "(<time> ago)"),
-    (re.compile(r"\bn\d{5,10}\b"), "<node>"),
     # The width of a table depends on its content.
     (re.compile(r"([─═┄ ])\1+"), r"\1"),
 ]

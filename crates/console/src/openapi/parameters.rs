@@ -28,7 +28,7 @@ const PATH: &[PathParameter] = &[
     path("join-token", "token", "Id of the join token", "0000000000000005"),
     path("keys", "key", "Key of the cache", "user:1"),
     path("locks", "lock", "Name of the lock", "job"),
-    path("members", "node", "Short name of the node", "n3"),
+    path("members", "node", "Name or id of the node", "n3"),
     path("namespaces", "id", "Id of the namespace", "team"),
     path("roles", "role", "Name of the role", "developer"),
     path("services", "service", "Name of the service, without its group", "web"),
@@ -85,6 +85,10 @@ const QUERY: &[QueryParameter] = &[
     flag("content", "Whether to return the contents"),
     number("cursor", "Position after an earlier part: its `next`. The default is the first part"),
     text("description", "Description for people. Unchanged if absent"),
+    text(
+        "encrypted_data_key",
+        "Key of an encrypted content; empty for plain text. Required if the content replaces an encrypted one",
+    ),
     flag(
         "force",
         "Whether to release a lock that another client holds, or to remove a node although other voters do not answer",

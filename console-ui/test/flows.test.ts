@@ -243,6 +243,19 @@ test('new user may do what its role allows', async () => {
   await other.page.close()
 })
 
+test('namespace with content is deleted only after a second confirmation', async () => {
+  const { page } = tab
+  await cluster.call('PUT', 'v1/namespaces/full', {})
+  await cluster.call('PUT', 'v1/configs/kept?namespace=full', 'a')
+  await go('/access')
+  await page.getByRole('button', { name: 'full', exact: true }).click()
+  await page.getByRole('button', { name: 'Delete', exact: true }).click()
+  const dialog = page.getByRole('dialog')
+  await dialog.getByRole('button', { name: 'Delete', exact: true }).click()
+  await dialog.getByRole('button', { name: 'Delete it anyway' }).click()
+  await dialog.waitFor({ state: 'detached' })
+})
+
 test('another node answers on request', async () => {
   const { page } = tab
   await go('/services')

@@ -44,6 +44,8 @@ VARYING = [
     (re.compile(r"\b\d{4}-\d\d-\d\dT"), ""),
     (re.compile(r"\b\d\d:\d\d:\d\d(\.\d+)?Z?"), "<time>"),
     (re.compile(r"\(\d+ (ms|s|min) ago\)"), "(<time> ago)"),
+    # The log also has entries of the cluster itself, such as the names of its nodes.
+    (re.compile(r"\bpublished, revision \d+"), "published, revision <index>"),
     # The width of a table depends on its content.
     (re.compile(r"([─═┄ ])\1+"), r"\1"),
 ]

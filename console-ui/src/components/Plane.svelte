@@ -21,13 +21,13 @@
 </section>
 
 <style>
-  section { position: relative; display: grid; gap: 2px; padding: var(--s4); border-left: 1px solid var(--line); align-content: space-between; }
+  section { position: relative; display: flex; flex-direction: column; gap: 2px; padding: var(--s4); border-left: 1px solid var(--line); }
   section:first-child { border: 0; padding-left: 0; }
   section:last-child { padding-right: 0; }
   a { text-decoration: none; }
   a::after { content: ''; position: absolute; inset: 0; }
   section:hover a { text-decoration: underline; text-underline-offset: 3px; }
-  p { color: var(--ink-2); font: var(--t-row); min-height: 20px; }
+  p { flex: 1; color: var(--ink-2); font: var(--t-row); min-height: 20px; }
   dl { display: flex; flex-wrap: wrap; justify-content: space-between; gap: var(--s2); }
   div { display: flex; flex-direction: column-reverse; }
   dd { font: 600 20px/26px var(--sans); letter-spacing: -0.01em; font-variant-numeric: tabular-nums; }

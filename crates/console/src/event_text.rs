@@ -1,7 +1,7 @@
 //! Text for journal events.
 
 use crate::api::Trigger;
-use journal::Kind;
+use journal::{Abandonment, Kind};
 
 pub(crate) fn kind(kind: &Kind) -> String {
     match kind {
@@ -59,15 +59,8 @@ pub(crate) fn kind(kind: &Kind) -> String {
             format!("{owner} stopped waiting: its time was over, or its connection closed")
         }
         Kind::Released { token } => format!("released (token {token})"),
-        Kind::LeaseEnded { token } => {
-            format!("the lease with token {token} ended: it was not renewed")
-        }
-        Kind::LeaseAbandoned { token, why: journal::Abandonment::ConnectionClosed } => {
-            format!("the lease with token {token} ended: the connection of its holder closed")
-        }
-        Kind::LeaseAbandoned { token, why: journal::Abandonment::NotDelivered } => {
-            format!("the lease with token {token} ended: its client had stopped waiting")
-        }
+        Kind::LeaseEnded { token } => lease_end(*token, None),
+        Kind::LeaseAbandoned { token, why } => lease_end(*token, Some(*why)),
         Kind::Opened => "opened".to_owned(),
         Kind::Closed(why) => format!("closed: {why}"),
         Kind::Started => "the node is starting".to_owned(),
@@ -76,6 +69,15 @@ pub(crate) fn kind(kind: &Kind) -> String {
         Kind::Replaced(why) => why.to_string(),
         Kind::Halted(why) => format!("the node stopped: {why}"),
     }
+}
+
+fn lease_end(token: u64, why: Option<Abandonment>) -> String {
+    let why = match why {
+        None => "it was not renewed",
+        Some(Abandonment::ConnectionClosed) => "the connection of its holder closed",
+        Some(Abandonment::NotDelivered) => "its client had stopped waiting",
+    };
+    format!("the lease with token {token} ended: {why}")
 }
 
 /// Describes an operator's changes to an instance, such as `disabled, weight 2`.

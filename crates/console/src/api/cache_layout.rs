@@ -25,6 +25,7 @@ impl Warning {
 }
 
 struct Layout<'a> {
+    all: &'a [CacheStore],
     /// Stores that answer.
     healthy: Vec<&'a CacheStore>,
     /// Those of them that own slots, by machine.
@@ -41,7 +42,7 @@ impl<'a> Layout<'a> {
             primaries.entry(machine(store)).or_default().push(*store);
         }
         let voters = stores.iter().filter(|store| !store.slots.is_empty()).count();
-        Self { healthy, primaries, voters }
+        Self { all: stores, healthy, primaries, voters }
     }
 
     fn is_majority_left(&self, lost: usize) -> bool {
@@ -86,7 +87,10 @@ impl<'a> Layout<'a> {
 
     /// Warns if no store can take over from `primary` after the loss of its machine.
     fn check_replicas(&self, primary: &'a CacheStore) -> Option<Warning> {
-        if self.remote_replicas(primary).next().is_some() {
+        // A replica that is down has a warning of its own, and needs a start, not a replacement.
+        let is_down = |store: &&CacheStore| store.health != StoreHealth::Ok;
+        let waits = self.all.iter().filter(is_down).any(|store| store.primary == primary.id);
+        if waits || self.remote_replicas(primary).next().is_some() {
             return None;
         }
         let id = primary.id.as_deref()?;

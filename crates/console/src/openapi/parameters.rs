@@ -100,7 +100,7 @@ const QUERY: &[QueryParameter] = &[
     text("namespace", "Id of the namespace. The default is `public`"),
     text(
         "node",
-        "Short name of the node whose own state is returned. By default, some routes merge the state of all nodes",
+        "Name or id of the node whose own state is returned. By default, some routes merge the state of all nodes",
     ),
     number("offset", "Number of entries to skip"),
     text("pattern", "Only keys that match this pattern, as in `SCAN` of Redis"),

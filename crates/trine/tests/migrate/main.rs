@@ -71,7 +71,7 @@ fn refused_list_of_permissions_is_reported() {
     let server = Server::start();
     let (code, report) = migrate(&server, &old, "--yes --overwrite");
     let gaps = report["gaps"].as_array().expect("a list");
-    assert!(gaps.len() == 1 && gaps[0].as_str().unwrap().starts_with("permissions: "), "{report}");
+    assert!(gaps.len() == 2 && gaps[0].as_str().unwrap().starts_with("permissions: "), "{report}");
     assert_eq!(code, 5, "another user may read them");
     assert_eq!(server.run_with("login orders", PASSWORD).0, 0, "users have moved all the same");
 }
@@ -224,9 +224,9 @@ fn default_password_and_wider_permission_are_not_copied() {
     let (code, report) = migrate(&server, &old, "--yes --overwrite");
     let gaps = report["gaps"].as_array().expect("a list").iter().filter_map(Value::as_str);
     let gaps: Vec<&str> = gaps.collect();
-    assert_eq!((code, gaps.len()), (0, 2), "{report}");
+    assert_eq!((code, gaps.len()), (0, 3), "{report}");
     assert!(gaps[0].starts_with("password of administrator nacos: "), "{gaps:?}");
-    assert!(gaps[1].starts_with("permission public:*:* r of role r2: "), "{gaps:?}");
+    assert!(gaps[2].starts_with("permission public:*:* r of role r2: "), "{gaps:?}");
     assert_eq!(server.run_with("login nacos", "nacos\n").0, 4, "anybody can guess it");
     assert_eq!(server.run_with("login orders", PASSWORD).0, 0);
 }

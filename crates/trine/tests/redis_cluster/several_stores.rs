@@ -88,7 +88,7 @@ fn commands_cover_stores_of_all_nodes() {
         let mut server = server(&directory.path().join(name), 0);
         Node::start(
             server
-                .args(["--cache-stores", "2", "--cluster-secret-file"])
+                .args(["--name", name, "--cache-stores", "2", "--cluster-secret-file"])
                 .arg(&secret)
                 .args(options),
         )
@@ -103,8 +103,14 @@ fn commands_cover_stores_of_all_nodes() {
     write_keys(all[0]);
     replicate(all[3], all[0], &all);
 
-    expect(&second, "cache info", &[&format!("keys\t{KEYS}\n"), "replica of n"]);
-    expect(&second, "cache slots", &["0-5460\tn", "5461-10922\tn", "10923-16383\tn"]);
+    expect(&second, "cache info", &[&format!("keys\t{KEYS}\n"), "replica of first/1"]);
+    expect(
+        &second,
+        "cache slots",
+        &["0-5460\tfirst/1", "5461-10922\tfirst/2", "10923-16383\tsecond/1"],
+    );
+    expect(&second, "cluster warnings", &["the loss of first takes the whole cache down"]);
+    expect(&first, "cluster remove second", &["error[conflict]", "second owns 5461 slots"]);
     wait("the scan finds each key once", || {
         second.run("cache scan").matches("key:").count() == KEYS
     });
@@ -122,6 +128,7 @@ fn commands_cover_stores_of_all_nodes() {
     wait("the old primary is a replica", || first.metric("trine_cache_replica") == [1, 0]);
 
     drop(second);
+    expect(&first, "cluster verify", &["error[silent]", "second did not answer"]);
     expect(&first, "explain slot 6000", &["the cluster is down", "has no lease"]);
     wait("the lease has ended", || first.metric("trine_cache_lease_missing") == [0, 1]);
     assert_eq!(first.metric("trine_cache_primary_link_down"), [1, 0]);

@@ -8,7 +8,7 @@ use super::{
 use crate::{
     options::GlobalOptions,
     output::{self, Rows},
-    problem::Failure,
+    problem::{Exit, Failure},
 };
 use migrate::{
     Gap, Service, in_parallel,
@@ -58,7 +58,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &SourceArgs) -> Result<(),
         }
         rows
     });
-    for gap in gaps {
+    for gap in &gaps {
         note(&format!("not checked: {gap}"));
     }
     if groups.is_empty() {
@@ -67,7 +67,12 @@ pub(super) async fn run(global: &GlobalOptions, args: &SourceArgs) -> Result<(),
              run this command again in a minute",
         );
     }
-    Ok(())
+    let Some(gap) = gaps.iter().find(|gap| !gap.is_normal) else { return Ok(()) };
+    let (what, next) = (
+        "applications may be missing in the list",
+        "name an administrator of the source, and try again",
+    );
+    Err(Failure::new(Exit::Conflict, "differences", what, gap.to_string(), next))
 }
 
 fn live(service: &Service) -> impl Iterator<Item = &naming::Instance> {

@@ -161,10 +161,10 @@ impl Cluster {
         self.nodes[node].as_ref().expect("it runs").api.expect("open")
     }
 
-    /// Removes the member `name` permanently, through `node`. Retries until it succeeds, which
+    /// Removes the member `name` permanently, through `node`, even if it runs the cache. Retries until it succeeds, which
     /// needs a leader.
     pub async fn remove(&self, node: usize, name: &str) {
-        let path = format!("/v1/cluster/members/{name}");
+        let path = format!("/v1/cluster/members/{name}?force=true");
         let removed = async {
             while self.ask(node, "DELETE", &path, "").await.0 != 200 {
                 tokio::task::yield_now().await;

@@ -136,6 +136,15 @@ pub(crate) async fn run(
         Command::Logout => login::logout(global),
         Command::Health(args) => health::run(global, args).await,
         Command::Login(args) => login::login(global, args).await,
+        Command::Reload | Command::Cache(cache::Verb::Restart { .. })
+            if global.server.len() > 1 =>
+        {
+            Err(Failure::usage(
+                "nothing was done",
+                "--server names several nodes, and this command changes only the node that receives it",
+                "name one node",
+            ))
+        }
         Command::Status => status::run(&Client::new(global)?, format).await,
         Command::Service(verb) => service::run(&Client::new(global)?, format, verb).await,
         Command::Instance(verb) => instance::run(&Client::new(global)?, format, verb).await,
@@ -153,11 +162,6 @@ pub(crate) async fn run(
         Command::Cluster(cluster::Verb::Recover(args)) => recover::run(format, &args),
         Command::Cluster(verb) => cluster::run(&Client::new(global)?, format, verb).await,
         Command::Migrate(args) => migrate::run(global, args).await,
-        Command::Reload if global.server.len() > 1 => Err(Failure::usage(
-            "nothing was reloaded",
-            "--server names several nodes, and each node reads its own settings",
-            "run the command once for each node",
-        )),
         Command::Reload => reload::run(&Client::new(global)?, format).await,
         Command::Backup(verb) => backup::run(global, verb).await,
         Command::Events(args) => follow::run(&Client::new(global)?, format, &args).await,

@@ -187,6 +187,11 @@ fn check_effect(mode: CacheCluster, flags: &Flags, file: &FileCache) -> Result<(
         ("cache.persist", flags.cache_persist.or(file.persist).is_some()),
         ("cache.max_memory", flags.cache_max_memory.is_some() || file.max_memory.is_some()),
         ("cache.eviction", flags.cache_eviction.is_some() || file.eviction.is_some()),
+        ("cache.scripts", flags.cache_scripts.or(file.scripts).is_some()),
+        (
+            "cache.script_time_limit",
+            flags.cache_script_time_limit.is_some() || file.script_time_limit.is_some(),
+        ),
         ("cache.primary_user", flags.cache_primary_user.is_some() || file.primary_user.is_some()),
         (
             "cache.primary_password_file",

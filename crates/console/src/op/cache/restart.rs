@@ -52,14 +52,14 @@ impl Restart {
     /// `None` if the name is not that of a store of this node.
     fn number(&self, cx: &Context<'_>) -> Option<usize> {
         let number = self.store.rsplit('/').next()?.parse().ok()?;
-        let is_local = self.store == store_name(cx.facts.connection.node, number);
+        let is_local = self.store == store_name(&cx.node_name(), number);
         (is_local || !self.store.contains('/')).then_some(number)
     }
 
     fn unknown(&self, cx: &Context<'_>) -> Problem {
         Problem::conflict(
             "nothing was restarted",
-            format!("{} has no store {:?}", cx.facts.connection.node, self.store),
+            format!("{} has no store {:?}", cx.node_name(), self.store),
             "send the request to the node of the store; `trine cache info` lists the stores",
         )
     }

@@ -249,7 +249,7 @@ test('namespace with content is deleted only after a second confirmation', async
   await cluster.call('PUT', 'v1/configs/kept?namespace=full', 'a')
   await go('/access')
   await page.getByRole('button', { name: 'full', exact: true }).click()
-  await page.getByRole('button', { name: 'Delete', exact: true }).click()
+  await page.getByRole('table', { name: 'Namespaces' }).getByRole('button', { name: 'Delete', exact: true }).click()
   const dialog = page.getByRole('dialog')
   await dialog.getByRole('button', { name: 'Delete', exact: true }).click()
   await dialog.getByRole('button', { name: 'Delete it anyway' }).click()

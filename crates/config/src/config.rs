@@ -1,8 +1,9 @@
 //! State of the plane, with `step` and `poll`.
 
 use crate::{
-    Audience, Command, ConfigKey, Content, Effect, Entry, Grays, HistoryRow, Input, LoadedRows,
-    Output, Refusal, Reply, Request, Rollout, StampedChange, StampedContent, ViewUpdate,
+    Audience, Author, Command, ConfigKey, Content, Details, Effect, Entry, Grays, HistoryRow,
+    Input, LoadedRows, Output, Refusal, Reply, Request, Rollout, StampedChange, StampedContent,
+    ViewUpdate,
     check::{self, CONTENT_BYTES_MAX},
     history::{HISTORY_REPLY_BYTES_MAX, HISTORY_ROWS_MAX, History, Retention},
     listeners::{LISTENERS_MAX, Listeners},
@@ -181,20 +182,9 @@ impl Config {
                 .check(&key, &content)
                 .and_then(|()| Self::publish(now, key, content, cas_md5, details, author))
                 .map(propose),
-            Request::PublishWithMessage { key, content, cas_md5, details, author, message } => {
-                let checked = self.check(&key, &content).and_then(|()| check::message(&message));
-                let content = checked.and_then(|()| stamp(content, *details, &author));
-                content.map(|content| {
-                    propose(Command::PublishWithMessage {
-                        key,
-                        content,
-                        cas_md5,
-                        author,
-                        at_ms,
-                        message,
-                    })
-                })
-            }
+            Request::PublishWithMessage { key, content, cas_md5, details, author, message } => self
+                .publish_with_message(key, (content, *details), cas_md5, author, at_ms, message)
+                .map(propose),
             Request::Remove { key, author } => Self::remove(now, key, author).map(propose),
             Request::PublishGray { key, rule, content, cas_md5, details, author } => self
                 .check(&key, &content)
@@ -251,6 +241,21 @@ impl Config {
         self.outputs.push_back(answer.unwrap_or_else(|refusal| reply(Reply::Refused(refusal))));
     }
 
+    fn publish_with_message(
+        &self,
+        key: ConfigKey,
+        (content, details): (Content, Details),
+        cas_md5: Option<Arc<str>>,
+        author: Author,
+        at_ms: u64,
+        message: Arc<str>,
+    ) -> Result<Command, Refusal> {
+        self.check(&key, &content)?;
+        check::message(&message)?;
+        let content = stamp(content, details, &author)?;
+        Ok(Command::PublishWithMessage { key, content, cas_md5, author, at_ms, message })
+    }
+
     fn watch(&mut self, connection: ConnectionId, pattern: Pattern) -> Result<Reply, Refusal> {
         let watching = self.watchers.watch(connection, pattern);
         watching.map(|()| Reply::Watching).map_err(|limit| Refusal::TooManyPatterns { limit })
@@ -272,14 +277,14 @@ impl Config {
         key: ConfigKey,
         content: Content,
         cas_md5: Option<Arc<str>>,
-        details: crate::Details,
-        author: crate::Author,
+        details: Details,
+        author: Author,
     ) -> Result<Command, Refusal> {
         let StampedContent { content, md5, details } = stamp(content, details, &author)?;
         Ok(Command::Publish { key, content, md5, cas_md5, details, author, at_ms: now.unix_ms })
     }
 
-    fn remove(now: Now, key: ConfigKey, author: crate::Author) -> Result<Command, Refusal> {
+    fn remove(now: Now, key: ConfigKey, author: Author) -> Result<Command, Refusal> {
         check::key(&key)?;
         check::author(&author)?;
         Ok(Command::Remove { key, author, at_ms: now.unix_ms })
@@ -289,7 +294,7 @@ impl Config {
         &self,
         now: Now,
         changes: Vec<crate::Change>,
-        author: crate::Author,
+        author: Author,
     ) -> Result<Command, Refusal> {
         check::author(&author)?;
         let changes = many::stamp(changes, self.settings.content_bytes_max)?;
@@ -475,8 +480,8 @@ impl Config {
 /// Raft log stores.
 pub(crate) fn stamp(
     content: Content,
-    details: crate::Details,
-    author: &crate::Author,
+    details: Details,
+    author: &Author,
 ) -> Result<StampedContent, Refusal> {
     check::author(author)?;
     let details = Box::new(check::details(details)?);
@@ -485,11 +490,7 @@ pub(crate) fn stamp(
 }
 
 /// Validates a request that names an existing gray version.
-fn check_gray(
-    key: &ConfigKey,
-    name: &crate::GrayName,
-    author: &crate::Author,
-) -> Result<(), Refusal> {
+fn check_gray(key: &ConfigKey, name: &crate::GrayName, author: &Author) -> Result<(), Refusal> {
     check::key(key)?;
     check::author(author)?;
     check::gray_name(name)
@@ -507,7 +508,7 @@ pub(crate) fn weight_of(entry: &Entry) -> u64 {
 
 /// Quota usage of an entry with this content and these details, in bytes: the lengths of the
 /// content, schema, encrypted data key and tags, plus a fixed 512 bytes for all other fields.
-pub(crate) fn weight(content: &Arc<str>, details: &crate::Details) -> u64 {
+pub(crate) fn weight(content: &Arc<str>, details: &Details) -> u64 {
     const ENTRY_BYTES: usize = 512;
     let texts = [content, &details.schema, &details.encrypted_data_key, &details.tags];
     (ENTRY_BYTES + texts.map(|text| text.len()).iter().sum::<usize>()) as u64

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -104,6 +105,12 @@ func (s *suite) publish() error {
 			return err
 		}
 		return wantContent(client, dataID, "two")
+	})
+}
+
+func (s *suite) large() error {
+	return s.withConfig("large", func(client config_client.IConfigClient, dataID string) error {
+		return put(client, dataID, strings.Repeat("x", 10_000_000), "")
 	})
 }
 

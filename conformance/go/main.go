@@ -80,6 +80,7 @@ func main() {
 	s.step("persistent", 30*time.Second, s.persistent)
 	s.step("die", 60*time.Second, s.die)
 	s.step("publish", 30*time.Second, s.publish)
+	s.step("large", 60*time.Second, s.large)
 	s.step("cas_ok", 30*time.Second, s.casOk)
 	s.step("cas_conflict", 30*time.Second, s.casConflict)
 	s.step("get", 30*time.Second, s.get)

@@ -306,6 +306,12 @@ async function publish() {
   client.close();
 }
 
+async function large() {
+  const client = await config();
+  await put(client, name('large'), 'x'.repeat(10000000));
+  client.close();
+}
+
 async function cas() {
   throw new NotOffered('the SDK has no compare-and-set');
 }
@@ -531,6 +537,7 @@ async function main() {
   await step('batch', 30, batch);
   await step('persistent', 30, persistent);
   await step('publish', 30, publish);
+  await step('large', 60, large);
   await step('cas_ok', 30, cas);
   await step('cas_conflict', 30, cas);
   await step('get', 30, get);

@@ -361,6 +361,11 @@ async def publish() -> None:
         await want_content(client, data_id, content)
 
 
+async def large() -> None:
+    client, _ = await Shared.pair()
+    await put(client, name("large"), "x" * 10_000_000)
+
+
 async def cas_ok() -> None:
     (client, other), data_id = await Shared.pair(), name("cas-ok")
     await put(other, data_id, "one")
@@ -633,6 +638,7 @@ STEPS = [
     ("persistent", 30, persistent),
     ("die", 60, die),
     ("publish", 30, publish),
+    ("large", 60, large),
     ("cas_ok", 30, cas_ok),
     ("cas_conflict", 30, cas_conflict),
     ("get", 30, get),

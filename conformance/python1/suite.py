@@ -317,6 +317,10 @@ def publish() -> None:
         want_content(client, data_id, content)
 
 
+def large() -> None:
+    put(connect(), name("large"), "x" * 10_000_000)
+
+
 def cas() -> None:
     raise NotOffered("the SDK has no compare-and-set")
 
@@ -520,6 +524,7 @@ STEPS = [
     ("batch", 30, batch),
     ("persistent", 30, persistent),
     ("publish", 30, publish),
+    ("large", 60, large),
     ("cas_ok", 30, cas),
     ("cas_conflict", 30, cas),
     ("get", 30, get),

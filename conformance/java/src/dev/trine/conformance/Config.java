@@ -145,6 +145,10 @@ final class Config {
         });
     }
 
+    static void large() throws Exception {
+        with("large", (client, dataId) -> put(client, dataId, "x".repeat(10_000_000)));
+    }
+
     /** Looked up, because major 1 of the SDK has no compare-and-set. */
     private static boolean putIf(ConfigService client, String dataId, String content, String md5) throws Exception {
         Method publish;

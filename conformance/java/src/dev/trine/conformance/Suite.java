@@ -158,6 +158,7 @@ public final class Suite {
         step("persistent", 30, Naming::persistent);
         step("die", 120, Naming::die);
         step("publish", 30, Config::publish);
+        step("large", 60, Config::large);
         step("cas_ok", 30, Config::casOk);
         step("cas_conflict", 30, Config::casConflict);
         step("get", 30, Config::get);

@@ -76,8 +76,9 @@ impl Stranger {
             ),
             Self::RefusesKey => format!(
                 "{addresses} does not know the secret or join token of {this}: compare the secrets, or create a new \
-                 token. Only if a member there has lost its disk and formed a new cluster: stop it, empty its data \
-                 directory, and start it with `join` and a new token"
+                 token. If the cluster there was restored or recovered on purpose, {this} must join it with an empty \
+                 data directory. Only if a member there has lost its disk and formed a new cluster by mistake: stop \
+                 it, empty its data directory, and start it with `join` and a new token"
             ),
             Self::ExpectsMember => format!(
                 "{addresses} expects a member of its cluster here, but {this} has formed a new one. Anybody can \

@@ -16,6 +16,9 @@ use std::{fmt, marker::PhantomData, sync::Arc};
 
 /// Response that can be merged from the responses of all nodes.
 pub(crate) trait Merge: Serialize + DeserializeOwned + Send {
+    /// Whether the response is complete without the nodes that have stopped in order. These have no clients, for example.
+    const SKIPS_STOPPED_NODES: bool = false;
+
     /// Merges the responses, which are in the order of the nodes. The `silent` nodes did not answer.
     fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self;
 }
@@ -73,6 +76,7 @@ pub(crate) fn merge<T: Merge>(
     mut silent: Vec<NodeId>,
 ) -> Result<T, NodeResponse> {
     let (mut parts, mut too_old) = (Vec::new(), None);
+    let answered: Vec<NodeId> = responses.iter().map(|(node, _)| *node).collect();
     for (node, response) in responses {
         match serde_json::from_slice(response.body.as_bytes()) {
             Ok(part) if response.status == 200 => parts.push(part),
@@ -87,6 +91,17 @@ pub(crate) fn merge<T: Merge>(
     if let Some(response) = too_old.filter(|_| parts.is_empty()) {
         return Err(response);
     }
+    if !T::SKIPS_STOPPED_NODES {
+        silent.extend(stopped_nodes(views).filter(|node| !answered.contains(node)));
+    }
     silent.sort_unstable();
+    silent.dedup();
     Ok(T::merge(parts, names::of_nodes(views).of_all(&silent)))
+}
+
+/// Other members that have stopped in order. A read of all nodes does not ask them, so its reply does not call them silent.
+pub(crate) fn stopped_nodes(views: &dyn Views) -> impl Iterator<Item = NodeId> + use<> {
+    let members = views.cluster().map(|view| view.members.clone()).unwrap_or_default();
+    let stopped = members.into_iter().filter(|it| !it.is_self && it.state == cluster::State::Left);
+    stopped.map(|member| member.node)
 }

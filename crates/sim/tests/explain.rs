@@ -147,8 +147,8 @@ fn plain(sentence: &str, names: &[String]) -> String {
 const CASES: &[Case] = &[
     Case {
         plant: |_| {},
-        ids: "node-restarted",
-        sentence: ": no event since m1 started at TIME, and a restart clears the journal.",
+        ids: "service-unknown",
+        sentence: ": it knows no service of this name in this namespace and group.",
     },
     Case {
         plant: |cluster| {

@@ -13,6 +13,9 @@ use base::{LogIndex, LogWrite, RecoveredLog, Row};
 
 pub(crate) const IDENTITY: &str = "identity";
 
+/// Name of the log in builds for which equal publishes were changes, and tokens outlived passwords.
+const OUTDATED_LOG: &str = "raft.redb";
+
 /// Durable state found when the disk was opened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Recovered {
@@ -58,10 +61,14 @@ impl Disk {
     /// Opens or creates the files of a node, verifies all pages and reads the durable state.
     ///
     /// # Errors
-    /// [`Error::InUse`], `Error::Unfinished`, [`Error::Version`], [`Error::Corrupt`], [`Error::Full`],
+    /// [`Error::InUse`], `Error::Outdated`, `Error::Unfinished`, [`Error::Version`], [`Error::Corrupt`], [`Error::Full`],
     /// `Error::SyncFailed`, [`Error::Io`].
     pub fn open(place: Location) -> Result<(Self, Recovered), Error> {
         let area = Area::open(place)?;
+        // Decided by the name, because opening a file of redb already writes to it.
+        if area.exists(OUTDATED_LOG) && !area.exists(crate::log::FILE) {
+            return Err(Error::Outdated);
+        }
         if area.is_half_restored() {
             return Err(Error::Unfinished);
         }
@@ -329,6 +336,7 @@ impl Disk {
             }
             Error::Full { .. }
             | Error::InUse { .. }
+            | Error::Outdated
             | Error::Unfinished
             | Error::NotEmpty { .. }
             | Error::Version { .. }

@@ -52,6 +52,13 @@ pub enum Error {
         /// The data directory in use.
         location: String,
     },
+    /// The data directory has a log whose entries this build would apply by other rules than the build that wrote them.
+    ///
+    /// The node must stop. Nothing in the directory was changed.
+    #[error(
+        "the data directory is of an older build, and was left unchanged. Start that build, save its data with `trine backup create`, and restore the file into a new directory with `trine backup restore` of this build: see docs/upgrade.md"
+    )]
+    Outdated,
     /// The data directory was created by a restore that did not finish.
     ///
     /// The node must stop. The restore can be repeated.
@@ -92,7 +99,7 @@ pub enum Error {
     /// The node must stop, and must not acknowledge the failed change.
     #[error("{file}: {why}")]
     Io {
-        /// File in the data directory, such as `raft.redb`.
+        /// File in the data directory, such as `log.redb`.
         file: &'static str,
         /// Error of the operating system.
         why: String,

@@ -367,7 +367,7 @@ fn advice(members: &[Member]) -> Option<String> {
         names => format!("voters {} are down", names.join(", ")),
     };
     let advice = if down.len() * 2 < voters.len() {
-        "A node whose disk is lost gets its former place if it is started with an empty data directory and the same settings. To remove a node permanently: `trine cluster remove`"
+        "A node whose disk is lost gets its former place if it is started with an empty data directory, and the cluster secret or a new join token. To remove a node permanently: `trine cluster remove`"
     } else {
         "Writes need a majority of the voters. Start them again; if they are lost permanently, see `trine cluster recover --help`"
     };

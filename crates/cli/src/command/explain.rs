@@ -107,6 +107,8 @@ pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Resu
     let mut findings = std::iter::once(&explanation.cause).chain(&explanation.also);
     findings.try_for_each(|finding| match &finding.cause {
         Cause::Unknown(EventGap::NodesSilent { silent }) => output::require_answers(silent),
+        // The silent node may be the one that owns the slot.
+        Cause::Slot(_) => output::require_answers(&explanation.history.silent),
         _ => Ok(()),
     })
 }

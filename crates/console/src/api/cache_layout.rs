@@ -19,8 +19,10 @@ impl Warning {
         }
         let layout = Layout::of(stores);
         let crowded = layout.primaries.values().filter_map(|own| layout.check_majority(own));
+        let mut spares = layout.healthy.clone();
+        spares.retain(|store| layout.is_spare(store));
         let primaries = layout.primaries.values().flatten();
-        crowded.chain(primaries.filter_map(|primary| layout.check_replicas(primary))).collect()
+        crowded.chain(primaries.filter_map(|it| layout.check_replicas(it, &mut spares))).collect()
     }
 }
 
@@ -46,7 +48,7 @@ impl<'a> Layout<'a> {
     }
 
     fn is_majority_left(&self, lost: usize) -> bool {
-        2 * (self.voters - lost) > self.voters
+        2 * self.voters.saturating_sub(lost) > self.voters
     }
 
     /// Replicas of `primary` on other machines.
@@ -85,25 +87,32 @@ impl<'a> Layout<'a> {
         Some(warning.with("primaries", count).with("of", voters))
     }
 
-    /// Warns if no store can take over from `primary` after the loss of its machine.
-    fn check_replicas(&self, primary: &'a CacheStore) -> Option<Warning> {
-        // A replica that is down has a warning of its own, and needs a start, not a replacement.
-        let is_down = |store: &&CacheStore| store.health != StoreHealth::Ok;
-        let waits = self.all.iter().filter(is_down).any(|store| store.primary == primary.id);
-        if waits || self.remote_replicas(primary).next().is_some() {
+    /// Warns if no store can take over from `primary` after the loss of its machine. Takes the store that it recommends
+    /// out of `spares`.
+    fn check_replicas(
+        &self,
+        primary: &'a CacheStore,
+        spares: &mut Vec<&'a CacheStore>,
+    ) -> Option<Warning> {
+        if self.remote_replicas(primary).next().is_some() {
             return None;
         }
         let id = primary.id.as_deref()?;
-        let mut others = self.healthy.iter().filter(|store| machine(store) != machine(primary));
-        let command = match others.find(|store| self.is_spare(store)) {
+        // A replica that is down needs a start, not a replacement.
+        let is_down = |store: &&CacheStore| store.health != StoreHealth::Ok;
+        let down = self.all.iter().filter(is_down).find(|store| store.primary == primary.id);
+        let spare = spares.iter().position(|store| machine(store) != machine(primary));
+        let command = match spare.filter(|_| down.is_none()).map(|at| spares.remove(at)) {
             Some(spare) => format!("{} cluster replicate {id}", redis_cli(spare)),
+            None if down.is_some() => "trine cluster members".to_owned(),
             None => format!(
                 "redis-cli --cluster add-node NEW_HOST:PORT {} --cluster-slave --cluster-master-id {id}",
                 primary.address
             ),
         };
+        let start = down.map(|it| format!(" that answers: start {}", it.name)).unwrap_or_default();
         let text = format!(
-            "the loss of {} takes {} slots down, because store {} has no replica on another node",
+            "the loss of {} takes {} slots down, because store {} has no replica on another node{start}",
             machine(primary),
             primary.slots_len(),
             primary.name
@@ -145,10 +154,11 @@ mod tests {
     use super::*;
 
     /// Kind and command of each warning. A word of `layout` is a store: its node, and a letter for its shard, in upper
-    /// case for the primary.
+    /// case for the primary. A store with `!` after it is down.
     fn warnings(layout: &str) -> Vec<String> {
         let store = |(word, port): (&str, u16)| {
-            let (node, shard) = word.split_at(1);
+            let health = if word.ends_with('!') { StoreHealth::Unknown } else { StoreHealth::Ok };
+            let (node, shard) = word.trim_end_matches('!').split_at(1);
             let is_primary = shard == shard.to_uppercase();
             CacheStore {
                 name: word.to_owned(),
@@ -158,7 +168,7 @@ mod tests {
                 role: if is_primary { StoreRole::Primary } else { StoreRole::Replica },
                 primary: (!is_primary).then(|| shard.to_uppercase()),
                 epoch: 1,
-                health: StoreHealth::Ok,
+                health,
                 slots: if is_primary { vec![[port, port]] } else { Vec::new() },
                 numbers: None,
             }
@@ -185,6 +195,17 @@ mod tests {
         let found = warnings("1A 1b 2B 2a");
         assert_eq!(found.len(), 2);
         assert!(found.iter().all(|it| it.contains("--cluster rebalance")), "{found:?}");
+    }
+
+    #[test]
+    fn replica_that_is_down_protects_nothing() {
+        assert_eq!(warnings("1A 1c 2B 2a 3C 3b!"), ["replica-missing n2: trine cluster members"]);
+    }
+
+    #[test]
+    fn spare_store_is_recommended_once() {
+        let found = warnings("1A 2B 3C 3c");
+        assert_eq!(found.iter().filter(|it| it.contains("cluster replicate")).count(), 1);
     }
 
     #[test]

@@ -100,6 +100,8 @@ fn empty_count(key: &ConfigKey) -> ListenerCount {
 }
 
 impl Merge for ListenerCounts {
+    const SKIPS_STOPPED_NODES: bool = true;
+
     fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let mut parts = parts.into_iter().map(|part| part.items);
         let mut items = parts.next().unwrap_or_default();

@@ -76,6 +76,8 @@ pub(super) fn listeners(
 }
 
 impl Merge for ConfigListeners {
+    const SKIPS_STOPPED_NODES: bool = true;
+
     fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let items = parts.into_iter().flat_map(|part| part.items).collect();
         Self { items, silent }

@@ -34,10 +34,14 @@ impl Operation for NamespaceDelete {
         let is_occupied = cx.views.occupied_namespaces().contains(&self.id);
         if reply.is_none() {
             if is_occupied && !self.force {
+                let (id, configs) = (&self.id, cx.views.config_count(&self.id));
+                let services = cx.views.services(Some(id), &|_| true, 0, 0).count;
                 return Err(Problem::conflict(
                     "the namespace was not removed",
-                    format!("{} has configs or services, which clients would still get", self.id),
-                    "remove them first; `trine ns delete --force`, or `force=true`, removes only its name and description",
+                    format!("{id} has {configs} configs and {services} services, which would stay"),
+                    format!(
+                        "remove them first, also empty services; `trine ns delete {id} --force`, or `force=true`, removes only the name and description"
+                    ),
                 ));
             }
             let change = Change::RemoveNamespace { id: Arc::clone(&self.id) };

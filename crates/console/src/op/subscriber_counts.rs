@@ -65,6 +65,8 @@ impl Operation for OwnCounts {
 }
 
 impl Merge for SubscriberCounts {
+    const SKIPS_STOPPED_NODES: bool = true;
+
     fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let mut counts = Vec::new();
         for part in parts {

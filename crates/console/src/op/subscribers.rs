@@ -110,6 +110,8 @@ impl Operation for OwnSubscribers {
 }
 
 impl Merge for Subscribers {
+    const SKIPS_STOPPED_NODES: bool = true;
+
     fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         let mut merged = Self { count: 0, items: Vec::new(), lists: Vec::new(), silent };
         for part in parts {

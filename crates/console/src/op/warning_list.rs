@@ -119,6 +119,8 @@ impl OwnWarnings {
 }
 
 impl Merge for Warnings {
+    const SKIPS_STOPPED_NODES: bool = true;
+
     fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
         Self::of_parts(parts, silent)
     }

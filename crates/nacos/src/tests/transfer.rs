@@ -215,6 +215,10 @@ fn import_restores_exported_configs() {
     );
     // The older export format keeps only the application name; the other details of a config are lost.
     driver.published.clear();
+    let refused = driver.get("/nacos/v1/cs/configs?export=true");
+    assert!(!refused.status().is_success(), "it would lose the key of the encrypted content");
+    let entry = driver.test.views.configs.get_mut(&config_key("public/G/fx.yaml")).unwrap();
+    Arc::make_mut(entry).details.encrypted_data_key = "".into();
     let old = driver.get("/nacos/v1/cs/configs?export=true").into_body();
     driver.import("&namespace=", &old);
     assert_eq!(driver.published, ["public/G/fx.yaml = a: 值 [yaml,shop,,,] by "]);

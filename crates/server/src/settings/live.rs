@@ -51,7 +51,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "data, memory" data: Restart;
     "listen" listen: Restart;
     "nacos_console" nacos_console: Restart;
-    "listen.redis, cache.cluster, cache.stores, cache.persist, cache.primary_user, cache.primary_password_file" cache: Restart;
+    "listen.redis, or another setting of [cache]" cache: Restart;
     "tls.cert, tls.key, tls.client_ca" tls: Restart;
     "dns" dns: Restart;
     "name" cluster.name: Restart;

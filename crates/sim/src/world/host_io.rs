@@ -66,6 +66,7 @@ impl World {
             storage::Error::SyncFailed { .. } => self.machines[machine].halt_expected,
             storage::Error::Corrupt { .. }
             | storage::Error::InUse { .. }
+            | storage::Error::Outdated
             | storage::Error::Unfinished
             | storage::Error::NotEmpty { .. }
             | storage::Error::Version { .. }

@@ -232,6 +232,9 @@ fn with_advice(error: &StartError) -> String {
         StartError::Host(host::StartError::Disk(storage::Error::Corrupt { .. })) => {
             "move the damaged directory, and delete it only after the node is ready again"
         }
+        StartError::Host(host::StartError::Disk(storage::Error::Outdated)) => {
+            "keep the old directory until the new cluster serves"
+        }
         StartError::Host(_) => "check the data directory, or use another one with --data DIR",
         StartError::System { .. } => "check the limits of this process (`ulimit -a`)",
     };

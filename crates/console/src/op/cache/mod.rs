@@ -64,7 +64,11 @@ impl<R: CacheRead> Operation for Read<R> {
             Some(edge::Reply::Host(HostReply::Cache(replies))) => {
                 self.read.of_node(cx, StoreReplies::new(cx, replies)?)
             }
-            Some(edge::Reply::Responses { responses, silent }) => {
+            Some(edge::Reply::Responses { responses, mut silent }) => {
+                let has_answered = |node: &NodeId| responses.iter().any(|(it, _)| it == node);
+                silent.extend(all_nodes::stopped_nodes(cx.views).filter(|it| !has_answered(it)));
+                silent.sort_unstable();
+                silent.dedup();
                 Ok(self.read.merge(cx, NodeResponses::new(cx, responses, &silent)?))
             }
             other => unexpected_reply(&other),

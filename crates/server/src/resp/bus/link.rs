@@ -3,11 +3,17 @@
 use crate::spawn::spawn_in;
 use resp::ClusterBus;
 use slots::{FrameReader, LinkId, Message};
-use std::{collections::BTreeMap, io, net::SocketAddr, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    io,
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+    time::Duration,
+};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{
-        TcpStream,
+        TcpSocket, TcpStream,
         tcp::{OwnedReadHalf, OwnedWriteHalf},
     },
     sync::mpsc::{self, UnboundedReceiver, UnboundedSender},
@@ -40,6 +46,16 @@ pub(super) struct Links {
     events: mpsc::Receiver<Event>,
 }
 
+/// Connects from the address `own` if it can reach `to`, because other stores have that address in their `bus_allow`.
+async fn connect(own: Option<IpAddr>, to: SocketAddr) -> io::Result<TcpStream> {
+    let socket = if to.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+    let kind = |ip: IpAddr| (ip.is_ipv4(), ip.is_loopback());
+    if let Some(own) = own.filter(|own| !own.is_unspecified() && kind(*own) == kind(to.ip())) {
+        socket.bind(SocketAddr::new(own, 0))?;
+    }
+    socket.connect(to).await
+}
+
 impl Links {
     pub(super) fn new(bus: Arc<ClusterBus>) -> Self {
         let (sender, events) = mpsc::channel(EVENTS_MAX);
@@ -66,10 +82,10 @@ impl Links {
         self.start(id, async { Ok(socket) }, false);
     }
 
-    /// Opens a connection. [`Event::Opened`] or [`Event::Closed`] follows.
-    pub(super) fn open(&mut self, id: LinkId, address: SocketAddr) {
+    /// Opens a connection. [`Event::Opened`] or [`Event::Closed`] follows. `own` is the address on which the bus listens.
+    pub(super) fn open(&mut self, id: LinkId, own: Option<IpAddr>, address: SocketAddr) {
         let socket = async move {
-            let socket = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
+            let socket = tokio::time::timeout(CONNECT_TIMEOUT, connect(own, address)).await;
             socket.map_err(io::Error::from)?
         };
         self.start(id, socket, true);

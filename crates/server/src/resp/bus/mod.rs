@@ -236,7 +236,8 @@ impl BusTask {
                 }
             }
             Output::Connect { link, address } if self.allows(address.ip()) => {
-                self.links.open(link, address);
+                let own = self.listener.local_addr().ok().map(|own| own.ip());
+                self.links.open(link, own, address);
             }
             Output::Connect { link, address } => {
                 if let Some(count) = self.rejected.record() {

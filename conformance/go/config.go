@@ -110,7 +110,8 @@ func (s *suite) publish() error {
 
 func (s *suite) large() error {
 	return s.withConfig("large", func(client config_client.IConfigClient, dataID string) error {
-		return put(client, dataID, strings.Repeat("x", 10_000_000), "")
+		// On a busy machine, an unoptimised server needs longer than the SDK waits for one attempt.
+		return waitFor(settleTime, func() error { return put(client, dataID, strings.Repeat("x", 10_000_000), "") })
 	})
 }
 

@@ -88,6 +88,12 @@ fn decide(view: &View, revision: Revision, change: &Change) -> Decision {
         }
         Change::CreateNamespace { id, namespace } => create_namespace(view, id, namespace),
         Change::UpdateNamespace { id, namespace } => update_namespace(view, id, namespace),
+        Change::PatchNamespace { id, name, description } => {
+            let current = view.namespaces.get(id).ok_or(Outcome::Unknown("namespace"))?;
+            let name = Arc::clone(name.as_ref().unwrap_or(&current.name));
+            let description = Arc::clone(description.as_ref().unwrap_or(&current.description));
+            update_namespace(view, id, &Namespace { name, description })
+        }
         Change::RemoveNamespace { id } => {
             let drop = view.namespaces.contains_key(id).then(|| Edit::DropNamespace(id.clone()));
             Ok(drop.into_iter().collect())

@@ -67,6 +67,12 @@ impl fmt::Debug for Change {
                 .field("id", id)
                 .field("namespace", namespace)
                 .finish(),
+            Self::PatchNamespace { id, name, description } => f
+                .debug_struct("PatchNamespace")
+                .field("id", id)
+                .field("name", name)
+                .field("description", description)
+                .finish(),
             Self::RemoveNamespace { id } => {
                 f.debug_struct("RemoveNamespace").field("id", id).finish()
             }
@@ -108,6 +114,7 @@ impl Change {
             | Self::Forbid { role, .. } => role,
             Self::CreateNamespace { id, .. }
             | Self::UpdateNamespace { id, .. }
+            | Self::PatchNamespace { id, .. }
             | Self::RemoveNamespace { id } => id,
         }
     }

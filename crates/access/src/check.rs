@@ -68,6 +68,11 @@ pub fn change(change: &Change) -> Result<(), String> {
             }
             namespace(content)
         }
+        Change::PatchNamespace { id, name, description } => {
+            namespace_id(id)?;
+            let name = name.as_ref().unwrap_or(id).clone();
+            namespace(&Namespace { name, description: description.clone().unwrap_or_default() })
+        }
         Change::RemoveNamespace { id } => namespace_id(id),
         Change::ReplaceCacheUser { name, before: _, after } => {
             user(name)?;

@@ -112,6 +112,12 @@ pub enum Change {
         /// their tokens have ended since then. Otherwise a request that waits for its hash could undo a reset.
         authorized_at: Option<base::Revision>,
     },
+    /// Like `UpdateNamespace`, but `None` leaves a property as it is when the command is applied.
+    PatchNamespace {
+        id: Arc<str>,
+        name: Option<Arc<str>>,
+        description: Option<Arc<str>>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,7 +5,7 @@ use crate::{
     reach::unreachable_fact,
 };
 use base::{Duration, HybridTime, Instant, NodeId};
-use gossip::{Change, Description, Event, Fact, Generation, Gossip, Roles, State};
+use gossip::{Change, Description, Event, Fact, Generation, Gossip, Roles};
 use journal::{Kind, Subject};
 
 /// Minimum time to refute a suspicion, as a number of probe intervals. These 3 s cover the pauses of 1 to 2 s seen on
@@ -199,11 +199,12 @@ impl Cluster {
                 .is_some_and(|member| member.state.is_present())
     }
 
-    /// Persists the addresses of the other members for the next start.
+    /// Persists the addresses of the other members for the next start. Those that have left count, too, because they return,
+    /// and `View::is_misdirected` must know them then.
     fn remember_peers(&mut self) {
         let members = self.gossip.iter().flat_map(Gossip::members);
         let mut peers: Vec<Address> = members
-            .filter(|member| member.state != State::Left && !self.is_removed(member.node()))
+            .filter(|member| !self.is_removed(member.node()))
             .map(|member| member.record.address().clone())
             .filter(|address| *address != self.settings.advertise)
             .collect();

@@ -493,6 +493,7 @@ impl Views for ViewStore {
 
     fn occupied_namespaces(&self) -> BTreeSet<Arc<str>> {
         let mut occupied: BTreeSet<_> = read(&self.planes.config_counts).keys().cloned().collect();
+        occupied.extend(read(&self.planes.grays).keys().map(|key| key.namespace.clone()));
         occupied.extend(read(&self.planes.names).keys().map(|(namespace, _)| namespace.clone()));
         occupied
     }

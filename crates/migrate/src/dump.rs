@@ -65,7 +65,11 @@ pub fn read(
         return Err(Error::CutOff);
     }
     let mut databases: BTreeMap<String, (Tables, Result<(), DumpError>)> = BTreeMap::new();
+    let mut first_named_row = None;
     sql::read_rows(text, &tables::USED, &mut |row| {
+        if !row.database.is_empty() && tables::USED.contains(&row.table) {
+            first_named_row.get_or_insert(row.line);
+        }
         let new = || (Tables::new(utc_offset_minutes), Ok(()));
         let (tables, result) = databases.entry(row.database.to_owned()).or_insert_with(new);
         // Keeps the first error of each database, and reports only that of the chosen database.
@@ -73,6 +77,12 @@ pub fn read(
         // columns.
         *result = std::mem::replace(result, Ok(())).and(tables.add(&row));
     })?;
+    // Rows without a database go to the one that the client has chosen, which may be any of the named ones.
+    let is_split = databases.get("").is_some_and(|(tables, _)| tables.has_configs());
+    if let Some(line) = first_named_row.filter(|_| is_split) {
+        let why = "this statement names its database and others do not: begin the file with USE";
+        return Err(DumpError { line, why: why.to_owned() }.into());
+    }
     databases.retain(|_, (tables, _)| tables.has_configs());
     if databases.is_empty() {
         return Err(Error::NoConfigs);
@@ -149,6 +159,11 @@ mod tests {
             "LOAD DATA INFILE 'f' INTO TABLE users;",
             "ROLLBACK;",
             "CALL repair();",
+            "/*!40000 UPDATE config_info SET content = 'b' */;",
+            "SET sql_mode = 'ANSI,no_backslash_escapes';",
+            "/*!40101 SET sql_mode = 'NO_BACKSLASH_ESCAPES' */;",
+            "SOURCE other.sql;",
+            "\\. other.sql\nCOMMIT;",
         ] {
             let error = content(&(database("a") + statement), None).expect_err(statement);
             assert!(error.to_string().starts_with("line 5: "), "{statement}: {error}");
@@ -157,6 +172,15 @@ mod tests {
             LOCK TABLES `config_info` WRITE;UNLOCK TABLES;COMMIT;";
         let text = format!("DELETE FROM config_info;{}{harmless}", database("a"));
         assert_eq!(content(&text, None), Ok("a".to_owned()));
+    }
+
+    #[test]
+    fn no_row_is_dropped_for_the_spelling_of_its_table() {
+        let row = "INSERT INTO CONFIG_INFO VALUES ('app','G','a');\n";
+        assert_eq!(content(&[TABLE, row].concat(), None), Ok("a".to_owned()));
+        let named = "INSERT INTO nacos.tenant_info (tenant_id) VALUES ('dev');";
+        let error = content(&[TABLE, row, named].concat(), None).expect_err("two spellings");
+        assert!(error.to_string().starts_with("line 3: "), "{error}");
     }
 
     #[test]

@@ -115,6 +115,23 @@ fn write_reports_its_own_log_index() {
 }
 
 #[test]
+fn partial_update_of_namespace_keeps_the_rest() {
+    let (mut world, path) = (cluster(1, WorldSettings::default()), "/v1/namespaces/team");
+    call(&mut world, 0, Method::PUT, path, r#"{"description":"for tests"}"#);
+    call(&mut world, 1, Method::PUT, path, r#"{"name":"Team"}"#);
+    let team = call(&mut world, 2, Method::GET, path, "");
+    assert_eq!((&team["name"], &team["description"]), (&"Team".into(), &"for tests".into()));
+}
+
+#[test]
+fn gray_version_is_content_of_its_namespace() {
+    let mut world = cluster(1, WorldSettings::default());
+    let gray = "/nacos/v1/cs/configs?tenant=team&dataId=app&group=G&tag=blue&content=x";
+    call(&mut world, 0, Method::POST, gray, "");
+    assert_eq!(call(&mut world, 1, Method::GET, "/v1/namespaces", "")["count"], 2);
+}
+
+#[test]
 fn removed_namespace_with_content_stays_listed() {
     let mut world = cluster(1, WorldSettings::default());
     let (path, config) = ("/v1/namespaces/team", "/v1/configs/app?namespace=team");

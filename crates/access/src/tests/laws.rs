@@ -45,6 +45,11 @@ fn changes() -> impl Strategy<Value = Vec<Change>> {
         (role, right).prop_map(|(role, permission)| Change::Forbid { role, permission }),
         (id.clone(), content.clone())
             .prop_map(|(id, namespace)| Change::CreateNamespace { id, namespace }),
+        (id.clone(), content.clone(), any::<bool>()).prop_map(|(id, new, is_name)| {
+            let (name, description) =
+                (is_name.then_some(new.name), (!is_name).then_some(new.description));
+            Change::PatchNamespace { id, name, description }
+        }),
         (id.clone(), content).prop_map(|(id, namespace)| Change::UpdateNamespace { id, namespace }),
         id.prop_map(|id| Change::RemoveNamespace { id }),
         (user, cache_user.clone(), cache_user)
@@ -150,6 +155,12 @@ impl Model {
             Change::UpdateNamespace { id, namespace } => {
                 let stored = self.namespaces.iter_mut().find(|(other, _)| *other == id);
                 stored.ok_or(Outcome::Unknown("namespace"))?.1 = namespace;
+            }
+            Change::PatchNamespace { id, name, description } => {
+                let stored = self.namespaces.iter_mut().find(|(other, _)| *other == id);
+                let stored = &mut stored.ok_or(Outcome::Unknown("namespace"))?.1;
+                stored.name = name.unwrap_or_else(|| stored.name.clone());
+                stored.description = description.unwrap_or_else(|| stored.description.clone());
             }
             Change::RemoveNamespace { id } => self.namespaces.retain(|(other, _)| *other != id),
             Change::ReplaceCacheUser { name, before, after } => {

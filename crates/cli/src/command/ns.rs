@@ -38,12 +38,12 @@ pub(crate) enum Verb {
     Put {
         /// Id of the namespace
         id: String,
-        /// Display name; default: the id
+        /// Display name; for a new namespace, the default is its id
         #[arg(long)]
         name: Option<String>,
         /// Description of its purpose
-        #[arg(long, default_value = "", value_name = "TEXT")]
-        description: String,
+        #[arg(long, value_name = "TEXT")]
+        description: Option<String>,
     },
     /// Delete an empty namespace
     Delete {
@@ -82,8 +82,10 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             output::write(format, &namespace, || rows(std::slice::from_ref(&namespace)));
         }
         Verb::Put { id, name, description } => {
-            let text =
-                NamespaceUpdate { name: name.map(Into::into), description: description.into() };
+            let text = NamespaceUpdate {
+                name: name.map(Into::into),
+                description: description.map(Into::into),
+            };
             let call = Call::new(Method::PUT, &["v1", "namespaces", &id]).json(&text);
             let written: WriteResult = client.call(call).await?;
             service::print_write_result(format, &written, "saved", "nothing to change");

@@ -31,7 +31,7 @@ testkit::scripts! {
         leadership_transfer_works_from_any_node_or_times_out
         leader_with_bad_disk_hands_over_once
         leaving_leader_hands_over_and_announces_departure
-        address_of_left_node_is_forgotten
+        address_of_left_node_is_kept
         token_requests_are_proposed_or_refused
         copied_node_stops_and_original_continues
         node_with_lost_disk_takes_over_old_vote

@@ -25,12 +25,12 @@ pub struct Namespace {
 #[cfg_attr(test, derive(JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NamespaceUpdate {
-    /// Display name. The default is the id.
+    /// Display name. If omitted, it stays as it is; a new namespace gets its id.
     #[serde(default)]
     pub name: Option<Arc<str>>,
-    /// Description of the namespace.
+    /// Description of the namespace. If omitted, it stays as it is.
     #[serde(default)]
-    pub description: Arc<str>,
+    pub description: Option<Arc<str>>,
 }
 
 /// Request to log in.

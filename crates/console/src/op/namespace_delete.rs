@@ -38,7 +38,9 @@ impl Operation for NamespaceDelete {
                 let services = cx.views.services(Some(id), &|_| true, 0, 0).count;
                 return Err(Problem::conflict(
                     "the namespace was not removed",
-                    format!("{id} has {configs} configs and {services} services, which would stay"),
+                    format!(
+                        "{id} is not empty: it has {configs} configs, {services} services, or gray versions"
+                    ),
                     format!(
                         "remove them first, also empty services; `trine ns delete {id} --force`, or `force=true`, removes only the name and description"
                     ),

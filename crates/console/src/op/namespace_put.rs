@@ -18,11 +18,9 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     refuse_public(&id)?;
     let update =
         if request.body.is_empty() { NamespaceUpdate::default() } else { request.json()? };
-    let name = update.name.unwrap_or_else(|| Arc::clone(&id));
-    let namespace = Namespace { name, description: update.description };
     let right = Right::To(Action::Write, Resource::Namespaces);
     // The view tells whether to create or to change the namespace, so it must be current.
-    Ok(Plan::new(right, NamespacePut { id, namespace }).with_consistency(Consistency::Linearizable))
+    Ok(Plan::new(right, NamespacePut { id, update }).with_consistency(Consistency::Linearizable))
 }
 
 /// Rejects changes to the default namespace, because it is built in and not stored in the access
@@ -41,16 +39,19 @@ pub(super) fn refuse_public(id: &str) -> Result<(), Problem> {
 #[derive(Debug)]
 struct NamespacePut {
     id: Arc<str>,
-    namespace: Namespace,
+    update: NamespaceUpdate,
 }
 
 impl Operation for NamespacePut {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
         if reply.is_none() {
-            let (id, namespace) = (Arc::clone(&self.id), self.namespace.clone());
+            let (id, NamespaceUpdate { name, description }) =
+                (Arc::clone(&self.id), self.update.clone());
             let change = if cx.views.access().namespaces.contains_key(&id) {
-                Change::UpdateNamespace { id, namespace }
+                Change::PatchNamespace { id, name, description }
             } else {
+                let name = name.unwrap_or_else(|| Arc::clone(&id));
+                let namespace = Namespace { name, description: description.unwrap_or_default() };
                 Change::CreateNamespace { id, namespace }
             };
             return Ok(Next::Request(edge::Request::Access(access::Request::Change(change))));

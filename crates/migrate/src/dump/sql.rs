@@ -39,7 +39,10 @@ enum Token<'a> {
     Symbol(char),
 }
 
-/// Database and name of a table.
+/// SQL mode in which a backslash in a text is an ordinary character.
+const NO_ESCAPES: &str = "NO_BACKSLASH_ESCAPES";
+
+/// Database and name of a table. The name is in lower case.
 type TableName = (String, String);
 
 struct Lexer<'a> {
@@ -64,7 +67,6 @@ pub(super) fn read_rows(
     // Used tables that have rows by now.
     let mut filled = BTreeSet::new();
     while let Some(first) = lexer.next()? {
-        // This `;` is left over from a conditional statement (`/*!…*/;`), which was skipped as a comment.
         if first == Token::Symbol(';') {
             continue;
         }
@@ -94,9 +96,13 @@ pub(super) fn read_rows(
             filled.extend(used.iter().copied().find(|name| *name == table.1));
         } else {
             let (line, words) = (lexer.line(), lexer.rest_of_statement()?);
-            if let Token::Word(verb) = first
-                && changes_rows(&verb.to_ascii_uppercase(), &words, used, &filled)
-            {
+            let verb = match first {
+                Token::Word(verb) => verb,
+                // Commands of the client `mysql`, such as `\.` for `SOURCE`.
+                Token::Symbol('\\') => "SOURCE",
+                _ => "",
+            };
+            if changes_rows(&verb.to_ascii_uppercase(), &words, used, &filled) {
                 let why = format!(
                     "this command cannot run the statement {verb}, which may change the data: load the file into MySQL, and dump it again"
                 );
@@ -117,9 +123,19 @@ fn changes_rows(verb: &str, words: &[String], used: &[&str], filled: &BTreeSet<&
         "LOCK" | "SELECT" | "ANALYZE" | "OPTIMIZE" | "GRANT" | "CREATE" => false,
         "ALTER" => names_filled && ["DROP", "RENAME", "CHANGE", "TRUNCATE"].into_iter().any(has),
         "LOAD" | "RENAME" => used.iter().any(|table| has(table)),
-        "CALL" | "SOURCE" | "EXECUTE" | "ROLLBACK" => !filled.is_empty(),
+        "CALL" | "EXECUTE" | "ROLLBACK" => !filled.is_empty(),
+        "SOURCE" => true,
+        "SET" => has(NO_ESCAPES),
         _ => names_filled,
     }
+}
+
+/// Whether the inside of a conditional comment is a statement that could change rows, or how they are read. The others
+/// hold options, views and triggers, whose syntax this module does not know.
+fn is_read(inside: &str) -> bool {
+    let verb = inside.trim_start_matches(|c: char| c.is_ascii_digit()).split_whitespace().next();
+    let verbs = ["INSERT", "REPLACE", "UPDATE", "DELETE", "TRUNCATE", "LOAD", "CALL", "SET"];
+    verb.is_some_and(|verb| verbs.iter().any(|known| known.eq_ignore_ascii_case(verb)))
 }
 
 impl<'a> Lexer<'a> {
@@ -137,8 +153,8 @@ impl<'a> Lexer<'a> {
         DumpError { line: self.line(), why: why.into() }
     }
 
-    /// Skips blanks and comments. MySQL's conditional statements (`/*!…*/`) count as comments, because none contains
-    /// data.
+    /// Skips blanks and comments. MySQL runs the inside of a conditional comment (`/*!40101 … */`), so only its marks are
+    /// skipped.
     fn skip_blanks(&mut self) -> Result<(), DumpError> {
         loop {
             let rest = self.rest();
@@ -146,6 +162,10 @@ impl<'a> Lexer<'a> {
             self.at += rest.len() - trimmed.len();
             let end = if trimmed.starts_with("--") || trimmed.starts_with('#') {
                 trimmed.find('\n').unwrap_or(trimmed.len())
+            } else if let Some(inside) = trimmed.strip_prefix("/*!").filter(|it| is_read(it)) {
+                trimmed.len() - inside.trim_start_matches(|c: char| c.is_ascii_digit()).len()
+            } else if trimmed.starts_with("*/") {
+                2
             } else if trimmed.starts_with("/*") {
                 match trimmed.find("*/") {
                     Some(end) => end + 2,
@@ -235,16 +255,16 @@ impl<'a> Lexer<'a> {
             Some(Token::Name(name)) => name.into_owned(),
             Some(Token::Word(name)) => {
                 let (database, table) = name.rsplit_once('.').unwrap_or((&self.database, name));
-                return Ok((database.to_owned(), table.to_owned()));
+                return Ok((database.to_owned(), table.to_lowercase()));
             }
             _ => return Err(self.error("the name of a table is missing")),
         };
         if !self.rest().starts_with('.') {
-            return Ok((self.database.clone(), name));
+            return Ok((self.database.clone(), name.to_lowercase()));
         }
         self.at += 1;
         match self.next()? {
-            Some(Token::Name(table)) => Ok((name, table.into_owned())),
+            Some(Token::Name(table)) => Ok((name, table.to_lowercase())),
             _ => Err(self.error("the name of a table is missing")),
         }
     }
@@ -380,6 +400,9 @@ impl<'a> Lexer<'a> {
                 Some(Token::Symbol(';')) => return Ok(words),
                 Some(Token::Word(word)) => words.extend(word.split('.').map(str::to_owned)),
                 Some(Token::Name(name)) => words.push(name.into_owned()),
+                Some(Token::Text(text)) if text.to_ascii_uppercase().contains(NO_ESCAPES) => {
+                    words.push(NO_ESCAPES.to_owned());
+                }
                 Some(Token::Text(_) | Token::Symbol(_)) => {}
                 None => return Err(self.error("the last statement has no end")),
             }

@@ -145,7 +145,11 @@ impl Tables {
             let name = row.get("tenant_name").filter(|name| !name.trim().is_empty());
             let name = name.unwrap_or(&id).into();
             let description = text(row, "tenant_desc");
-            self.inventory.namespaces.insert(id, Namespace { name, description });
+            let namespace = Namespace { name, description };
+            let other = self.inventory.namespaces.insert(Arc::clone(&id), namespace.clone());
+            if other.is_some_and(|other| other != namespace) {
+                return Err(invalid(row, &format!("the namespace {id} has two different rows")));
+            }
         }
         Ok(())
     }
@@ -224,8 +228,10 @@ impl Tables {
     /// Whether version 3 wrote the rows, if they show it. Version 3 stores each config of the default namespace under
     /// the id `public`, and may keep a copy under the empty id. Older versions use only the empty id.
     fn is_of_version_3(&self) -> Option<bool> {
-        let has_rows = !self.in_empty.is_empty() || !self.in_public.is_empty();
-        has_rows.then(|| self.in_empty.is_subset(&self.in_public))
+        if self.in_public.is_empty() {
+            return (!self.in_empty.is_empty()).then_some(false);
+        }
+        self.in_empty.is_subset(&self.in_public).then_some(true)
     }
 
     /// `version` is the major version of Nacos, if the operator has named it.
@@ -338,6 +344,7 @@ mod tests {
         assert_eq!(outcome("('a','public','1',''),('a','','1','')", None), (1, 0));
         assert_eq!(outcome("('a','','1','')", None), (0, 0), "version 2 ignores the permission");
         assert_eq!(outcome("('a','dev','1','')", None), (0, 1), "the version is unknown");
+        assert_eq!(outcome("('a','','1',''),('b','public','1','')", None), (0, 1), "signs of both");
         assert_eq!(outcome("('a','dev','1','')", Some(3)), (1, 0));
     }
 

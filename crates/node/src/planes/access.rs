@@ -28,7 +28,7 @@ impl Plane for Access {
             | C::CreateNamespace { .. }
             | C::UpdateNamespace { .. }
             | C::RemoveNamespace { .. } => 1,
-            C::ReplaceCacheUser { .. } | C::ChangePassword { .. } => 2,
+            C::ReplaceCacheUser { .. } | C::ChangePassword { .. } | C::PatchNamespace { .. } => 2,
         }
     }
 

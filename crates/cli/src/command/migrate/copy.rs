@@ -103,7 +103,7 @@ fn write(source: &Inventory, item: &Item) -> Call {
     match item {
         Item::Namespace(id) => {
             let access::Namespace { name, description } = source.namespaces[id].clone();
-            let update = NamespaceUpdate { name: Some(name), description };
+            let update = NamespaceUpdate { name: Some(name), description: Some(description) };
             Call::new(Method::PUT, &["v1", "namespaces", id]).json(&update)
         }
         Item::Config(_) => unreachable!("configs are copied together"),

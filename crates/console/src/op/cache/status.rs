@@ -82,7 +82,8 @@ pub(crate) fn add_warnings(
     match of_responses(cx, responses, silent) {
         Ok(Some(status)) => {
             warnings.items.extend(Warning::of_cache(&status));
-            if has_peers {
+            // A store without a node runs outside this cluster, so on another machine.
+            if has_peers || status.stores.iter().any(|store| store.node.is_none()) {
                 warnings.items.extend(Warning::of_layout(&status.stores));
             }
             warnings.silent.extend(status.silent);

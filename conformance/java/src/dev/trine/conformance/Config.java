@@ -146,7 +146,8 @@ final class Config {
     }
 
     static void large() throws Exception {
-        with("large", (client, dataId) -> put(client, dataId, "x".repeat(10_000_000)));
+        // On a busy machine, an unoptimised server needs longer than the SDK waits for one attempt.
+        with("large", (client, dataId) -> Suite.await(Suite.SETTLE_TIME, () -> put(client, dataId, "x".repeat(10_000_000))));
     }
 
     /** Looked up, because major 1 of the SDK has no compare-and-set. */

@@ -269,6 +269,7 @@ impl MessageReader {
     /// Starts the timeout of the first message.
     fn start(connection: &Arc<HttpConnection>, forwarded: Option<IpAddr>, body: Incoming) -> Self {
         let mut usage = BodyUsage::new(connection.clone(), forwarded);
+        usage.count_stream(&HeaderMap::new());
         usage.start();
         let limits = &connection.shared.limits;
         Self {

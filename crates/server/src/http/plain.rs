@@ -13,12 +13,15 @@ use crate::{metrics, nacos_console, settings::limits::Limits, web_console};
 use base::Limit;
 use bytes::Bytes;
 use host::{Arrival, Sending, StreamId};
-use http::{HeaderValue, Method, Request, Response, StatusCode, header};
+use http::{HeaderValue, Method, Request, Response, StatusCode, Version, header};
 use hyper::body::{Body as _, Incoming};
 use std::{net::IpAddr, sync::Arc};
 
 /// Extra bytes that a request body for Trine's own API may have, in addition to the size limit for a config.
 const CONFIG_MARGIN_BYTES: usize = 1 << 20;
+
+/// Maximum number of header fields. Hyper has this limit only for HTTP/1.
+const FIELDS_MAX: usize = 100;
 
 /// Paths that never require TLS, because Kubernetes has no certificate for its probes.
 const PROBES: [&str; 2] = ["/livez", "/readyz"];
@@ -57,9 +60,9 @@ fn without_body(response: Response<ResponseBody>) -> Response<ResponseBody> {
 /// Checks a request before its body is read.
 fn check_head(connection: &HttpConnection, request: &Request<Incoming>) -> Result<(), Rejection> {
     let head_bytes_max = connection.shared.limits.header_bytes_max as usize;
-    if header_bytes(request) > head_bytes_max {
+    if header_bytes(request) > head_bytes_max || request.headers().len() > FIELDS_MAX {
         connection.shared.host.counters.reject(crate::limits::HEADER_SIZE);
-        return Err(Rejection::of_head(head_bytes_max));
+        return Err(Rejection::of_head(head_bytes_max, FIELDS_MAX));
     }
     if connection.needs_tls() && !PROBES.contains(&request.uri().path()) {
         return Err(Rejection::without_tls());
@@ -150,6 +153,9 @@ async fn read_body(
     let mut body = RequestBody::new(body, BodyUsage::new(connection.clone(), forwarded));
     let query = long_query.map_or(head.uri.query().unwrap_or_default().as_bytes(), |it| it);
     body.usage.search_head(&head.headers, query);
+    if head.version == Version::HTTP_2 {
+        body.usage.count_stream(&head.headers);
+    }
     let error = match body.read_all(long_query.map_or(0, Bytes::len), bytes_max).await {
         Ok(bytes) => return Ok((bytes, body.usage.finish())),
         Err(error @ BodyError::TooLarge) => body.usage.reject(limit, error),

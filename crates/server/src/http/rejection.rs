@@ -17,11 +17,11 @@ pub(crate) struct Rejection {
 
 impl Rejection {
     /// The header lines are too long.
-    pub(crate) fn of_head(bytes_max: usize) -> Self {
+    pub(crate) fn of_head(bytes_max: usize, fields_max: usize) -> Self {
         Self {
             status: StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE,
             code: "too-large",
-            why: format!("the header lines are over {bytes_max} bytes"),
+            why: format!("the header lines are over {bytes_max} bytes, or more than {fields_max}"),
             next: "send less, or raise `--limits-header-size` of the server",
         }
     }
@@ -133,7 +133,7 @@ mod tests {
             (of_body(BodyError::TooLarge), 413),
             (of_body(BodyError::TooSlow), 408),
             (of_body(BodyError::OverBudget), 503),
-            (Rejection::of_head(5_000), 431),
+            (Rejection::of_head(5_000, 100), 431),
             (Rejection::stopping(), 503),
         ] {
             let (kind, body) = respond(&rejection, "/v1/configs/big");

@@ -12,8 +12,11 @@ use http::{HeaderMap, header::AUTHORIZATION};
 use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
 use std::{
+    future::poll_fn,
     net::IpAddr,
+    pin::Pin,
     sync::{Arc, atomic::Ordering},
+    task::Poll,
     time::Duration,
 };
 use tokio::{sync::oneshot, time::Instant};
@@ -22,6 +25,9 @@ use tokio::{sync::oneshot, time::Instant};
 const TOKEN_SEARCH_BYTES: usize = 16 * 1024;
 /// From this size on, the body of an unknown sender counts until its request is answered. It may wait for a password check.
 const KEPT_BYTES_MIN: usize = 256 * 1024;
+/// Memory of an HTTP/2 stream and its task, and of a header field besides its text.
+const STREAM_BYTES: usize = 4096;
+const FIELD_BYTES: usize = 128;
 
 /// Reason to reject a body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +50,8 @@ pub(crate) struct BodyUsage {
     is_forwarded: bool,
     /// Length of the start of the body in which no token was found.
     searched_bytes: usize,
+    /// Memory of the request besides its body. It counts while the body has to wait for data.
+    head_bytes: usize,
     /// `None` until the body has to wait for more data. Most bodies arrive at once, and so take no lock.
     room: Option<Room>,
     deadline: Option<Instant>,
@@ -69,7 +77,23 @@ impl BodyUsage {
         let address = forwarded.unwrap_or(connection.remote.ip()).to_canonical();
         let sender = if is_known { Sender::Known } else { Sender::Unknown(address) };
         let is_forwarded = forwarded.is_some();
-        Self { connection, sender, is_forwarded, searched_bytes: 0, room: None, deadline: None }
+        Self {
+            connection,
+            sender,
+            is_forwarded,
+            searched_bytes: 0,
+            head_bytes: 0,
+            room: None,
+            deadline: None,
+        }
+    }
+
+    /// Counts an HTTP/2 stream, and the headers that it keeps, as a part of its body. A few bytes on the wire open a stream,
+    /// and a connection has hundreds of them.
+    pub(crate) fn count_stream(&mut self, headers: &HeaderMap) {
+        let fields =
+            headers.iter().map(|(name, value)| FIELD_BYTES + name.as_str().len() + value.len());
+        self.head_bytes = STREAM_BYTES + fields.sum::<usize>();
     }
 
     /// Makes the sender known if the head of its request contains a valid token.
@@ -106,7 +130,7 @@ impl BodyUsage {
     /// Releases the budgets and stops the timeout, because the data received so far is complete. The result holds the room
     /// that the data keeps while its request runs.
     pub(crate) fn finish(&mut self) -> Option<BodyShare> {
-        (self.deadline, self.searched_bytes) = (None, 0);
+        (self.deadline, self.searched_bytes, self.head_bytes) = (None, 0, 0);
         let Room { of_connection, share, .. } = self.room.take()?;
         let is_kept = self.sender != Sender::Known && of_connection.bytes() >= KEPT_BYTES_MIN;
         is_kept.then_some(share).inspect(BodyShare::keep)
@@ -156,7 +180,7 @@ impl BodyUsage {
         let reserved = if body_budget.used() > body_budget.max() {
             Err(crate::limits::CONNECTION_BODIES)
         } else {
-            room.share.resize(self.sender, bytes, &shared.limits)
+            room.share.resize(self.sender, self.head_bytes + bytes, &shared.limits)
         };
         reserved.map_err(|limit| self.reject(limit, BodyError::OverBudget))
     }
@@ -176,7 +200,18 @@ impl RequestBody {
             self.usage.reserve(held_bytes)?;
         }
         loop {
-            match self.usage.wait(self.incoming.frame()).await? {
+            let frame = match poll_fn(|cx| Poll::Ready(Pin::new(&mut self.incoming).poll_frame(cx)))
+                .await
+            {
+                Poll::Ready(frame) => frame,
+                Poll::Pending => {
+                    if held_bytes == 0 && self.usage.head_bytes > 0 {
+                        self.usage.reserve(0)?;
+                    }
+                    self.usage.wait(self.incoming.frame()).await?
+                }
+            };
+            match frame {
                 None => return Ok(None),
                 Some(Err(_)) => {
                     self.usage.connection.activity.record_aborted();

@@ -7,7 +7,10 @@ use crate::{
     },
     setup::{SHORT, Target, soon},
 };
-use server::Limits;
+use server::{
+    Limits,
+    limits::{ANONYMOUS_BODIES, HEADER_SIZE},
+};
 use tokio::{io::AsyncWriteExt, net::TcpStream};
 
 const PROBE: &str = "/nacos/v1/console/health/liveness";
@@ -241,5 +244,22 @@ async fn http2_preface_without_request_times_out() {
     socket.write_all(PREFACE).await.expect("sent");
     read_to_end(&mut socket).await;
     assert!(target.rejected(server::limits::HEAD_TIMEOUT).await >= 1);
+    target.check_and_stop().await;
+}
+
+#[tokio::test]
+async fn heads_of_stalled_streams_count_as_bodies() {
+    let limits = Limits { anonymous_body_bytes_max: 1 << 20, ..Limits::default() };
+    let target = Target::with_limits(limits).await;
+    let mut socket = connect(target.api).await;
+    let stalled = |stream: u32, fields: usize| {
+        let block = [head(true, "/nacos/v1/cs/configs"), b"\0\x01a\x01b".repeat(fields)].concat();
+        frame(HEADERS, END_HEADERS, 2 * stream + 1, &block)
+    };
+    let frames = (0..100).flat_map(|stream| stalled(stream, if stream == 0 { 101 } else { 90 }));
+    socket.write_all(&[PREFACE.to_vec(), frames.collect()].concat()).await.expect("sent");
+    soon("most are dropped", async { while target.rejected(ANONYMOUS_BODIES).await < 60 {} }).await;
+    assert_eq!(target.rejected(HEADER_SIZE).await, 1);
+    drop(socket);
     target.check_and_stop().await;
 }

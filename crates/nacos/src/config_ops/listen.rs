@@ -20,6 +20,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 /// Number that identifies a connection's gRPC stream as a listener in the config plane. Long polls use other numbers.
 pub(crate) const STREAM_LISTENER: u64 = 0;
+const MD5_CHARS: usize = 32;
 
 #[derive(Debug)]
 pub(crate) struct BatchListen {
@@ -62,11 +63,17 @@ impl BatchListen {
             let config = context.config();
             config.filter()?;
             let key = config.key_or_error()?;
-            let md5 = context.md5.unwrap_or_default().into();
+            let md5 = held_md5(&context.md5.unwrap_or_default());
             items.push(Item { key, tenant: config.tenant, md5 });
         }
         Ok(Self { listen: body.listen.unwrap_or(true), items }.into())
     }
+}
+
+/// The md5 that a listener has sent, in the form in which it is kept. A text that is too long for an md5 is replaced by a short
+/// one, which also differs from every md5.
+pub(super) fn held_md5(text: &str) -> Arc<str> {
+    if text.len() <= MD5_CHARS { text } else { "invalid" }.into()
 }
 
 pub(super) fn too_many(limit: usize) -> ApiError {
@@ -166,5 +173,17 @@ impl BatchListen {
             })
             .collect();
         context.transport.ok(ListenResponse { changed_configs })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn listener_keeps_no_long_md5() {
+        let md5 = "a".repeat(MD5_CHARS);
+        assert_eq!(*held_md5(&md5), md5);
+        assert_eq!(&*held_md5(&format!("{md5}a")), "invalid");
     }
 }

@@ -3,7 +3,11 @@
 //! The client sends config keys, each with the md5 of its copy. The server delays the response until the current md5 of a key
 //! differs from the client's md5, or until the hold time (the maximum delay) expires.
 
-use super::{fields::resource, listen::too_many, version::Version};
+use super::{
+    fields::resource,
+    listen::{held_md5, too_many},
+    version::Version,
+};
 use crate::{
     LISTENED_KEYS_MAX, check,
     error::{ApiError, ErrorFormat},
@@ -17,7 +21,7 @@ use config::{Audience, ConfigKey, Reply, Request};
 use edge::CallId;
 use form_urlencoded::byte_serialize;
 use http::StatusCode;
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// Separates the fields of a line.
 const FIELD_SEPARATOR: char = '\u{2}';
@@ -86,6 +90,7 @@ impl LongPoll {
     }
 
     fn response(&self, changed: &[ConfigKey]) -> Response {
+        let changed: BTreeSet<&ConfigKey> = changed.iter().collect();
         let mut lines = String::new();
         let mut old_lines = String::new();
         for item in self.items.iter().filter(|item| changed.contains(&item.key)) {
@@ -137,7 +142,7 @@ fn read(lines: &str) -> Result<Vec<Item>, ApiError> {
         check::namespace(tenant)?;
         let namespace = form::canonical(Some(tenant));
         let key = ConfigKey { namespace, group: group.into(), data_id: data_id.into() };
-        items.push(Item { key, tenant: tenant.into(), md5: md5.into() });
+        items.push(Item { key, tenant: tenant.into(), md5: held_md5(md5) });
     }
     if items.is_empty() { Err(malformed()) } else { Ok(items) }
 }

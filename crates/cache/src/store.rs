@@ -15,7 +15,7 @@ use crate::{
     pubsub::PubSub,
     reply::Reply,
     segment::{Content, Entry, NEVER, Stored},
-    trash::Trash,
+    trash::{self, Trash},
     usage::{Lookups, Usage},
     value::{Collection, Value},
     waiting::{Waiter, Waiting},
@@ -213,6 +213,7 @@ impl Store {
             call.reply.error(&error);
         }
         let wait = call.wait.take();
+        self.limit_trash();
         if command.is_write {
             self.usage.lookups = lookups;
         }
@@ -227,6 +228,14 @@ impl Store {
         }
         output.extend_from_slice(&wait.timeout_reply);
         None
+    }
+
+    /// Frees the trash at once if new values need its memory. Commands can remove values much faster than turns free them.
+    fn limit_trash(&mut self) {
+        let bytes_max = self.max_memory.saturating_add(trash::OVERDRAFT_BYTES);
+        if !self.trash.is_empty() && self.heap_size() + self.trash.bytes > bytes_max {
+            self.trash.free(usize::MAX);
+        }
     }
 
     /// Serves the clients that wait for keys which now have elements. Must be called after each command and after each
@@ -390,6 +399,7 @@ impl Store {
             }
         }
         self.observers.record(None, true);
+        self.trash.bytes += self.keys.heap_size();
         self.keys.clear().for_each(|tables| self.trash.add(tables));
         self.changes += 1;
     }

@@ -4,6 +4,8 @@ use crate::{object::Object, value::Value};
 
 /// Values up to this size are freed at once. Larger values are freed step by step.
 const AT_ONCE_BYTES: usize = 64 * 1024;
+/// Size by which keys and trash together may exceed the memory limit.
+pub(crate) const OVERDRAFT_BYTES: usize = 64 << 20;
 /// Size of the dummy allocation in `Trash::free`. It is large enough to bypass glibc's caches of
 /// small blocks.
 const UNCACHED_BYTES: usize = 4096;
@@ -18,6 +20,8 @@ pub(crate) trait Part: Send {
 #[derive(Default)]
 pub(crate) struct Trash {
     parts: Vec<Box<dyn Part>>,
+    /// Size of all that was added since the trash was empty. Parts do not know their size, so it does not fall before then.
+    pub bytes: usize,
 }
 
 impl Trash {
@@ -32,6 +36,7 @@ impl Trash {
     /// Frees a small value at once, and adds a large one to the trash.
     pub fn add_value(&mut self, value: Value) {
         if value.heap_size() > AT_ONCE_BYTES {
+            self.bytes += value.heap_size();
             self.add(value);
         }
     }
@@ -41,12 +46,40 @@ impl Trash {
         if self.is_empty() {
             return;
         }
+        // The values of a table are counted already when they are added again.
+        let bytes = self.bytes;
         for _ in 0..count {
             let Some(part) = self.parts.pop() else { break };
             part.free(self);
         }
+        self.bytes = if self.is_empty() { 0 } else { bytes };
         // This dummy allocation makes glibc sort the blocks that were just freed. Otherwise, the freed blocks would pile up,
         // and a later command would have to wait while glibc sorts all of them.
         std::hint::black_box(Vec::<u8>::with_capacity(UNCACHED_BYTES));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{
+        Caller, ClientId, OwnedArguments, Rights, Store, command, eviction::EvictionPolicy,
+    };
+    use base::{Now, Rng};
+
+    #[test]
+    fn removed_values_do_not_pile_up_within_a_turn() {
+        for removal in ["del k", "flushall"] {
+            let mut store = Store::new(Now::START, Rng::from_seed([1; 32]));
+            store.limit_memory(Some(32 << 20), EvictionPolicy::NoEviction);
+            let (caller, mut most) = (Caller::new(ClientId(1), Rights::all()), 0);
+            for line in ["setrange k 20000000 x", removal].repeat(8) {
+                let args: OwnedArguments = line.split(' ').map(str::as_bytes).collect();
+                let command = command::find(&args.borrow()[0]).expect("a command");
+                let at = store.locate_first(command, args.borrow());
+                store.run(command, args.borrow(), at, &caller, &mut Vec::new());
+                most = most.max(store.trash.bytes);
+            }
+            assert!((40 << 20..=96 << 20).contains(&most), "{removal}: {most}");
+        }
     }
 }

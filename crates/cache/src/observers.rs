@@ -6,6 +6,9 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+/// Maximum size of the recorded changes. Beyond it, they are replaced by a change of all keys.
+const CHANGE_BYTES_MAX: usize = 64 << 20;
+
 /// Classes of key events, selected by the setting `notify-keyspace-events`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u16)]
@@ -108,6 +111,8 @@ pub(crate) struct Observers {
     /// Whether changes must be recorded, because a client caches keys.
     pub records_changes: bool,
     pub changes: VecDeque<KeyChange>,
+    /// Size of the changes that were recorded since `changes` was empty.
+    change_bytes: usize,
 }
 
 impl Observers {
@@ -150,9 +155,18 @@ impl Observers {
 
     /// Records a change for clients that cache keys. `None` stands for all keys.
     pub fn record(&mut self, key: Option<&[u8]>, is_by_command: bool) {
-        if self.records_changes {
-            self.changes.push_back(KeyChange { key: key.map(Into::into), is_by_command });
+        if !self.records_changes {
+            return;
         }
+        let before = if self.changes.is_empty() { 0 } else { self.change_bytes };
+        self.change_bytes = before + size_of::<KeyChange>() + key.map_or(0, <[u8]>::len);
+        let fits = self.change_bytes <= CHANGE_BYTES_MAX;
+        if !fits {
+            self.changes.clear();
+            self.change_bytes = 0;
+        }
+        self.changes
+            .push_back(KeyChange { key: key.filter(|_| fits).map(Into::into), is_by_command });
     }
 
     /// Publishes an event, if it is selected.
@@ -174,5 +188,18 @@ impl Observers {
                 key,
             );
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn too_many_changes_become_a_change_of_all_keys() {
+        let mut observers = Observers { records_changes: true, ..Observers::default() };
+        let key = vec![0; CHANGE_BYTES_MAX / 4];
+        (0..4).for_each(|_| observers.record(Some(&key), true));
+        assert!(observers.changes == [KeyChange { key: None, is_by_command: true }]);
     }
 }

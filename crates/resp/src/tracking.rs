@@ -16,6 +16,8 @@ const KEYS_MAX: usize = 1_000_000;
 const CLIENTS_PER_KEY: usize = 8;
 /// Maximum size of the remembered keys. Even a key that does not exist is remembered, so the memory limit does not bound it.
 const KEY_BYTES_MAX: usize = 256 << 20;
+/// Maximum size of the keys in broadcast messages that wait to be sent. A key counts once for each prefix that it matches.
+const BROADCAST_BYTES_MAX: usize = 64 << 20;
 /// Maximum number of keys that one call of `enforce_limit` removes from the tracking table.
 const FORGOTTEN_MAX: usize = 1000;
 
@@ -94,6 +96,8 @@ pub(crate) struct Tracking {
     /// The key that `enforce_limit` removed last. It continues with the next key in sorted order, and wraps around at the end.
     last_forgotten: Box<[u8]>,
     pub messages: VecDeque<Invalidation>,
+    /// Size of the keys that were broadcast since `messages` was empty.
+    broadcast_bytes: usize,
 }
 
 impl Default for Tracking {
@@ -107,6 +111,7 @@ impl Default for Tracking {
             keys_max: KEYS_MAX,
             last_forgotten: Box::default(),
             messages: VecDeque::new(),
+            broadcast_bytes: 0,
         }
     }
 }
@@ -205,8 +210,19 @@ impl Tracking {
     /// Sends each client in broadcast mode the changed keys that match its prefixes. In `changes`,
     /// a key's value is true if a command of `client` has changed the key.
     fn broadcast(&mut self, changes: &BTreeMap<Box<[u8]>, bool>, client: ClientId) {
-        let prefixes: BTreeSet<&[u8]> =
-            changes.keys().flat_map(|key| self.prefixes_of(key)).collect();
+        let mut bytes = if self.messages.is_empty() { 0 } else { self.broadcast_bytes };
+        let mut prefixes = BTreeSet::new();
+        for key in changes.keys() {
+            let matching = self.prefixes_of(key);
+            bytes += matching.len() * (size_of::<KeyChange>() + key.len());
+            if bytes > BROADCAST_BYTES_MAX {
+                // Invalidating all keys is always correct, and replaces the earlier messages.
+                self.messages.clear();
+                self.broadcast_bytes = 0;
+                return self.forget_all();
+            }
+            prefixes.extend(matching);
+        }
         let mut messages = Vec::new();
         for prefix in prefixes {
             let receivers = &self.prefixes[prefix];
@@ -230,6 +246,7 @@ impl Tracking {
             }
         }
         self.messages.extend(messages);
+        self.broadcast_bytes = bytes;
     }
 
     /// The tracked prefixes with which `key` begins. The search does not visit the other prefixes.
@@ -295,6 +312,19 @@ mod tests {
         assert_eq!(tracking.prefixes_of(b"abc"), [&b"abc"[..], b"ab", b"a", b""]);
         assert_eq!(tracking.prefixes_of(b"abd"), [&b"ab"[..], b"a", b""]);
         assert_eq!(tracking.prefixes_of(b"c"), [b""]);
+    }
+
+    #[test]
+    fn huge_broadcast_invalidates_all_keys_instead() {
+        let mut tracking = Tracking::default();
+        for number in 1..=100 {
+            let prefixes = [vec![b'a'; number].into()].into();
+            let options = TrackingOptions { mode: Mode::Broadcast, prefixes, ..Default::default() };
+            tracking.enable(ClientId(number as u64), &options);
+        }
+        tracking.invalidate([change(&"a".repeat(1 << 20))].into_iter(), ClientId(0));
+        assert_eq!(tracking.messages.len(), 100);
+        assert!(tracking.messages.iter().all(|message| message.keys.is_none()));
     }
 
     #[test]

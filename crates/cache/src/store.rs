@@ -18,7 +18,7 @@ use crate::{
     trash::{self, Trash},
     usage::{Lookups, Usage},
     value::{Collection, Value},
-    waiting::{Waiter, Waiting},
+    waiting::{self, Waiter, Waiting},
 };
 use base::{Instant, Now, Rng};
 
@@ -224,6 +224,10 @@ impl Store {
         }
         let wait = wait?;
         if caller.may_wait {
+            if let Err(error) = waiting::check_size(args) {
+                Reply::new(output, caller.protocol).error(&error);
+                return None;
+            }
             return Some(Waiter { command, args: args.into(), caller: caller.clone(), wait });
         }
         output.extend_from_slice(&wait.timeout_reply);
@@ -476,6 +480,12 @@ impl Store {
     /// All waiting clients, each with the first key that it waits for.
     pub fn waiting_keys(&self) -> impl Iterator<Item = (ClientId, &[u8])> {
         self.waiting.first_keys()
+    }
+
+    /// Memory for the command with which a client waits; 0 if it does not wait.
+    #[must_use]
+    pub fn waiting_bytes(&self, client: ClientId) -> usize {
+        self.waiting.bytes(client)
     }
 
     /// Ends the wait of a client with an error.

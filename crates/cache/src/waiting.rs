@@ -4,7 +4,7 @@
 //! and examines only that key. Clients are served in the order in which they began to wait, until the key is empty again.
 
 use crate::{
-    arguments::OwnedArguments,
+    arguments::{Arguments, OwnedArguments},
     call::{Call, parse_float},
     client::{Caller, ClientId},
     command::Command,
@@ -18,6 +18,24 @@ use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     ops::Bound,
 };
+
+/// Maximum memory for one waiting command.
+const WAITER_BYTES_MAX: usize = 64 << 20;
+/// Memory for one key of a waiting command, besides its copies.
+const KEY_BYTES: usize = 320;
+
+/// Memory for a waiting command. Its keys are in its arguments, in its `Wait`, and in the queues by key.
+fn waiter_bytes(args: Arguments<'_>) -> usize {
+    3 * args.size() + args.len() * KEY_BYTES
+}
+
+/// Checks that a command is small enough to wait.
+pub(crate) fn check_size(args: Arguments<'_>) -> Result<(), CommandError> {
+    if waiter_bytes(args) <= WAITER_BYTES_MAX {
+        return Ok(());
+    }
+    Err("ERR the waiting command would take more than 64 MiB: use fewer or shorter keys".into())
+}
 
 /// Describes how a blocking command waits when it has found no elements.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -123,6 +141,11 @@ impl Waiting {
 
     pub fn waiter(&self, client: ClientId) -> Option<&Waiter> {
         self.waiters.get(&client).map(|(_, waiter)| waiter)
+    }
+
+    /// Memory for the command of a client; 0 if it does not wait.
+    pub fn bytes(&self, client: ClientId) -> usize {
+        self.waiter(client).map_or(0, |waiter| waiter_bytes(waiter.args.borrow()))
     }
 
     /// All waiting clients, each with the first of its keys.

@@ -410,7 +410,7 @@ impl Clients {
         };
         let start = self.output.len();
         step(&mut session, &mut self.server, &mut self.scratch, &mut self.output);
-        session.count_memory(&self.server, &mut self.output);
+        session.count_memory(&mut self.server, &mut self.output);
         self.add_output(client, start..self.output.len());
         if session.is_closing() {
             self.replies.push_back((client, 0..0));

@@ -136,13 +136,14 @@ impl Session {
 
     /// Counts the memory that the client has made the store use for its connection. Closes the connection if that memory has
     /// grown beyond the budget of all connections. Clients without a login have a budget of their own.
-    pub fn count_memory(&mut self, server: &Server, output: &mut Vec<u8>) {
+    pub fn count_memory(&mut self, server: &mut Server, output: &mut Vec<u8>) {
         let input = self.unhandled.as_deref().map_or(0, |unhandled| match unhandled {
             Unhandled::Partial { bytes, spans, .. } => bytes.len() + size_of_val(&spans[..]),
             Unhandled::Held { bytes, .. } => bytes.len(),
         });
         let queued = self.transaction.as_ref().map_or(0, |transaction| transaction.bytes);
-        let bytes = input + queued + self.watched_bytes + self.subscriptions.bytes();
+        let blocked = server.store.waiting_bytes(self.caller.client);
+        let bytes = input + queued + blocked + self.watched_bytes + self.subscriptions.bytes();
         let before = self.memory.take().map_or(0, |memory| memory.bytes());
         if bytes <= USUAL_MEMORY_BYTES {
             return;
@@ -153,6 +154,7 @@ impl Session {
             if bytes <= before { Some(budget.count(bytes)) } else { budget.reserve(bytes) };
         if self.memory.is_none() && !self.is_closing() {
             self.unhandled = None;
+            server.store.forget_client(self.caller.client);
             self.fail(
                 &"ERR the connections of this store use too much memory: send less at once",
                 output,

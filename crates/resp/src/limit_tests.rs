@@ -239,3 +239,17 @@ fn unread_replies_do_not_extend_the_time_for_a_login() {
     store.clients.begin_turn(Now::START.after(Duration::from_secs(5)));
     assert_eq!(store.outputs()[&client], "-ERR no login within 5 s\r\n<closed>");
 }
+
+#[test]
+fn blocked_commands_count_as_memory_of_connections() {
+    let mut store = Store::new(false);
+    store.clients.server.connection_memory = Budget::new(4 * MIB);
+    let [first, second, third] = [(); 3].map(|()| store.connect());
+    let key = "k".repeat(MIB);
+    assert_eq!(store.ask(first, &format!("blpop {key} 0")), "");
+    store.expect(second, &format!("blpop {key} 0"), "-ERR the connections of this store use too");
+    store.expect(third, &format!("blpop {} 0", key.repeat(22)), "-ERR the waiting command would");
+    store.expect(third, &format!("rpush {key} a b"), ":2");
+    store.expect(third, &format!("llen {key}"), ":1");
+    assert_eq!(store.clients.server.connection_memory.used(), 0);
+}

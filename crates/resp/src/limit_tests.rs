@@ -253,3 +253,16 @@ fn blocked_commands_count_as_memory_of_connections() {
     store.expect(third, &format!("llen {key}"), ":1");
     assert_eq!(store.clients.server.connection_memory.used(), 0);
 }
+
+#[test]
+fn commands_without_data_are_short() {
+    let (mut store, long) = (Store::new(false), "x".repeat(MIB));
+    let client = store.connect();
+    for name in ["hello 3", "auth a", "info", "client setinfo a", "command list filterby pattern"] {
+        let reply = store.ask(client, &format!("{name} {long}"));
+        assert!(reply.contains("is longer than 1 MiB"), "{name}: {reply:.120}");
+    }
+    store.expect(client, &format!("eval #!{long}\n 0"), "-ERR Invalid script shebang");
+    store.expect(client, &format!("echo {long}"), "$1048576");
+    store.expect(client, &format!("command getkeys set k {long}"), "*1");
+}

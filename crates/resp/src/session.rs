@@ -408,6 +408,7 @@ impl Session {
     ) -> Result<(), CommandError> {
         if let Some(handler) = commands::handler(command) {
             self.caller.rights.check(command, args)?;
+            commands::check_size(command, args)?;
             // Most of these commands have effects, so their room is that of a write.
             let budget = server.output_budget.clone();
             let reply =

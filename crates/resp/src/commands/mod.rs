@@ -146,10 +146,33 @@ pub fn command_table() -> String {
     text
 }
 
+/// Maximum size of a command that carries no data. Such commands copy, convert and quote their arguments freely.
+const CONTROL_BYTES_MAX: usize = 1 << 20;
+
+/// Refuses a long command about the connection, the server or the cluster, unless it carries keys or values.
+pub(crate) fn check_size(command: &Command, args: Arguments<'_>) -> Result<(), CommandError> {
+    const WITH_DATA: [&str; 6] = [
+        "ping",
+        "echo",
+        "memory|usage",
+        "cluster|keyslot",
+        "command|getkeys",
+        "command|getkeysandflags",
+    ];
+    if args.size() <= CONTROL_BYTES_MAX
+        || !["connection", "server", "cluster"].contains(&command.group)
+        || WITH_DATA.contains(&command.name)
+    {
+        return Ok(());
+    }
+    let text = format!("ERR '{}' is longer than 1 MiB: send shorter arguments", command.name);
+    Err(CommandError::Other(text.into()))
+}
+
 /// Maximum number of bytes of client input that an error message quotes.
 const SHOWN_BYTES_MAX: usize = 128;
 
-fn shown(text: &[u8]) -> String {
+pub(crate) fn shown(text: &[u8]) -> String {
     String::from_utf8_lossy(&text[..text.len().min(SHOWN_BYTES_MAX)]).into_owned()
 }
 

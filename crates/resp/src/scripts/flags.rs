@@ -1,7 +1,10 @@
 //! The first line of a script, such as `#!lua flags=no-writes`.
 
-use crate::inline;
+use crate::{commands::shown, inline};
 use cache::CommandError;
+
+/// Maximum length of the first line, if it begins with `#!`.
+const LINE_BYTES_MAX: usize = 64 * 1024;
 
 /// Flags that a script declares in its first line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,7 +31,9 @@ pub(crate) fn split_shebang(text: &[u8]) -> Result<(ScriptFlags, &[u8]), Command
     if !text.starts_with(b"#!") {
         return Ok((ScriptFlags::default(), text));
     }
-    let end = memchr::memchr(b'\n', text).ok_or("ERR Invalid script shebang")?;
+    let end = memchr::memchr(b'\n', text)
+        .filter(|end| *end <= LINE_BYTES_MAX)
+        .ok_or("ERR Invalid script shebang")?;
     let (line, code) = text.split_at(end);
     let words = inline::split(line).map_err(|_| "ERR Invalid engine in script shebang")?;
     let words = words.borrow();
@@ -54,5 +59,5 @@ pub(crate) fn split_shebang(text: &[u8]) -> Result<(ScriptFlags, &[u8]), Command
 }
 
 fn refuse(reason: &str, word: &[u8]) -> CommandError {
-    CommandError::Other(format!("ERR {reason}: {}", String::from_utf8_lossy(word)).into())
+    CommandError::Other(format!("ERR {reason}: {}", shown(word)).into())
 }

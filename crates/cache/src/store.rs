@@ -298,6 +298,12 @@ impl Store {
         self.effects.len()
     }
 
+    /// Size of the writes of the running transaction or script in the log.
+    #[must_use]
+    pub fn transaction_log_len(&self) -> usize {
+        self.effects.group_bytes()
+    }
+
     /// Moves the writes recorded since the last call to the end of `log`. Only whole commands and transactions are moved.
     pub fn take_log(&mut self, log: &mut Vec<u8>) {
         self.effects.take(log);

@@ -24,6 +24,8 @@ const TURN_BYTES: usize = 1024 * 1024;
 const TURN_BYTES_SCARCE: usize = 16 * 1024;
 /// Like `TURN_BYTES`, for the time of one client's commands. It is checked between batches.
 const TURN_TIME: Duration = Duration::from_millis(100);
+/// Like `TURN_BYTES`, for the writes of all clients in the log.
+const TURN_LOG_BYTES: usize = 64 * 1024 * 1024;
 /// A connection may always use this much memory for its input, transaction, subscriptions and watched keys.
 const USUAL_MEMORY_BYTES: usize = 16 * 1024;
 
@@ -207,7 +209,7 @@ impl Session {
             };
             if handled > TURN_BYTES
                 || output.len() > output_max
-                || handled > 0 && (server.store.pubsub.is_crowded() || is_late())
+                || handled > 0 && (is_crowded(&server.store) || is_late())
             {
                 self.waits.get_or_insert(Waits::Output);
             }
@@ -263,7 +265,7 @@ impl Session {
             }
             self.run(args, command, at, server, output);
             (first, handled) = (end, bytes);
-            let is_full = output.len() > output_max || server.store.pubsub.is_crowded();
+            let is_full = output.len() > output_max || is_crowded(&server.store);
             if self.is_waiting() || self.is_closing() || is_full {
                 break;
             }
@@ -281,6 +283,11 @@ impl Session {
             Err(error) => self.fail(&error, output),
         }
     }
+}
+
+/// Whether messages or writes must be passed on before a pipeline continues.
+fn is_crowded(store: &Store) -> bool {
+    store.pubsub.is_crowded() || store.log_len() > TURN_LOG_BYTES
 }
 
 /// Finds the command of a request, and locates its first key.

@@ -266,3 +266,31 @@ fn commands_without_data_are_short() {
     store.expect(client, &format!("echo {long}"), "$1048576");
     store.expect(client, &format!("command getkeys set k {long}"), "*1");
 }
+
+#[test]
+fn transaction_ends_at_its_limit_for_the_log() {
+    let mut store = Store::new(false);
+    let client = store.connect();
+    store.ask(client, &format!("rpush l {}", "x".repeat(16 * MIB)));
+    store.clients.server.store.record_log(true);
+    store.ask(client, "multi");
+    (0..20).for_each(|_| store.expect(client, "sort l by nosort store d", "+QUEUED"));
+    let replies = store.ask(client, "exec");
+    assert_eq!(replies.matches("-ERR not run: the transaction has written").count(), 3);
+}
+
+#[test]
+fn transaction_ends_at_the_time_limit() {
+    let mut store = Store::new(false);
+    let client = store.connect();
+    store.ask(client, "multi");
+    (0..20).for_each(|_| store.expect(client, "incr n", "+QUEUED"));
+    let seconds = Cell::new(0);
+    store.clients.measure_time(move || {
+        seconds.set(seconds.get() + 1);
+        Instant::default().after(Duration::from_secs(seconds.get()))
+    });
+    let replies = store.ask(client, "exec");
+    assert!(replies.starts_with("*20\r\n:1\r\n"), "{replies}");
+    assert!(replies.ends_with("reached cache.script_time_limit: split it\r\n"), "{replies}");
+}

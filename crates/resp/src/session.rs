@@ -113,6 +113,8 @@ pub(crate) struct Session {
     pub transaction: Option<Box<Transaction>>,
     /// Commands of an `EXEC` that have not run yet.
     pub executing: VecDeque<(&'static Command, OwnedArguments)>,
+    /// Size of its writes in the log from which that `EXEC` refuses its remaining commands.
+    pub log_bytes_max: usize,
     /// Memory for the keys of `WATCH`; 0 if there are none.
     pub watched_bytes: usize,
     pub subscriptions: Subscriptions,
@@ -149,6 +151,7 @@ impl Session {
             waits: None,
             transaction: None,
             executing: VecDeque::new(),
+            log_bytes_max: 0,
             watched_bytes: 0,
             subscriptions: Subscriptions::default(),
             memory: None,

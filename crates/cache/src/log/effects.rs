@@ -100,6 +100,11 @@ impl Effects {
         self.log.len()
     }
 
+    /// Size of the effects in the current group.
+    pub fn group_bytes(&self) -> usize {
+        self.log.len() - self.group
+    }
+
     /// Moves all complete groups to the end of `log`.
     pub fn take(&mut self, log: &mut Vec<u8>) {
         log.extend_from_slice(&self.log[..self.group]);

@@ -6,10 +6,13 @@ use crate::{
     session::Session,
     subscriptions::{check_names, name_bytes},
 };
+use base::Instant;
 use cache::{CommandError, Reply, SMALL_REPLY_BYTES_MAX, WRITE_OVERDRAFT_BYTES};
 
 /// A reply of a transaction up to this size is always kept, because an error would not be shorter.
 const KEPT_REPLY_BYTES_MAX: usize = 128;
+/// Size by which the log of a transaction may exceed twice its commands. `SORT STORE` and `SPOP` log much more than they send.
+const LOG_GROWTH_BYTES_MAX: usize = 256 << 20;
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("multi", multi),
@@ -43,6 +46,7 @@ fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         return Ok(());
     }
     context.reply.array(transaction.commands.len());
+    context.session.log_bytes_max = 2 * transaction.bytes + LOG_GROWTH_BYTES_MAX;
     context.session.executing = transaction.commands.into();
     context.server.scripts.transaction_start.get_or_insert(context.server.now.instant);
     continue_exec(context.session, context.server, context.reply.output());
@@ -69,13 +73,17 @@ pub(crate) fn resume_exec(session: &mut Session, server: &mut Server, output: &m
 fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8>) {
     session.caller.may_wait = false;
     let (first, mut room) = (output.len(), server.output_budget.count(0));
+    let started = server.timing.time();
     while !session.is_waiting()
         && let Some((command, args)) = session.executing.pop_front()
     {
         let args = args.borrow();
         let at = server.store.locate_first(command, args);
         let start = output.len();
-        session.execute(command, args, at, server, output);
+        match check_limits(session, server, started) {
+            Ok(()) => session.execute(command, args, at, server, output),
+            Err(error) => Reply::new(output, session.protocol()).error(&error),
+        }
         let size = output.len() - first;
         let overdraft = if command.is_write { WRITE_OVERDRAFT_BYTES } else { 0 };
         let is_too_long = start - first > server.output_budget.max().saturating_add(overdraft);
@@ -100,6 +108,22 @@ fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8
         server.store.serve_waiting();
         server.follow(primary);
     }
+}
+
+/// Checks whether the next command of a transaction may run. As in a script that fails, earlier writes stay.
+fn check_limits(session: &Session, server: &Server, started: Instant) -> Result<(), CommandError> {
+    if server.store.transaction_log_len() > session.log_bytes_max {
+        return Err(
+            "ERR not run: the transaction has written too much for disk and replicas: split it"
+                .into(),
+        );
+    }
+    if server.scripts.settings.is_over(started, server.timing.time()) {
+        return Err(
+            "ERR not run: the transaction has reached cache.script_time_limit: split it".into()
+        );
+    }
+    Ok(())
 }
 
 fn discard(context: &mut Context<'_, '_>) -> Result<(), CommandError> {

@@ -35,7 +35,7 @@ impl Default for ScriptSettings {
 }
 
 impl ScriptSettings {
-    fn is_over(&self, started: Instant, now: Instant) -> bool {
+    pub(crate) fn is_over(&self, started: Instant, now: Instant) -> bool {
         !self.time_limit.is_zero() && now.since(started) >= self.time_limit
     }
 }

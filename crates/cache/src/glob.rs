@@ -1,9 +1,13 @@
 //! Patterns of `KEYS`, `SCAN` and `PSUBSCRIBE`: `*`, `?`, `[a-z]`, `[^a]` and `\`.
 
 use crate::error::CommandError;
+use std::cell::Cell;
 
 /// Maximum length of a pattern in bytes.
 pub const PATTERN_BYTES_MAX: usize = 1024;
+/// Steps of one search: this many, and `BYTE_STEPS` for each byte of the names.
+const SEARCH_STEPS: usize = 1 << 25;
+const BYTE_STEPS: usize = 16;
 
 /// Checks a pattern that a client has sent.
 ///
@@ -17,17 +21,47 @@ pub fn check(pattern: &[u8]) -> Result<(), CommandError> {
     Err(CommandError::Other(text.into()))
 }
 
+/// Matches one pattern against many names, with work that is linear in their size.
+#[derive(Debug)]
+pub(crate) struct Search<'a> {
+    pattern: &'a [u8],
+    /// Remaining steps; `None` once they were not enough.
+    steps: Cell<Option<usize>>,
+}
+
+impl<'a> Search<'a> {
+    pub fn new(pattern: &'a [u8]) -> Result<Self, CommandError> {
+        check(pattern)?;
+        Ok(Self { pattern, steps: Cell::new(Some(SEARCH_STEPS)) })
+    }
+
+    /// Whether the pattern matches a name. The results are only valid if [`Self::finish`] succeeds.
+    pub fn matches(&self, name: &[u8]) -> bool {
+        let Some(steps) = self.steps.get() else { return false };
+        let mut steps = steps + BYTE_STEPS * name.len();
+        let result = matches_within(self.pattern, name, &mut steps);
+        self.steps.set(result.map(|_| steps));
+        result == Some(true)
+    }
+
+    pub fn finish(&self) -> Result<(), CommandError> {
+        let error = "ERR the pattern takes too long to match: use a shorter part after each *";
+        self.steps.get().map(drop).ok_or(error.into())
+    }
+}
+
 /// Whether the pattern matches the whole text.
 ///
 /// After a mismatch, the most recent `*` takes one more byte, and matching resumes there. Earlier stars need no retry, because
 /// the most recent one can take any extra bytes instead. The cost is therefore at most `pattern × text` steps.
 #[must_use]
 pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
-    matches_within(pattern, text, usize::MAX) == Some(true)
+    let mut steps = usize::MAX;
+    matches_within(pattern, text, &mut steps) == Some(true)
 }
 
 /// Like [`matches`]. `None` if the result needs more than `steps` steps.
-pub(crate) fn matches_within(pattern: &[u8], text: &[u8], mut steps: usize) -> Option<bool> {
+pub(crate) fn matches_within(pattern: &[u8], text: &[u8], steps: &mut usize) -> Option<bool> {
     let (mut rest, mut at) = (pattern, 0);
     // The resume point after a mismatch: the pattern after the most recent `*`, and the position in `text` where that `*` ends.
     let mut star: Option<(&[u8], usize)> = None;
@@ -35,13 +69,14 @@ pub(crate) fn matches_within(pattern: &[u8], text: &[u8], mut steps: usize) -> O
         if rest == b"*" {
             return Some(true);
         }
-        // A set takes a step for each of its bytes, of which there are at most as many as in the rest.
-        steps = steps.checked_sub(if rest.starts_with(b"[") { rest.len() } else { 1 })?;
+        let (is_match, after_one) = match_one(rest, text[at]);
+        // A set takes a step for each of its bytes.
+        *steps = steps.checked_sub((rest.len() - after_one.len()).max(1))?;
         if let Some(after) = rest.strip_prefix(b"*") {
             star = Some((after, at));
             rest = after;
-        } else if let Some(after) = match_one(rest, text[at]) {
-            rest = after;
+        } else if is_match {
+            rest = after_one;
             at += 1;
         } else if let Some((after, taken)) = star {
             star = Some((after, taken + 1));
@@ -54,20 +89,20 @@ pub(crate) fn matches_within(pattern: &[u8], text: &[u8], mut steps: usize) -> O
     Some(rest.iter().all(|byte| *byte == b'*'))
 }
 
-/// Matches `byte` against the start of the pattern. Returns the rest of the pattern, or `None` on a mismatch.
-fn match_one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
+/// Matches `byte` against the start of the pattern. Also returns the rest of the pattern.
+fn match_one(pattern: &[u8], byte: u8) -> (bool, &[u8]) {
     match pattern {
-        [] => None,
-        [b'?', after @ ..] => Some(after),
+        [] => (false, pattern),
+        [b'?', after @ ..] => (true, after),
         [b'[', set @ ..] => match_set(set, byte),
-        [b'\\', escaped, after @ ..] => (*escaped == byte).then_some(after),
-        [other, after @ ..] => (*other == byte).then_some(after),
+        [b'\\', escaped, after @ ..] => (*escaped == byte, after),
+        [other, after @ ..] => (*other == byte, after),
     }
 }
 
 /// Matches one byte against a set such as `[a-z]`. `set` begins after the `[`. A set without a `]` reaches to the end
 /// of the pattern.
-fn match_set(set: &[u8], byte: u8) -> Option<&[u8]> {
+fn match_set(set: &[u8], byte: u8) -> (bool, &[u8]) {
     let (mut rest, negated) = set.strip_prefix(b"^").map_or((set, false), |rest| (rest, true));
     let mut found = false;
     loop {
@@ -91,7 +126,7 @@ fn match_set(set: &[u8], byte: u8) -> Option<&[u8]> {
             }
         };
     }
-    (found != negated).then_some(rest)
+    (found != negated, rest)
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Channels and their subscribers.
 
-use crate::{client::ClientId, glob};
+use crate::{client::ClientId, error::CommandError, glob};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
@@ -110,7 +110,8 @@ impl PubSub {
             let steps = (MATCH_STEPS / patterns).max(PATTERN_STEPS_MIN);
             let first = (Subscription::Pattern, Arc::from(&b""[..]));
             for ((kind, pattern), clients) in self.subscribers.range(first..).take(patterns) {
-                match glob::matches_within(pattern, channel, steps) {
+                let mut steps = steps;
+                match glob::matches_within(pattern, channel, &mut steps) {
                     Some(false) => {}
                     result => send(clients, *kind, Some(pattern), result.is_some()),
                 }
@@ -133,10 +134,23 @@ impl PubSub {
         std::mem::take(&mut self.queue.lost)
     }
 
-    /// Lists the channels or patterns that have subscriptions of this `kind`. Only names that match `pattern` are included.
-    pub fn names(&self, kind: Subscription, pattern: &[u8]) -> Vec<Arc<[u8]>> {
-        let of_kind = self.subscribers.keys().filter(|(of, _)| *of == kind);
-        of_kind.map(|(_, name)| name).filter(|name| glob::matches(pattern, name)).cloned().collect()
+    /// The channels or patterns that have subscriptions of this `kind`.
+    pub fn names(&self, kind: Subscription) -> impl Iterator<Item = &Arc<[u8]>> {
+        self.subscribers.keys().filter(move |(of, _)| *of == kind).map(|(_, name)| name)
+    }
+
+    /// Lists the [names](Self::names) that match `pattern`.
+    ///
+    /// # Errors
+    /// If the pattern is too long, or takes too many steps.
+    pub fn search(
+        &self,
+        kind: Subscription,
+        pattern: &[u8],
+    ) -> Result<Vec<Arc<[u8]>>, CommandError> {
+        let search = glob::Search::new(pattern)?;
+        let found = self.names(kind).filter(|name| search.matches(name)).cloned().collect();
+        search.finish().map(|()| found)
     }
 
     /// Number of channels or patterns that have subscribers.

@@ -294,3 +294,25 @@ fn transaction_ends_at_the_time_limit() {
     assert!(replies.starts_with("*20\r\n:1\r\n"), "{replies}");
     assert!(replies.ends_with("reached cache.script_time_limit: split it\r\n"), "{replies}");
 }
+
+#[test]
+fn search_with_a_pattern_takes_linear_work() {
+    let (mut store, name) = (Store::new(false), "a".repeat(100_000));
+    let [client, subscriber] = [(); 2].map(|()| store.connect());
+    store.ask(subscriber, &format!("subscribe {name}"));
+    for setup in ["set N 1", "hset h N 1", "sadd s N", "zadd z 1 N"] {
+        store.ask(client, &setup.replace('N', &name));
+    }
+    let slow = format!("*[{}]", "b-c".repeat(300));
+    for search in [
+        "pubsub channels",
+        "keys",
+        "scan 0 match",
+        "hscan h 0 match",
+        "sscan s 0 match",
+        "zscan z 0 match",
+    ] {
+        store.expect(client, &format!("{search} {slow}"), "-ERR the pattern takes too long");
+        store.expect(client, &format!("{search} *[a-z]a"), "*");
+    }
+}

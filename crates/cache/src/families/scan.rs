@@ -1,13 +1,13 @@
 //! Options that `SCAN`, `HSCAN`, `SSCAN` and `ZSCAN` have in common.
 
-use crate::{call::Call, error::CommandError, glob, reply::Reply};
+use crate::{call::Call, error::CommandError, glob::Search, reply::Reply};
 
 /// Options that follow the cursor.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(super) struct Options<'a> {
     /// Number of elements to examine.
     pub count: usize,
-    pattern: Option<&'a [u8]>,
+    search: Option<Search<'a>>,
     /// `TYPE`: only keys of this type are returned. Only `SCAN` has this option.
     pub kind: Option<&'a [u8]>,
     /// Whether the values of fields are left out, only for `HSCAN`.
@@ -17,7 +17,7 @@ pub(super) struct Options<'a> {
 impl<'a> Options<'a> {
     /// Reads the options of a command from argument `first` on.
     pub fn parse(call: &Call<'_, 'a>, first: usize) -> Result<Self, CommandError> {
-        let mut options = Self { count: 10, pattern: None, kind: None, without_values: false };
+        let mut options = Self { count: 10, search: None, kind: None, without_values: false };
         let mut number = first;
         while number < call.args.len() {
             if call.name == "hscan" && call.is_word(number, "novalues") {
@@ -30,8 +30,7 @@ impl<'a> Options<'a> {
                 let count = usize::try_from(call.integer(number + 1)?).unwrap_or(0);
                 options.count = if count > 0 { count } else { return Err(CommandError::Syntax) };
             } else if call.is_word(number, "match") {
-                check_pattern(value)?;
-                options.pattern = Some(value);
+                options.search = Some(Search::new(value)?);
             } else if call.name == "scan" && call.is_word(number, "type") {
                 options.kind = Some(value);
             } else {
@@ -43,14 +42,13 @@ impl<'a> Options<'a> {
     }
 
     pub fn matches(&self, name: &[u8]) -> bool {
-        self.pattern.is_none_or(|pattern| glob::matches(pattern, name))
+        self.search.as_ref().is_none_or(|search| search.matches(name))
     }
-}
 
-/// Refuses a pattern that is too long. Matching a long pattern against many keys would be slow.
-pub(super) fn check_pattern(pattern: &[u8]) -> Result<(), CommandError> {
-    glob::check(pattern)?;
-    Ok(())
+    /// Fails if the pattern has taken too many steps, so that matches are missing.
+    pub fn finish(&self) -> Result<(), CommandError> {
+        self.search.as_ref().map_or(Ok(()), Search::finish)
+    }
 }
 
 pub(super) fn parse_cursor(text: &[u8]) -> Result<u64, CommandError> {

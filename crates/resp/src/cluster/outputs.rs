@@ -120,8 +120,8 @@ impl Clients {
         for (client, redirect) in waiting {
             store.refuse_waiting(client, &CommandError::from(redirect));
         }
-        let channels = store.pubsub.names(Subscription::Shard, b"*");
-        let lost = channels.iter().filter(|channel| !member.serves_channel(channel));
+        let channels = store.pubsub.names(Subscription::Shard);
+        let lost = channels.filter(|channel| !member.serves_channel(channel));
         for channel in lost.cloned().collect::<Vec<_>>() {
             self.end_channel(&channel);
         }

@@ -82,6 +82,7 @@ fn describe(command: &Command, reply: &mut Reply<'_>) {
 /// `COMMAND LIST [FILTERBY ACLCAT CATEGORY | PATTERN PATTERN | MODULE NAME]`
 fn list(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let value = context.text(4).to_lowercase();
+    cache::check_pattern(value.as_bytes())?;
     let names: Vec<&str> = match context.args.len() {
         2 => top_level().map(|command| command.name).collect(),
         5 if context.is_word(2, "filterby") && context.is_word(3, "aclcat") => top_level()

@@ -105,8 +105,7 @@ fn publish(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), Comm
 /// `PUBSUB CHANNELS [PATTERN]`
 fn channels(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), CommandError> {
     let pattern = context.args.get(2).unwrap_or(b"*");
-    cache::check_pattern(pattern)?;
-    let names = context.server.store.pubsub.names(kind, pattern);
+    let names = context.server.store.pubsub.search(kind, pattern)?;
     context.reply.array(names.len());
     names.iter().for_each(|name| context.reply.bulk(name));
     Ok(())

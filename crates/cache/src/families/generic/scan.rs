@@ -1,27 +1,21 @@
 //! `KEYS` and `SCAN`.
 
 use crate::{
-    call::Call,
-    client::Use,
-    error::CommandError,
-    families::scan::{self, check_pattern},
-    glob,
-    keyspace::Cursor,
+    call::Call, client::Use, error::CommandError, families::scan, glob::Search, keyspace::Cursor,
 };
 
 pub fn keys(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let pattern = call.arg(1)?;
-    check_pattern(pattern)?;
+    let search = Search::new(call.arg(1)?)?;
     let (store, mut found) = (&*call.store, Vec::new());
     let mut cursor = Cursor::START;
     while let Some((_, segment, next)) = store.keys.segment_from(cursor) {
         let is_found = |number: &usize| {
-            glob::matches(pattern, segment.key(*number))
-                && segment.expires_at(*number) > store.now.unix_ms
+            search.matches(segment.key(*number)) && segment.expires_at(*number) > store.now.unix_ms
         };
         found.extend((0..segment.len()).filter(is_found).map(|number| segment.key(number)));
         cursor = next;
     }
+    search.finish()?;
     call.reply.array(found.len());
     found.into_iter().for_each(|key| call.reply.bulk(key));
     Ok(())
@@ -42,6 +36,7 @@ pub fn scan(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
             found.push(entry.key);
         }
     });
+    options.finish()?;
     scan::reply(&mut call.reply, next.map_or(0, Cursor::number), &found);
     Ok(())
 }

@@ -77,6 +77,7 @@ pub(super) fn hscan(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
             found.extend((!options.without_values).then_some(field.value));
         }
     });
+    options.finish()?;
     scan::reply(&mut call.reply, cursor, &found);
     Ok(())
 }

@@ -81,6 +81,7 @@ pub(super) fn sscan(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
             found.extend(options.matches(member.key).then_some(member.key));
         })
     });
+    options.finish()?;
     scan::reply(&mut call.reply, cursor, &found);
     Ok(())
 }

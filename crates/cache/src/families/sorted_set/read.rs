@@ -91,6 +91,7 @@ pub(super) fn zscan(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     // `ZSCAN` returns scores as strings, even to RESP3 clients.
     let elements: Vec<&[u8]> =
         found.iter().flat_map(|(member, score)| [*member, score.as_bytes()]).collect();
+    options.finish()?;
     scan::reply(&mut call.reply, cursor, &elements);
     Ok(())
 }

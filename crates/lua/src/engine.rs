@@ -172,6 +172,8 @@ impl Engine<'_> {
     fn list(&self, arguments: Arguments<'_>) -> mlua::Result<Table> {
         let list = self.lua.create_table_with_capacity(arguments.len(), 0)?;
         for (number, argument) in arguments.iter_from(0).enumerate() {
+            // Strings can be chosen to collide in Lua's table of strings, which makes each one slow.
+            self.host.budget.spend_bytes(self.lua, argument.len())?;
             list.raw_set(number + 1, self.lua.create_string(argument)?)?;
         }
         Ok(list)

@@ -1,20 +1,24 @@
 //! Converts the replies of commands to Lua values.
 
+use crate::budget::Budget;
 use mlua::{Lua, Table, Value};
+use std::rc::Rc;
 
 /// Reads encoded replies of the store.
 pub(crate) struct ReplyReader<'l, 'r> {
     lua: &'l Lua,
+    budget: Rc<Budget>,
     rest: &'r [u8],
 }
 
 impl<'l, 'r> ReplyReader<'l, 'r> {
     pub fn new(lua: &'l Lua, reply: &'r [u8]) -> Self {
-        Self { lua, rest: reply }
+        Self { lua, budget: Budget::of(lua), rest: reply }
     }
 
     /// Reads a reply with all its elements.
     pub fn read(&mut self) -> mlua::Result<Value> {
+        self.budget.spend(self.lua, 1)?;
         let line = self.line();
         let (mark, text) = line.split_first().unwrap_or((&b'_', &[]));
         match mark {

@@ -233,3 +233,36 @@ fn interpreter_is_dropped_while_a_script_runs() {
     let first = interpreter.resume(Input::Run(invocation));
     assert!(matches!(first, Output::Call { .. }), "{first:?}");
 }
+
+#[test]
+fn conversion_of_arguments_and_replies_can_be_killed() {
+    let now = Cell::new(Instant::START);
+    let clock = move || now.replace(now.get().after(Duration::from_millis(100)));
+    let mut interpreter = Interpreter::new(1, Rc::new(clock));
+    let code = "redis.call('ping') return 1";
+    let script = ScriptId::of(code.as_bytes());
+    let mut input = Input::Define(script, code.into());
+    while matches!(interpreter.resume(input), Output::Pause) {
+        input = Input::Continue;
+    }
+    for (arguments, elements) in [(10_000, 0), (0, 10_000)] {
+        let (keys, arguments) =
+            (OwnedArguments::default(), vec![&b"a"[..]; arguments].into_iter().collect());
+        let mut input = Input::Run(Invocation { script, keys, arguments, protocol: Protocol::V2 });
+        let mut pauses = 0;
+        let reply = loop {
+            input = match interpreter.resume(input) {
+                Output::Result(reply) => break reply,
+                Output::Call { .. } => Input::Reply(
+                    format!("*{elements}\r\n{}", "$1\r\na\r\n".repeat(elements)).into(),
+                ),
+                _ if pauses == PAUSES_MAX => Input::Kill,
+                _ => {
+                    pauses += 1;
+                    Input::Continue
+                }
+            };
+        };
+        assert!(String::from_utf8_lossy(&reply).contains("killed"), "{elements}");
+    }
+}

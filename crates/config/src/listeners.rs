@@ -12,6 +12,11 @@ use std::{
 /// as a whole.
 pub const LISTENERS_MAX: usize = 10_000;
 
+/// Maximum number of keys of all listeners of a node. Each takes about 600 bytes.
+const NODE_KEYS_MAX: usize = 2_000_000;
+/// A connection with more keys than this gets only the first half of `NODE_KEYS_MAX`, so that room remains for usual clients.
+const USUAL_KEYS_MAX: usize = 100;
+
 /// Maximum number of keys in a reply to `Request::ListenersAt`.
 pub const LISTENERS_SHOWN_MAX: usize = 10_000;
 
@@ -34,6 +39,8 @@ struct ListenedKey {
 pub(crate) struct Listeners {
     by_listener: BTreeMap<Listener, BTreeMap<ConfigKey, ListenedKey>>,
     by_key: BTreeMap<ConfigKey, BTreeSet<Listener>>,
+    /// Number of (listener, config key) pairs.
+    len: usize,
 }
 
 impl Listeners {
@@ -54,6 +61,11 @@ impl Listeners {
         if held + new > limit {
             return Err(Refusal::TooManyListeners { limit });
         }
+        let room = if held + new > USUAL_KEYS_MAX { NODE_KEYS_MAX / 2 } else { NODE_KEYS_MAX };
+        if new > 0 && self.len + new > room {
+            return Err(Refusal::ListenersFull { limit: room });
+        }
+        self.len += new;
         let audience = Arc::new(audience);
         for (key, (held_md5, md5)) in keys {
             // If both md5s are equal, they share one allocation. This saves memory, because most clients hold the current
@@ -87,6 +99,7 @@ impl Listeners {
         if own.is_empty() {
             self.by_listener.remove(&listener);
         }
+        self.len -= ended.len();
         for key in ended {
             let listeners = self.by_key.get_mut(&key).expect("the inverse of by_listener");
             listeners.remove(&listener);
@@ -96,10 +109,9 @@ impl Listeners {
         }
     }
 
-    /// Number of (listener, config key) pairs. Use it only for metrics, because it iterates over
-    /// all listeners.
+    /// Number of (listener, config key) pairs.
     pub fn len(&self) -> usize {
-        self.by_listener.values().map(BTreeMap::len).sum()
+        self.len
     }
 
     pub fn close(&mut self, connection: ConnectionId) {
@@ -170,5 +182,37 @@ impl Listeners {
         connection: ConnectionId,
     ) -> impl Iterator<Item = (&Listener, &BTreeMap<ConfigKey, ListenedKey>)> {
         self.by_listener.range((connection, 0)..=(connection, u64::MAX))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::{HybridTime, NodeId};
+
+    fn listen(listeners: &mut Listeners, number: u64, count: usize) -> Result<(), Refusal> {
+        let key = |id: usize| ConfigKey {
+            namespace: "n".into(),
+            group: "g".into(),
+            data_id: id.to_string().into(),
+        };
+        let keys = (0..count).map(|id| (key(id), Default::default())).collect();
+        let connection =
+            ConnectionId { node: NodeId(1), boot: HybridTime::default(), counter: number };
+        listeners.listen((connection, 0), keys, Audience::default(), LISTENERS_MAX)
+    }
+
+    #[test]
+    fn large_listeners_leave_room_for_usual_ones() {
+        let listeners = &mut Listeners { len: NODE_KEYS_MAX / 2 - 200, ..Listeners::default() };
+        assert_eq!(listen(listeners, 1, 200), Ok(()));
+        assert_eq!(listen(listeners, 2, 101), Err(Refusal::ListenersFull { limit: 1_000_000 }));
+        assert_eq!(listen(listeners, 2, 100), Ok(()));
+        listeners.len = NODE_KEYS_MAX;
+        assert_eq!(listen(listeners, 3, 1), Err(Refusal::ListenersFull { limit: 2_000_000 }));
+        assert_eq!(listen(listeners, 1, 200), Ok(()), "known keys need no room");
+        let first = *listeners.by_listener.keys().next().expect("a listener");
+        listeners.close(first.0);
+        assert_eq!(listeners.len(), NODE_KEYS_MAX - 200);
     }
 }

@@ -374,6 +374,10 @@ pub enum Refusal {
     InvalidRollout(&'static str),
     #[error("this connection listens to {limit} keys already: use a second connection")]
     TooManyListeners { limit: usize },
+    #[error(
+        "the clients of this node listen to {limit} keys already: listen to fewer, or use another node"
+    )]
+    ListenersFull { limit: usize },
     #[error("{limit} patterns are watched already: watch fewer")]
     TooManyPatterns { limit: usize },
     #[error("history is unreadable: {0}")]
@@ -419,7 +423,7 @@ impl Refusal {
             | Self::ChangesTooLarge { .. }
             | Self::TooManyChanges { .. } => Some(limits::CONFIG_CONTENT),
             Self::DetailTooLong { .. } | Self::TooManyTags { .. } => Some(limits::CONFIG_DETAILS),
-            Self::TooManyListeners { .. } => Some(limits::LISTENERS),
+            Self::TooManyListeners { .. } | Self::ListenersFull { .. } => Some(limits::LISTENERS),
             Self::TooManyPatterns { .. } => Some(plane::limits::PATTERNS),
             Self::NoChanges
             | Self::ChangedTwice { .. }

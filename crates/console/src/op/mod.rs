@@ -226,6 +226,9 @@ fn config_refusal(refusal: &config::Refusal) -> Problem {
         config::Refusal::TooManyListeners { .. } | config::Refusal::TooManyPatterns { .. } => {
             Problem::limit("nothing is watched", refusal.to_string(), "use another connection")
         }
+        config::Refusal::ListenersFull { .. } => {
+            Problem::limit("nothing is watched", refusal.to_string(), "try again later")
+        }
         config::Refusal::Unreadable(_) => Problem::new(
             500,
             "unreadable",

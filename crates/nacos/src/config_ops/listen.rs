@@ -34,6 +34,8 @@ struct Item {
     /// Namespace as the client wrote it; `None` if it is absent.
     tenant: Option<String>,
     md5: Arc<str>,
+    /// Whether the connection did not listen to the key before this request.
+    is_new: bool,
 }
 
 #[derive(Default, Deserialize)]
@@ -64,7 +66,7 @@ impl BatchListen {
             config.filter()?;
             let key = config.key_or_error()?;
             let md5 = held_md5(&context.md5.unwrap_or_default());
-            items.push(Item { key, tenant: config.tenant, md5 });
+            items.push(Item { key, tenant: config.tenant, md5, is_new: false });
         }
         Ok(Self { listen: body.listen.unwrap_or(true), items }.into())
     }
@@ -106,7 +108,8 @@ impl Operate for BatchListen {
             if listening.len() + new.len() > limit {
                 return Step::Fail(too_many(limit));
             }
-            for item in &self.items {
+            for item in &mut self.items {
+                item.is_new = !listening.contains(&item.key);
                 listening.add(item.key.clone(), tenant_spelling(&item.tenant));
             }
             if self.items.is_empty() {
@@ -135,6 +138,11 @@ impl Operate for BatchListen {
     }
 
     fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
+        if self.listen {
+            let is_accepted =
+                matches!(event, Event::Reply(edge::Reply::Config(Reply::Listening(_))));
+            self.settle(context, is_accepted);
+        }
         match event {
             Event::Reply(edge::Reply::Config(Reply::Listening(changed))) => Step::Respond(
                 self.listen_response(context, if self.listen { &changed } else { &[] }),
@@ -145,6 +153,19 @@ impl Operate for BatchListen {
 }
 
 impl BatchListen {
+    /// Removes the new keys of a refused request from the connection. An accepted request adds its keys again, because a
+    /// concurrent request with the same keys may have been refused.
+    fn settle(&self, context: &mut Context<'_>, is_accepted: bool) {
+        for item in &self.items {
+            let tenant = tenant_spelling(&item.tenant);
+            if is_accepted {
+                context.client.listening.add(item.key.clone(), tenant);
+            } else if item.is_new {
+                context.client.listening.remove(&item.key, &tenant);
+            }
+        }
+    }
+
     /// Response with the changed configs. Each tenant is spelled as in the request, because the client uses that
     /// spelling to identify its configs.
     fn listen_response(&self, context: &Context<'_>, changed: &[ConfigKey]) -> Response {

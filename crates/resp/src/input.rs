@@ -22,7 +22,7 @@ const BATCH_MAX: usize = 32;
 const TURN_BYTES: usize = 1024 * 1024;
 /// Like `TURN_BYTES`, for replies while the output budget is full.
 const TURN_BYTES_SCARCE: usize = 16 * 1024;
-/// Like `TURN_BYTES`, for the time of one client's commands. It is checked between batches.
+/// Like `TURN_BYTES`, for the time of one client's commands. It is checked between batches, and after each slow command.
 const TURN_TIME: Duration = Duration::from_millis(100);
 /// Like `TURN_BYTES`, for the writes of all clients in the log.
 const TURN_LOG_BYTES: usize = 64 * 1024 * 1024;
@@ -200,6 +200,7 @@ impl Session {
         let output_bytes =
             if server.output_budget.is_full() { TURN_BYTES_SCARCE } else { TURN_BYTES };
         let (mut rest, output_max, mut started) = (input, output.len() + output_bytes, None);
+        let measured_max = server.timing.measured + TURN_TIME;
         while !rest.is_empty() && !self.is_closing() {
             let handled = input.len() - rest.len();
             // The clock is first read after one batch, so that a single command does not pay for it.
@@ -209,6 +210,7 @@ impl Session {
             };
             if handled > TURN_BYTES
                 || output.len() > output_max
+                || server.timing.measured > measured_max
                 || handled > 0 && (is_crowded(&server.store) || is_late())
             {
                 self.waits.get_or_insert(Waits::Output);
@@ -217,7 +219,8 @@ impl Session {
                 return handled;
             }
             let (used, end) = parse_batch(rest, self.request_limits(), &server.store, scratch);
-            let (handled, spans) = self.run_batch(rest, server, scratch, output, output_max);
+            let (handled, spans) =
+                self.run_batch(rest, server, scratch, output, (output_max, measured_max));
             rest = &rest[handled..];
             if handled < used || self.is_waiting() || self.is_closing() {
                 continue;
@@ -242,7 +245,7 @@ impl Session {
         input.len()
     }
 
-    /// Runs parsed requests until a request has to wait or the output exceeds `output_max`.
+    /// Runs parsed requests until a request has to wait, or the output or the measured time exceeds its maximum.
     /// Returns the number of input bytes and the number of arguments that were consumed.
     fn run_batch(
         &mut self,
@@ -250,7 +253,7 @@ impl Session {
         server: &mut Server,
         scratch: &mut Scratch,
         output: &mut Vec<u8>,
-        output_max: usize,
+        (output_max, measured_max): (usize, Duration),
     ) -> (usize, usize) {
         if scratch.pending.len() > 1 {
             scratch.locations.clear();
@@ -265,7 +268,9 @@ impl Session {
             }
             self.run(args, command, at, server, output);
             (first, handled) = (end, bytes);
-            let is_full = output.len() > output_max || is_crowded(&server.store);
+            let is_full = output.len() > output_max
+                || server.timing.measured > measured_max
+                || is_crowded(&server.store);
             if self.is_waiting() || self.is_closing() || is_full {
                 break;
             }

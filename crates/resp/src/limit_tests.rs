@@ -212,10 +212,11 @@ fn slow_pipeline_continues_in_a_later_turn() {
         seconds.set(seconds.get() + 1);
         Instant::default().after(Duration::from_secs(seconds.get()))
     });
-    store.clients.receive(client, "*1\r\n$4\r\nping\r\n".repeat(100).as_bytes());
-    assert_eq!(store.outputs()[&client].matches("PONG").count(), 64);
-    store.clients.resume(client);
-    assert_eq!(store.outputs()[&client].matches("PONG").count(), 36);
+    store.clients.receive(client, "*2\r\n$4\r\nkeys\r\n$1\r\n*\r\n".repeat(3).as_bytes());
+    for _ in 0..3 {
+        assert_eq!(store.outputs()[&client], "*0\r\n");
+        store.clients.resume(client);
+    }
 }
 
 #[test]

@@ -108,6 +108,8 @@ pub(crate) struct Timing {
     /// Minimum duration of an event that the latency monitor records. Zero switches the monitor off.
     pub latency_after: Duration,
     pub events: BTreeMap<&'static str, LatencyEvent>,
+    /// Total duration of the measured calls, which include all that can be slow.
+    pub measured: Duration,
     /// CPU time of the longest turn of the thread.
     pub longest_turn: Duration,
     /// Time for which the store was blocked while it took the latest snapshot.
@@ -126,6 +128,7 @@ impl Default for Timing {
             last_slow: 0,
             latency_after: Duration::ZERO,
             events: BTreeMap::new(),
+            measured: Duration::ZERO,
             longest_turn: Duration::ZERO,
             latest_snapshot: Duration::ZERO,
         }
@@ -179,6 +182,7 @@ impl Timing {
     /// Records a command that has ended. Returns its duration if it belongs in the slow log.
     pub fn end(&mut self, command: &Command, started: Instant, now: Now) -> Option<Duration> {
         let duration = self.time().since(started);
+        self.measured += duration;
         let statistics = &mut self.commands[command.number];
         // Raises `calls` to at least 1, because `CONFIG RESETSTAT` may have reset the counter while this call was running.
         statistics.calls = statistics.calls.max(1);

@@ -169,6 +169,7 @@ fn names_of_a_connection_are_limited() {
         (format!("watch {huge}"), "-ERR the watched keys of this connection"),
         (format!("psubscribe {long}"), "-ERR the pattern is longer"),
         (format!("pubsub channels {long}"), "-ERR the pattern is longer"),
+        (format!("replconf ip-address {long}"), "-ERR REPLCONF ip-address is longer"),
         (format!("client setname {long}"), "-ERR the name is longer"),
         (format!("client setinfo lib-name {long}"), "-ERR the name is longer"),
         (format!("client tracking on bcast prefix {long}"), "-ERR a client can track 1000"),

@@ -10,6 +10,9 @@ use base::Duration;
 use cache::{CommandError, Dialect};
 use std::net::IpAddr;
 
+/// Maximum length of the host name that a replica announces.
+const HOST_BYTES_MAX: usize = 255;
+
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("replconf", configure),
     ("psync", synchronise),
@@ -49,6 +52,9 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
                 replica(context).port = value.parse().map_err(|_| CommandError::NotInteger)?;
             }
             "set-cluster-node-id" => replica(context).id = value.parse().ok(),
+            "ip-address" if value.len() > HOST_BYTES_MAX => {
+                return Err("ERR REPLCONF ip-address is longer than 255 bytes".into());
+            }
             "ip-address" => replica(context).address = format!("{value}:0"),
             "capa" if value.eq_ignore_ascii_case("eof") => replica(context).accepts_mark = true,
             // Other capabilities are ignored. `rdb-only` needs no action either, because such a client closes the connection

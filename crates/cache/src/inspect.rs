@@ -1,6 +1,7 @@
 //! Lets operators inspect keys. Inspecting a key does not count as an access to it.
 
 use crate::{
+    error::CommandError,
     glob,
     keyspace::Cursor,
     object::Object as _,
@@ -12,6 +13,8 @@ use slots::SLOTS;
 
 /// A string value is shown only up to this length, in bytes.
 const SHOWN_BYTES_MAX: usize = 4096;
+/// A key is listed only up to this length, in bytes.
+const LISTED_BYTES_MAX: usize = 1024;
 
 /// A key and its value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,20 +50,24 @@ impl Store {
     }
 
     /// Examines about `limit` keys, beginning at a cursor. Returns the keys that match a pattern, and the next cursor.
-    #[must_use]
+    /// A long key is cut off, and ends with `…`.
+    ///
+    /// # Errors
+    /// If the pattern is too long, or takes too many steps.
     pub fn list_keys(
         &self,
         pattern: &[u8],
         cursor: u64,
         limit: usize,
-    ) -> (Vec<Box<[u8]>>, Option<u64>) {
-        let mut found = Vec::new();
+    ) -> Result<(Vec<Vec<u8>>, Option<u64>), CommandError> {
+        let (search, mut found) = (glob::Search::new(pattern)?, Vec::new());
         let next = self.keys.scan(Cursor::from_number(cursor), limit, |entry| {
-            if entry.expires_at > self.now.unix_ms && glob::matches(pattern, entry.key) {
-                found.push(entry.key.into());
+            if entry.expires_at > self.now.unix_ms && search.matches(entry.key) {
+                let (shown, rest) = entry.key.split_at(entry.key.len().min(LISTED_BYTES_MAX));
+                found.push([shown, if rest.is_empty() { "" } else { "…" }.as_bytes()].concat());
             }
         });
-        (found, next.map(Cursor::number))
+        search.finish().map(|()| (found, next.map(Cursor::number)))
     }
 
     /// Returns the number of sampled commands, and up to `limit` keys that these commands used most often.

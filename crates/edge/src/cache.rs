@@ -64,6 +64,8 @@ pub enum CacheReply {
     Status(Box<StoreState>),
     /// Reply to `Keys`: the keys, and the cursor for the next ones.
     Keys(Vec<String>, Option<u64>),
+    /// Reply to `Keys` if the pattern takes too many steps.
+    SlowPattern,
     /// Reply to `Key`. `None` if the key does not exist.
     Key(Option<CacheKey>),
     /// Reply to `Set`, with the error of the command.

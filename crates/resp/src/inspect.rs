@@ -34,8 +34,12 @@ impl Clients {
             CacheRequest::Restart { .. } => CacheReply::Unavailable,
             CacheRequest::Status => CacheReply::Status(Box::new(self.store_state())),
             CacheRequest::Keys { pattern, cursor, limit, store: _ } => {
-                let (keys, next) = store.list_keys(pattern.as_bytes(), cursor, limit);
-                CacheReply::Keys(keys.iter().map(|key| text(key)).collect(), next)
+                match store.list_keys(pattern.as_bytes(), cursor, limit) {
+                    Ok((keys, next)) => {
+                        CacheReply::Keys(keys.iter().map(|key| text(key)).collect(), next)
+                    }
+                    Err(_) => CacheReply::SlowPattern,
+                }
             }
             CacheRequest::Key(key) => {
                 let view = store.view_key(key.as_bytes());

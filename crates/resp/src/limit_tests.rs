@@ -3,6 +3,7 @@
 use crate::{Clients, Facts};
 use base::{Budget, Duration, Instant, Now, Rng};
 use cache::{ClientId, Protocol, Reply};
+use edge::{CacheReply, CacheRequest};
 use std::{cell::Cell, collections::BTreeMap};
 
 const MIB: usize = 1 << 20;
@@ -317,4 +318,22 @@ fn search_with_a_pattern_takes_linear_work() {
         store.expect(client, &format!("{search} {slow}"), "-ERR the pattern takes too long");
         store.expect(client, &format!("{search} *[a-z]a"), "*");
     }
+}
+
+#[test]
+fn operators_see_only_the_start_of_a_long_key() {
+    let mut store = Store::new(false);
+    let client = store.connect();
+    store.ask(client, &format!("set {} 1", "a".repeat(100_000)));
+    let mut list = |pattern: String| {
+        store.clients.answer(CacheRequest::Keys {
+            pattern: pattern.into(),
+            cursor: 0,
+            limit: 1000,
+            store: Default::default(),
+        })
+    };
+    let shown = format!("{}…", "a".repeat(1024));
+    assert!(matches!(list("*".into()), CacheReply::Keys(keys, _) if keys == [shown]));
+    assert!(matches!(list(format!("*[{}]", "b-c".repeat(300))), CacheReply::SlowPattern));
 }

@@ -87,6 +87,11 @@ impl Operation for Scan {
             }
             Some(edge::Reply::Host(HostReply::Cache(mut replies))) => match replies.pop() {
                 Some(CacheReply::Keys(keys, next)) => Ok(self.respond(keys, next)),
+                Some(CacheReply::SlowPattern) => Err(Problem::invalid(
+                    "parameter `pattern` is not accepted",
+                    "it takes too long to match".to_owned(),
+                    "use a shorter part after each *",
+                )),
                 None | Some(CacheReply::Unavailable) => Err(no_answer()),
                 Some(other) => unexpected_store_reply(&other),
             },

@@ -337,3 +337,12 @@ fn operators_see_only_the_start_of_a_long_key() {
     assert!(matches!(list("*".into()), CacheReply::Keys(keys, _) if keys == [shown]));
     assert!(matches!(list(format!("*[{}]", "b-c".repeat(300))), CacheReply::SlowPattern));
 }
+
+#[test]
+fn patterns_of_a_store_are_limited() {
+    let mut store = Store::new(false);
+    let [greedy, usual] = [(); 2].map(|()| store.connect());
+    store.expect(greedy, &format!("psubscribe {}", words("#*", 32_768)), "*3");
+    store.expect(greedy, "psubscribe a*", "-ERR this store would have more than 32768 patterns");
+    store.expect(usual, "psubscribe a*", "*3");
+}

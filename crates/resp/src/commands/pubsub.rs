@@ -9,6 +9,11 @@ use slots::Publication;
 /// together with the frame's other fields.
 const MESSAGE_BYTES_MAX: usize = slots::PUBLISH_BYTES_MAX - (1 << 20);
 
+/// Maximum number of different patterns of a store. Each message is matched against all of them.
+const PATTERNS_MAX: usize = 65_536;
+/// A connection with more patterns than this gets only the first half of `PATTERNS_MAX`, so that room remains for usual clients.
+const USUAL_PATTERNS_MAX: usize = 100;
+
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("subscribe", |context| subscribe(context, Subscription::Channel)),
     ("psubscribe", |context| subscribe(context, Subscription::Pattern)),
@@ -41,7 +46,7 @@ fn subscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), Co
     let new = context.args.iter_from(1).filter(|name| !known.of(kind).contains(*name));
     check_names(known.bytes(), new, "subscriptions")?;
     if kind == Subscription::Pattern {
-        context.args.iter_from(1).try_for_each(cache::check_pattern)?;
+        check_patterns(context)?;
     }
     for name in context.args.iter_from(1) {
         let client = context.session.caller.client;
@@ -54,6 +59,20 @@ fn subscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), Co
         context.reply.integer(count);
     }
     Ok(())
+}
+
+/// Checks the length of the patterns of a `PSUBSCRIBE`, and that the store has room for them.
+fn check_patterns(context: &Context<'_, '_>) -> Result<(), CommandError> {
+    context.args.iter_from(1).try_for_each(cache::check_pattern)?;
+    let (pubsub, kind) = (&context.server.store.pubsub, Subscription::Pattern);
+    let new = context.args.iter_from(1).filter(|name| pubsub.subscribers(kind, name) == 0).count();
+    let is_usual = context.session.subscriptions.of(kind).len() + new <= USUAL_PATTERNS_MAX;
+    let room = if is_usual { PATTERNS_MAX } else { PATTERNS_MAX / 2 };
+    if new == 0 || pubsub.count(kind) + new <= room {
+        return Ok(());
+    }
+    let text = format!("ERR this store would have more than {room} patterns: subscribe to fewer");
+    Err(CommandError::Other(text.into()))
 }
 
 /// Ends the named subscriptions, or all subscriptions of this kind if no name is given.

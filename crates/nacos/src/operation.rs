@@ -88,12 +88,19 @@ impl Context<'_> {
         let addresses = [Arc::from(self.address())].into_iter().chain(reported).collect();
         Audience {
             addresses,
-            tag: self.tag.or(self.client.tag.as_ref()).cloned(),
+            tag: kept_tag(self.tag.or(self.client.tag.as_ref())),
             labels: self.client.labels.clone(),
             agent: self.client.agent.clone(),
             application: self.client.application.clone(),
         }
     }
+}
+
+/// A listener keeps the tag of its request. A longer tag than this counts as absent.
+const TAG_BYTES_MAX: usize = 1024;
+
+fn kept_tag(tag: Option<&Arc<str>>) -> Option<Arc<str>> {
+    tag.filter(|tag| tag.len() <= TAG_BYTES_MAX).cloned()
 }
 
 #[derive(Debug)]
@@ -269,3 +276,14 @@ operations!(
     UploadSkill,
     EditSkill,
 );
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn listener_keeps_no_long_tag() {
+        assert_eq!(kept_tag(Some(&"blue".into())).as_deref(), Some("blue"));
+        assert_eq!(kept_tag(Some(&"a".repeat(TAG_BYTES_MAX + 1).into())), None);
+    }
+}

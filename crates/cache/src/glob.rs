@@ -5,9 +5,10 @@ use std::cell::Cell;
 
 /// Maximum length of a pattern in bytes.
 pub const PATTERN_BYTES_MAX: usize = 1024;
-/// Steps of one search: this many, and `BYTE_STEPS` for each byte of the names.
+/// Steps of one search: this many, and for each name `BYTE_STEPS` per byte, but at most `NAME_STEPS_MAX` and two per byte.
 const SEARCH_STEPS: usize = 1 << 25;
 const BYTE_STEPS: usize = 16;
+const NAME_STEPS_MAX: usize = 2048;
 
 /// Checks a pattern that a client has sent.
 ///
@@ -38,7 +39,7 @@ impl<'a> Search<'a> {
     /// Whether the pattern matches a name. The results are only valid if [`Self::finish`] succeeds.
     pub fn matches(&self, name: &[u8]) -> bool {
         let Some(steps) = self.steps.get() else { return false };
-        let mut steps = steps + BYTE_STEPS * name.len();
+        let mut steps = steps + (BYTE_STEPS * name.len()).min(NAME_STEPS_MAX + 2 * name.len());
         let result = matches_within(self.pattern, name, &mut steps);
         self.steps.set(result.map(|_| steps));
         result == Some(true)

@@ -19,6 +19,15 @@ use std::{
 };
 use tokio::net::{TcpListener, UdpSocket, lookup_host};
 
+/// Connections that may wait to be accepted. The kernel lowers it to `net.core.somaxconn`.
+const BACKLOG: i32 = 4096;
+
+/// Raises the backlog of a listener for clients. With the default of 128, a fleet that reconnects at once loses connection
+/// attempts, and repeats them only after seconds.
+pub(crate) fn raise_backlog<'a>(listener: impl Into<socket2::SockRef<'a>>) -> std::io::Result<()> {
+    listener.into().listen(BACKLOG)
+}
+
 /// Number of attempts to find two free ports that are 1000 apart, for the API and for gRPC.
 const PORT_PAIR_TRIES: u32 = 64;
 /// Timeout for DNS lookups while a node determines its own address.

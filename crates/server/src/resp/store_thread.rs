@@ -75,6 +75,7 @@ impl CacheListener {
 
     fn of(socket: std::net::TcpListener) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
+        crate::bind::raise_backlog(&socket)?;
         let address = socket.local_addr()?;
         Ok(Self { socket, address, bus: None })
     }

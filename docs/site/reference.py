@@ -18,7 +18,7 @@ from commands import ROOT, Server
 BINARY = Path(os.environ.get("TRINE_BIN", ROOT / "target/debug/trine")).resolve()
 OPTION = re.compile(r"^ +(?:-\w, )?(--[\w-]+)(?:\S*)(?: <\S+>)?\s+(.+)$", re.M)
 ERROR_CODE = re.compile(
-    r'(?:\b(?:Problem|Self|Failure)::new\(\s*(?:Exit::\w+|\d{3}),\s*|\(\s*\d{3},\s*|\bcode: )"([a-z]+(?:-[a-z]+)*)"'
+    r'(?:\(\s*(?:Exit::\w+|\d{3}),\s*|\bcode: )"([a-z]+(?:-[a-z]+)*)"'
 )
 
 # Defaults that are words.

@@ -55,12 +55,19 @@ fn write_keys(store: &Store) {
     assert_eq!(replies.iter().filter(|reply| *reply == "OK").count(), KEYS, "{replies:?}");
 }
 
-fn check_keys(store: &Store) {
+fn read_keys(store: &Store) -> Vec<String> {
     let commands = (0..KEYS).map(|number| format!("get key:{number}\n"));
     let mut replies = store.ask_all(&commands.collect::<String>());
     replies.retain(|reply| !reply.starts_with("-> Redirected"));
-    let expected: Vec<String> = (0..KEYS).map(|number| number.to_string()).collect();
-    assert_eq!(replies, expected);
+    replies
+}
+
+fn written_values() -> Vec<String> {
+    (0..KEYS).map(|number| number.to_string()).collect()
+}
+
+fn check_keys(store: &Store) {
+    assert_eq!(read_keys(store), written_values());
 }
 
 #[test]
@@ -161,7 +168,7 @@ fn stranger_gets_neither_keys_nor_password() {
     wait("the slots move", || ours.ask(&["get", "key:0"]).starts_with("MOVED"));
     assert_eq!(ours.ask(&["cluster", "forget", &stranger.ask(&["cluster", "myid"])]), "OK");
     assert_eq!(ours.ask(&["cluster", "addslotsrange", "0", "16383"]), "OK");
-    settle(&[&ours]);
-    check_keys(&ours);
+    // The slots had no owner for a moment, so `CLUSTERDOWN` can still follow a state of `ok`.
+    wait("all keys are served", || read_keys(&ours) == written_values());
     assert!(!stranger.ask(&["info", "commandstats"]).contains("replconf"));
 }

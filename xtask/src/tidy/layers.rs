@@ -23,6 +23,7 @@ const fn owner(name: &'static str, layer: u8, owns: &'static [&'static str]) -> 
 const TABLE: &[Row] = &[
     row("base", 0),
     row("files", 0),
+    row("lua-src", 0),
     row("protobuf-build", 0),
     owner("journal", 0, &["base"]),
     owner("plane", 0, &["base", "journal"]),

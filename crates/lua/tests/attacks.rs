@@ -54,6 +54,37 @@ fn check(pauses: usize, cases: &[(&str, &str)]) {
     }
 }
 
+// The numbers collide only after the table has doubled, so the script reaches that assignment quickly.
+#[test]
+fn table_with_colliding_keys_does_not_grow() {
+    let fill = "local n = 2^15 local m = 2 * n - 1 local k = math.floor(2^32 / m) local t = {} \
+        local function key(i) local j = math.floor(i / k) \
+            return 2^52 + j * 2^32 + ((i % k) * m - 0x43300000 - j) % 2^32 end \
+        for i = 1, n do t[key(i)] = i end";
+    let grow = format!("{fill} t[key(0)] = 0");
+    let is_intact = format!(
+        "{fill} pcall(rawset, t, key(0), 0) for i = 1, n do assert(t[key(i)] == i) end return n"
+    );
+    let honest = "local t = {} for i = 1, 1e5 do t[i * 1000] = i t['k' .. i] = i end return 1";
+    check(
+        1000,
+        &[
+            (&grow, "table has too many keys with the same hash"),
+            (&is_intact, ":32768"),
+            (honest, ":1"),
+        ],
+    );
+}
+
+// Redis 7.0 gives this order.
+#[test]
+fn long_keys_have_the_order_of_redis() {
+    let code = "local t, order = {}, '' \
+        for i = 1, 9 do t[('k'):rep(50) .. i .. ('x'):rep(49)] = i end \
+        for _, i in pairs(t) do order = order .. i end return order";
+    check(PAUSES_MAX, &[(code, "253978164")]);
+}
+
 #[test]
 fn hostile_scripts_end_with_an_error() {
     check(

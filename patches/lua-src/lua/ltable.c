@@ -330,6 +330,33 @@ void luaH_resizearray (lua_State *L, Table *t, int nasize) {
 }
 
 
+/*
+** Trine: `resize' compares each key with all earlier keys that have the same
+** main position, and no hook can interrupt it. Keys that are chosen to
+** collide at the new size make that quadratic. So count the comparisons
+** first, in a scratch vector of that size, and fail before the table changes.
+*/
+#define MAXCOLLISIONS	(1 << 25)	/* pairs of keys; 8192 keys with one hash */
+#define SAFEHSIZE	(1 << 13)	/* so few keys cannot have more pairs */
+
+static void checkcollisions (lua_State *L, const Table *t, int nhsize) {
+  Table scratch;
+  int i, pairs = 0;
+  if (nhsize <= SAFEHSIZE) return;
+  setnodevector(L, &scratch, nhsize);
+  for (i = 0; i < sizenode(&scratch); i++)
+    setbvalue(gval(gnode(&scratch, i)), 0);  /* number of keys there */
+  for (i = 0; i < sizenode(t) && pairs <= MAXCOLLISIONS; i++) {
+    Node *n = gnode(t, i);
+    if (!ttisnil(gval(n)))
+      pairs += gval(mainposition(&scratch, key2tval(n)))->value.b++;
+  }
+  luaM_freearray(L, scratch.node, sizenode(&scratch), Node);
+  if (pairs > MAXCOLLISIONS)
+    luaG_runerror(L, "table has too many keys with the same hash");
+}
+
+
 static void rehash (lua_State *L, Table *t, const TValue *ek) {
   int nasize, na;
   int nums[MAXBITS+1];  /* nums[i] = number of keys between 2^(i-1) and 2^i */
@@ -344,6 +371,7 @@ static void rehash (lua_State *L, Table *t, const TValue *ek) {
   totaluse++;
   /* compute new size for array part */
   na = computesizes(nums, &nasize);
+  checkcollisions(L, t, totaluse - na);
   /* resize the table to new computed sizes */
   resize(L, t, nasize, totaluse - na);
 }

@@ -27,7 +27,8 @@ impl Manifest {
     /// Parses a manifest; `None` if the file is not the manifest of a package of this workspace.
     pub fn read(path: &str, text: &str) -> Option<Self> {
         let folder = path.strip_suffix("/Cargo.toml")?;
-        if folder.split('/').count() > if folder.starts_with("crates/") { 2 } else { 1 } {
+        let is_nested = folder.starts_with("crates/") || folder.starts_with("patches/");
+        if folder.split('/').count() > if is_nested { 2 } else { 1 } {
             return None;
         }
         let table: Table = text.parse().ok()?;

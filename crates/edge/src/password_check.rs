@@ -74,8 +74,8 @@ impl PasswordCheck {
             (Some(matches), _) => self.last_step(matches),
             (None, Reply::Access(access::Reply::Proceed)) => {
                 let hash = views.access().login_hash(&self.attempt.user).map(Into::into);
-                let password = self.password.clone();
-                PasswordStep::Ask(HostRequest::Verify { password, hash }.into())
+                let (user, password) = (self.attempt.user.clone(), self.password.clone());
+                PasswordStep::Ask(HostRequest::Verify { user, password, hash }.into())
             }
             (None, Reply::Access(access::Reply::KnownWrong)) => PasswordStep::Wrong,
             (None, Reply::Access(access::Reply::TooManyFailures { retry_after })) => {

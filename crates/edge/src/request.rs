@@ -118,6 +118,9 @@ impl Request {
 pub enum HostRequest {
     /// Checks a password against a bcrypt hash on a worker thread.
     Verify {
+        /// Waiting checks of the same user, password and hash share one computation. Checks of different users never do, or
+        /// its time would tell which of them are unknown.
+        user: Arc<str>,
         /// The password from the client.
         password: Password,
         /// `None` for an unknown user. The check then fails, and takes as long as for a known user.

@@ -101,13 +101,16 @@ impl Host {
                 TaskResult::NodeRead(read) => self.answer_node_read(now, read),
                 TaskResult::Reply(_) => unreachable!("only sessions want replies"),
             },
-            WorkOwner::Session { session, id } => {
+            WorkOwner::Sessions(requests) => {
                 let TaskResult::Reply(reply) = done.result else {
                     unreachable!("only the node wants secrets")
                 };
-                let Some(slot) = self.slot(session) else { return };
-                slot.post(SessionEvent::Reply { id, reply: reply.into() });
-                self.run(now, &[slot]);
+                let replies = std::iter::repeat_n(reply, requests.len());
+                for ((session, id), reply) in requests.into_iter().zip(replies) {
+                    let Some(slot) = self.slot(session) else { continue };
+                    slot.post(SessionEvent::Reply { id, reply: reply.into() });
+                    self.run(now, &[slot]);
+                }
             }
         }
     }

@@ -305,9 +305,10 @@ impl Host {
     pub fn take_work(&self) -> Option<Work> {
         loop {
             let work = lock(&self.work).pop()?;
-            match work.owner {
-                work::WorkOwner::Session { session, .. } if self.slot(session).is_none() => {}
-                work::WorkOwner::Session { .. } | work::WorkOwner::Node => return Some(work),
+            let is_closed = |(session, _): &(ConnectionId, _)| self.slot(*session).is_none();
+            match &work.owner {
+                work::WorkOwner::Sessions(requests) if requests.iter().all(is_closed) => {}
+                work::WorkOwner::Sessions(_) | work::WorkOwner::Node => return Some(work),
             }
         }
     }

@@ -30,14 +30,23 @@ pub struct Work {
 }
 
 /// Receiver of the result.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) enum WorkOwner {
-    Session { session: ConnectionId, id: RequestId },
+    /// Requests of sessions. Only a `Task::Verify` can have several.
+    Sessions(Vec<(ConnectionId, RequestId)>),
     Node,
 }
 
+/// A password to compare with a user's hash.
+#[derive(PartialEq, Eq)]
+pub(crate) struct Candidate {
+    pub(crate) user: Arc<str>,
+    pub(crate) password: String,
+    pub(crate) hash: Option<Arc<str>>,
+}
+
 pub(crate) enum Task {
-    Verify { password: String, hash: Option<Arc<str>> },
+    Verify(Candidate),
     Hash { password: String, cost: u32, salt: [u8; 16], current: Option<Arc<str>> },
     Inspect(Bytes),
     Pack(Vec<(Arc<str>, Arc<str>)>),
@@ -72,12 +81,21 @@ impl WorkQueue {
         Self { len_max, queues: BTreeMap::new(), last: None }
     }
 
-    /// Queues a job.
+    /// Queues a job, or adds its request to an equal check of a password. So all instances of an application can start at once
+    /// behind one address.
     ///
     /// # Errors
     /// If too many jobs of this address wait. Jobs of the node itself are always accepted.
     pub(crate) fn push(&mut self, source: Option<IpAddr>, work: Work) -> Result<(), ()> {
         let queue = self.queues.entry(source).or_default();
+        if let (Task::Verify(candidate), WorkOwner::Sessions(new)) = (&work.task, &work.owner) {
+            let is_equal = |task: &Task| matches!(task, Task::Verify(other) if other == candidate);
+            let equal = queue.iter_mut().find(|waiting| is_equal(&waiting.task));
+            if let Some(Work { owner: WorkOwner::Sessions(requests), .. }) = equal {
+                requests.extend(new);
+                return Ok(());
+            }
+        }
         if source.is_some() && queue.len() >= self.len_max {
             return Err(());
         }
@@ -120,7 +138,7 @@ impl Work {
     #[must_use]
     pub fn run(self) -> WorkResult {
         let result = match self.task {
-            Task::Verify { password, hash } => {
+            Task::Verify(Candidate { password, hash, .. }) => {
                 let known = hash.is_some();
                 let hash = hash.as_deref().unwrap_or(NO_PASSWORD);
                 let right = bcrypt::verify(password.as_bytes(), hash).unwrap_or(false) && known;
@@ -164,7 +182,7 @@ pub fn hash_password(password: &str, cost: u32, salt: [u8; 16]) -> Arc<str> {
 impl std::fmt::Debug for Task {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
-            Self::Verify { .. } => "Verify(..)",
+            Self::Verify(_) => "Verify(..)",
             Self::Hash { .. } => "Hash(..)",
             Self::Inspect(_) => "Inspect(..)",
             Self::Pack(_) => "Pack(..)",
@@ -212,7 +230,7 @@ mod tests {
         assert_eq!(parts.get_cost(), BCRYPT_COST);
         let verify = |hash: Option<&str>, password: &str| {
             let (password, hash) = (password.to_owned(), hash.map(Into::into));
-            let task = Task::Verify { password, hash };
+            let task = Task::Verify(Candidate { user: "ann".into(), password, hash });
             format!("{:?}", Work { owner: WorkOwner::Node, task }.run().result)
         };
         let four = hash_password("right", 4, [0; 16]);

@@ -7,7 +7,7 @@ use super::{
 use crate::{
     Host, Work, limits,
     mutex::lock,
-    work::{Task, WorkOwner},
+    work::{Candidate, Task, WorkOwner},
 };
 use base::{Limit, RequestId};
 use edge::{HostReply, HostRequest, Password, Reply, Request, SessionEvent, Unavailable};
@@ -26,7 +26,9 @@ impl Host {
 
     fn request_host(&self, slot: &dyn AnySlot, id: RequestId, request: HostRequest) {
         let task = match request {
-            HostRequest::Verify { password, hash } => Task::Verify { password: password.0, hash },
+            HostRequest::Verify { user, password, hash } => {
+                Task::Verify(Candidate { user, password: password.0, hash })
+            }
             HostRequest::Inspect(bytes) => Task::Inspect(bytes),
             HostRequest::Pack(files) => Task::Pack(files),
             HostRequest::ReadBackup(backup) => Task::ReadBackup(backup),
@@ -61,7 +63,7 @@ impl Host {
             }
         };
         // If too many worker jobs from the client's address are already queued, the request is rejected immediately.
-        let owner = WorkOwner::Session { session: slot.id(), id };
+        let owner = WorkOwner::Sessions(vec![(slot.id(), id)]);
         let source = slot.connection().facts.source();
         if self.push_work(Some(source), Work { owner, task }).is_err() {
             self.overloaded(slot, id, limits::PASSWORD_CHECKS);

@@ -28,11 +28,11 @@ fn failed_login_does_not_reveal_users() {
         &transcript,
         r#"
         ask q1 Access(Attempt(LoginAttempt { user: "nacos", address: "10.0.0.9", password: .. }))
-        ask q2 Verify { password: Password(..), hash: Some("hash-of-nacos") }
+        ask q2 Verify { user: "nacos", password: Password(..), hash: Some("hash-of-nacos") }
         ask q3 Access(Attempted { attempt: LoginAttempt { user: "nacos", address: "10.0.0.9", password: .. }, right: false })
         http 1 403 text/plain;charset=UTF-8 | user not found!
         ask q4 Access(Attempt(LoginAttempt { user: "nobody", address: "10.0.0.9", password: .. }))
-        ask q5 Verify { password: Password(..), hash: None }
+        ask q5 Verify { user: "nobody", password: Password(..), hash: None }
         ask q6 Access(Attempted { attempt: LoginAttempt { user: "nobody", address: "10.0.0.9", password: .. }, right: false })
         http 2 403 text/plain;charset=UTF-8 | user not found!
         ask q7 Access(Attempt(LoginAttempt { user: "nacos", address: "10.0.0.9", password: .. }))

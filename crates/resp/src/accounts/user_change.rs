@@ -137,7 +137,7 @@ impl UserChange {
             self.update.as_ref().map(|it| it.apply_rules(before.as_ref())).transpose()?;
         let password = self.update.as_ref().and_then(|update| update.password.clone());
         if let (Some(user), Some(password)) = (&mut after, password)
-            && let Some(request) = self.add_password(user, password, before.as_ref())
+            && let Some(request) = self.add_password(&name, user, password, before.as_ref())
         {
             return Ok(Step::send(request.into()));
         }
@@ -152,6 +152,7 @@ impl UserChange {
     /// passwords, so the client expects the old one to stay valid, but Trine stores only one.
     fn add_password(
         &mut self,
+        name: &Arc<str>,
         user: &mut CacheUser,
         password: Password,
         before: Option<&CacheUser>,
@@ -165,7 +166,8 @@ impl UserChange {
             (stored, Some(hash)) if stored == &**hash => {}
             _ => {
                 self.compared_hash = Some(user.password_hash.clone());
-                return Some(HostRequest::Verify { password, hash: self.compared_hash.clone() });
+                let (user, hash) = (name.clone(), self.compared_hash.clone());
+                return Some(HostRequest::Verify { user, password, hash });
             }
         }
         None

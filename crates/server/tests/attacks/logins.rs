@@ -183,6 +183,27 @@ async fn login_flood_delays_no_other_address() {
     target.check_and_stop().await;
 }
 
+// More logins than `password_checks`, none of them verified before.
+#[tokio::test]
+async fn equal_logins_of_one_address_share_a_check() {
+    let target = Target::start().await;
+    let body = "username=nacos&password=wrong";
+    let mut sockets = Vec::new();
+    for _ in 0..300 {
+        sockets.push(connect(target.api).await);
+    }
+    for socket in &mut sockets {
+        socket.write_all(request("POST", LOGIN, "", body).as_bytes()).await.expect("sent");
+    }
+    for socket in &mut sockets {
+        let mut status = [0; 12];
+        tokio::io::AsyncReadExt::read_exact(socket, &mut status).await.expect("a response");
+        assert!(status.ends_with(b"403"), "{}", status.escape_ascii());
+    }
+    drop(sockets);
+    target.check_and_stop().await;
+}
+
 #[tokio::test]
 async fn control_characters_never_reach_replies() {
     let target = Target::start().await;

@@ -19,6 +19,14 @@ pub const INSTANCES: Limit = Limit::new("instances");
 pub const INSTANCES_PER_CONNECTION_MAX: usize = 10_000;
 /// Maximum number of services that one connection can subscribe to.
 pub const SUBSCRIPTIONS_PER_CONNECTION_MAX: usize = 10_000;
+/// Maximum number of ephemeral instances in all services, with a quota for each namespace. A node counts the instances that it
+/// knows, so the nodes together can exceed it by those that are not replicated yet.
+pub const EPHEMERAL_INSTANCES_MAX: usize = 2_000_000;
+/// Maximum number of subscriptions of all connections of a node. A connection with more than [`USUAL_SUBSCRIPTIONS_MAX`] gets
+/// only the first half, so that room remains for usual clients.
+pub const SUBSCRIPTIONS_MAX: usize = 4_000_000;
+/// See [`SUBSCRIPTIONS_MAX`].
+pub const USUAL_SUBSCRIPTIONS_MAX: usize = 100;
 /// Maximum number of forwarded requests without a reply. At the limit this node executes further requests itself.
 pub const FORWARDS_PENDING_MAX: usize = 10_000;
 

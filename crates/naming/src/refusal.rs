@@ -43,7 +43,7 @@ pub enum Refusal {
         /// Maximum number of instances in one edit.
         limit: usize,
     },
-    /// A namespace has used up its quota of a table of the replicated state.
+    /// A namespace has used up one of its quotas.
     #[error("the namespace has reached its quota of {limit} {what}: remove some")]
     Full {
         /// Content of the table.
@@ -95,6 +95,14 @@ pub enum Refusal {
         /// Type of the limited items.
         what: ConnectionItem,
         /// Maximum number of items.
+        limit: usize,
+    },
+    /// The connections of this node together have too many subscriptions.
+    #[error(
+        "the clients of this node have {limit} subscriptions already: subscribe to fewer, or use another node"
+    )]
+    SubscriptionsFull {
+        /// Maximum number of subscriptions for this connection.
         limit: usize,
     },
     /// The request removes a service that has instances.
@@ -174,9 +182,8 @@ impl Refusal {
             Self::TooLong { .. } => Some(plane::limits::NAME_LENGTH),
             Self::TooManyEdited { .. } => Some(limits::INSTANCES),
             Self::Full { .. } => Some(plane::limits::TABLE_FULL),
-            Self::TooMany { what: ConnectionItem::Subscriptions, .. } => {
-                Some(limits::SUBSCRIPTIONS)
-            }
+            Self::TooMany { what: ConnectionItem::Subscriptions, .. }
+            | Self::SubscriptionsFull { .. } => Some(limits::SUBSCRIPTIONS),
             Self::TooMany { what: ConnectionItem::Instances, .. } => Some(limits::INSTANCES),
             Self::TooManyPatterns { .. } => Some(plane::limits::PATTERNS),
             Self::Busy { .. } => Some(limits::QUERIES),

@@ -1,6 +1,9 @@
 //! Settings of the registry.
 
-use crate::{INSTANCES_PER_CONNECTION_MAX, SUBSCRIPTIONS_PER_CONNECTION_MAX};
+use crate::{
+    INSTANCES_PER_CONNECTION_MAX, SUBSCRIPTIONS_PER_CONNECTION_MAX,
+    limits::{EPHEMERAL_INSTANCES_MAX, SUBSCRIPTIONS_MAX},
+};
 use base::Duration;
 
 /// Times and limits of the registry. Where clients can notice a difference, the defaults are those of Nacos.
@@ -29,6 +32,10 @@ pub struct Settings {
     pub instances_per_connection_max: usize,
     /// Maximum number of subscriptions per connection, by default [`SUBSCRIPTIONS_PER_CONNECTION_MAX`].
     pub subscriptions_per_connection_max: usize,
+    /// Maximum number of ephemeral instances, by default [`EPHEMERAL_INSTANCES_MAX`].
+    pub instances_max: usize,
+    /// Maximum number of subscriptions, by default [`SUBSCRIPTIONS_MAX`].
+    pub subscriptions_max: usize,
     /// Maximum number of characters in the metadata of one instance or service (keys and values). The default is 1 024
     /// as in Nacos, the maximum [`METADATA_CHARS_MAX`](crate::METADATA_CHARS_MAX).
     pub metadata_chars_max: usize,
@@ -50,6 +57,8 @@ impl Default for Settings {
             checks_at_once_max: 0,
             instances_per_connection_max: INSTANCES_PER_CONNECTION_MAX,
             subscriptions_per_connection_max: SUBSCRIPTIONS_PER_CONNECTION_MAX,
+            instances_max: EPHEMERAL_INSTANCES_MAX,
+            subscriptions_max: SUBSCRIPTIONS_MAX,
             metadata_chars_max: 1_024,
             instances_per_verify_reply_max: 20_000,
         }

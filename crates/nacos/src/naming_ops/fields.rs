@@ -288,6 +288,7 @@ pub(crate) fn registry_error(refusal: &Refusal) -> ApiError {
         | Refusal::TooLong { .. }
         | Refusal::OutOfRange { .. }
         | Refusal::TooManyEdited { .. }
+        | Refusal::SubscriptionsFull { .. }
         | Refusal::TooMany { .. }
         | Refusal::TooManyPatterns { .. }
         | Refusal::HealthIsChecked { .. }
@@ -315,6 +316,7 @@ pub(crate) fn registry_error(refusal: &Refusal) -> ApiError {
         | Refusal::TooLong { .. }
         | Refusal::OutOfRange { .. }
         | Refusal::TooManyEdited { .. }
+        | Refusal::SubscriptionsFull { .. }
         | Refusal::TooMany { .. } => error,
     }
 }

@@ -35,6 +35,7 @@ pub(super) fn refusal_text(refusal: &Refusal) -> String {
         | Refusal::Busy { .. }
         | Refusal::NoLink(_)
         | Refusal::NoSuchClient
+        | Refusal::SubscriptionsFull { .. }
         | Refusal::TooMany { .. } => refusal.to_string(),
     }
 }

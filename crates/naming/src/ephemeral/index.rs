@@ -2,6 +2,7 @@
 
 use super::key::{ClientOrderedKey, RegistrationKey};
 use crate::{ClientId, service_ref::ServiceRef};
+use plane::Usage;
 use std::{collections::BTreeSet, ops::Bound, sync::Arc};
 
 /// Keys of all registrations, ordered by client.
@@ -9,6 +10,8 @@ use std::{collections::BTreeSet, ops::Bound, sync::Arc};
 pub(crate) struct ClientIndex {
     keys: BTreeSet<ClientOrderedKey>,
     http_clients_count: usize,
+    /// Number of registrations in each namespace.
+    pub(super) usage: Usage,
 }
 
 impl ClientIndex {
@@ -16,6 +19,11 @@ impl ClientIndex {
     pub(super) fn update(&mut self, key: &RegistrationKey, exists: bool) -> bool {
         let ordered = ClientOrderedKey::from(key.clone());
         let changed = if exists { self.keys.insert(ordered) } else { self.keys.remove(&ordered) };
+        match (changed, exists) {
+            (true, true) => self.usage.add(&key.service.namespace, 1),
+            (true, false) => self.usage.remove(&key.service.namespace, 1),
+            (false, _) => {}
+        }
         if changed && matches!(&*key.client, ClientId::Address { .. }) {
             let count = self.of_client(&key.client, None).take(2).count();
             let is_first = exists && count == 1;

@@ -58,6 +58,9 @@ impl Ephemeral {
         if let Some(connection) = connection {
             connection.check_limit(context, added, former.len(), wanted.len())?;
         }
+        let change = (&*service.namespace, former.len() as u64, wanted.len() as u64);
+        let room = self.by_client.usage.check(context.settings.instances_max as u64, [change]);
+        room.map_err(|quota| Refusal::Full { what: "ephemeral instances", limit: quota as usize })?;
         let is_removed = |key: &RegistrationKey| wanted.binary_search(&key.address).is_err();
         let removed = former.into_iter().filter(is_removed).collect();
         Ok(Replacement { instances, addresses, removed })

@@ -222,9 +222,9 @@ impl ReplicatedState {
             return Err(Refusal::ServiceNotEmpty(service.grouped_name()));
         }
         let metadata = state.metadata.iter().map(|_| StateChange::DropMetadata(service.clone()));
-        let overrides = state.overrides.keys();
-        let overrides =
-            overrides.map(|address| StateChange::DropOverride(service.clone(), address.clone()));
+        let overrides = state.overrides.iter().filter(|(_, edited)| !edited.is_lasting);
+        let overrides = overrides
+            .map(|(address, _)| StateChange::DropOverride(service.clone(), address.clone()));
         let clusters = state.clusters.keys();
         let clusters = clusters.map(|name| StateChange::DropCluster(service.clone(), name.clone()));
         Ok((metadata.chain(overrides).chain(clusters).collect(), Outcome::Done))

@@ -3,7 +3,9 @@
 use super::{Views, next_version};
 use crate::{
     ClusterNames, ConnectionItem, Refusal, ServiceKey, ServiceView, Subscriber, ViewUpdate,
-    context::Context, limits::CLOSED_PER_WAKE, service_ref::ServiceRef,
+    context::Context,
+    limits::{CLOSED_PER_WAKE, USUAL_SUBSCRIPTIONS_MAX},
+    service_ref::ServiceRef,
 };
 use base::{ConnectionId, HybridClock};
 use journal::Kind;
@@ -94,6 +96,11 @@ impl Views {
         let limit = context.settings.subscriptions_per_connection_max;
         if !is_known && connection.subscriptions.len() >= limit {
             return Err(Refusal::TooMany { what: ConnectionItem::Subscriptions, limit });
+        }
+        let is_usual = connection.subscriptions.len() < USUAL_SUBSCRIPTIONS_MAX;
+        let limit = context.settings.subscriptions_max / if is_usual { 1 } else { 2 };
+        if !is_known && self.subscriptions_count >= limit {
+            return Err(Refusal::SubscriptionsFull { limit });
         }
         let key = self.intern(context.time.now(), clock, key);
         let connection = self.connections.get_mut(&from).expect("looked up above");

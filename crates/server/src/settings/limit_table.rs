@@ -157,7 +157,7 @@ const LIMIT_SETTINGS: &[LimitSetting] = &[
         "Writes without an outcome";
         "503, or 500 with code 503 over gRPC"; [edge::limits::WRITES_PENDING]; "sent_proposals_are_limited"),
     row!("password-checks" password_checks_max Count 1 * 1, 1_000_000 * 1;
-        "Passwords of one client address that wait for verification";
+        "Different passwords of one client address that wait for verification";
         "503"; [host::limits::PASSWORD_CHECKS]; "login_flood_delays_no_other_address"),
     row!("login-failures" login_failures_max Count 1 * 1, 1_000_000 * 1;
         "Failed logins per minute, by user and address. Each further one doubles the delay";
@@ -186,6 +186,12 @@ const LIMIT_SETTINGS: &[LimitSetting] = &[
     row!("instances" instances_max Count 1 * 1, 1_000_000 * 1;
         "Instances that one connection registers";
         "500 with code 400 over gRPC"; [naming::limits::INSTANCES]; "surplus_instances_and_subscriptions_are_refused"),
+    row!("subscriptions-all" all_subscriptions_max Count 2 * 1, 1_000_000_000 * 1;
+        "Subscriptions of all connections of a node. A connection with more than 100 gets only the first half";
+        "500 with code 400 over gRPC"; [naming::limits::SUBSCRIPTIONS]; "totals_of_the_registry_are_limited"),
+    row!("instances-all" all_instances_max Count 2 * 1, 1_000_000_000 * 1;
+        "Ephemeral instances of the cluster, by namespace";
+        "507, or 500 over gRPC"; [plane::limits::TABLE_FULL]; "totals_of_the_registry_are_limited"),
     row!("journal-size" journal_bytes_max Size 16 * KIB, 64 * GIB;
         "Size of the journal for `trine explain`";
         "the oldest events are dropped"; []; "journal_drops_oldest_events_at_limit"),

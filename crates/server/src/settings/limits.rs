@@ -102,6 +102,10 @@ pub struct Limits {
     pub subscriptions_max: usize,
     /// Maximum number of instances that one gRPC connection registers. Further registrations are refused.
     pub instances_max: usize,
+    /// Maximum number of subscriptions of all connections.
+    pub all_subscriptions_max: usize,
+    /// Maximum number of ephemeral instances, with a quota for each namespace.
+    pub all_instances_max: usize,
     /// Maximum size of the event journal. Above it, the oldest events are dropped.
     pub journal_bytes_max: usize,
     /// Maximum size of the Raft log since the last checkpoint. Above it, writes are rejected as
@@ -159,6 +163,8 @@ impl Default for Limits {
             long_poll_timeout: host.nacos.poll_hold_max,
             subscriptions_max: naming.subscriptions_per_connection_max,
             instances_max: naming.instances_per_connection_max,
+            all_subscriptions_max: naming.subscriptions_max,
+            all_instances_max: naming.instances_max,
             journal_bytes_max: host.journal_bytes_max,
             log_bytes_max: host.log_bytes_max,
             rendered_bytes_max: host.rendered_bytes_max,
@@ -210,6 +216,8 @@ impl Limits {
 
     pub(crate) fn for_naming(&self) -> naming::Settings {
         naming::Settings {
+            instances_max: self.all_instances_max,
+            subscriptions_max: self.all_subscriptions_max,
             instances_per_connection_max: self.instances_max,
             subscriptions_per_connection_max: self.subscriptions_max,
             metadata_chars_max: self.metadata_chars_max,

@@ -150,6 +150,35 @@ async fn surplus_instances_and_subscriptions_are_refused() {
     target.check_and_stop().await;
 }
 
+// Each request comes from a connection of its own, so no limit of a connection applies.
+#[tokio::test]
+async fn totals_of_the_registry_are_limited() {
+    let limits = Limits { all_instances_max: 6, all_subscriptions_max: 2, ..Limits::default() };
+    let target = Target::with_limits(limits).await;
+    let mut open = Vec::new();
+    let cases = [
+        ("a", true, true),
+        ("a", true, true),
+        ("a", false, true),
+        ("a", false, false),
+        ("b", false, true),
+    ];
+    for (port, (namespace, subscribes, registers)) in (1..).zip(cases) {
+        let client = Client::connect(target.grpc, &target.token).await;
+        let stream = client.set_up().await;
+        let request = json!({"serviceName": "s", "groupName": "g", "subscribe": true});
+        let answer = client.ask("SubscribeServiceRequest", request).await.json();
+        assert_eq!(answer["success"], subscribes, "{answer}");
+        let request = json!({"namespace": namespace, "serviceName": "s", "groupName": "g",
+            "type": "registerInstance", "instance": {"ip": "10.0.0.1", "port": port}});
+        let answer = client.ask("InstanceRequest", request).await.json();
+        assert_eq!(answer["success"], registers, "{answer}");
+        open.push((stream, client));
+    }
+    drop(open);
+    target.check_and_stop().await;
+}
+
 #[tokio::test]
 async fn long_poll_ends_at_limit() {
     let limits = Limits { long_poll_timeout: SHORT, ..Limits::default() };

@@ -5,6 +5,9 @@
 //!
 //! The claim outlives partitions and restarts. It ends when the owner starts with the cache disabled, or is removed
 //! from the cluster. An owner that is reported down keeps the claim, because it may be alive behind a partition.
+//!
+//! The stores of a Redis Cluster need no claim. Their nodes are recorded all the same, so that the others know that there
+//! is a cache while all of these nodes are down.
 
 use crate::{Cluster, Command, Output};
 
@@ -17,7 +20,7 @@ impl Cluster {
         }
     }
 
-    /// Claim or release that this node must propose to match its settings. `None` if neither is needed, if no leader is
+    /// Claim, release or record that this node must propose to match its settings. `None` if none is needed, if no leader is
     /// known, or if this node is not a member.
     pub(crate) fn cache_change(&self) -> Option<Command> {
         let me = self.me.node;
@@ -27,7 +30,11 @@ impl Cluster {
         match self.replicated.cache {
             None if self.settings.cache => Some(Command::ClaimCache(me)),
             Some(owner) if owner == me && !self.settings.cache => Some(Command::ReleaseCache(me)),
-            Some(_) | None => None,
+            Some(_) | None => {
+                let runs = self.settings.stores;
+                let is_recorded = self.replicated.with_stores.contains(&me) == runs;
+                (!is_recorded).then_some(Command::RunStores { node: me, runs })
+            }
         }
     }
 }

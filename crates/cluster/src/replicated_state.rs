@@ -1,4 +1,4 @@
-//! Replicated state of the plane: join tokens, removed node ids, the protocol version in use, the node that runs the
+//! Replicated state of the plane: join tokens, removed node ids, the protocol version in use, the nodes that run the
 //! cache, and the names of the nodes.
 
 use crate::{
@@ -19,6 +19,7 @@ const REMOVED: u8 = 1;
 const PROTOCOLS_USED: u8 = 2;
 const CACHE: u8 = 3;
 const NAMES: u8 = 4;
+const STORES: u8 = 5;
 /// Format version, the first byte of a row's value. Version 1 has no `admits`; its tokens admit any number of nodes.
 const VERSION: u8 = 2;
 
@@ -32,6 +33,8 @@ pub(crate) struct ReplicatedState {
     /// Node that runs the cache.
     pub(crate) cache: Option<NodeId>,
     pub(crate) names: Names,
+    /// Nodes that run stores of a Redis Cluster.
+    pub(crate) with_stores: BTreeSet<NodeId>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -69,7 +72,8 @@ impl ReplicatedState {
                     return Applied { outcome: Outcome::TooManyRemoved, rows: Vec::new() };
                 }
                 let rows = self.removed.insert(*node).then(|| plain_row(REMOVED, node.0));
-                let rows = rows.into_iter().chain(self.release_cache(*node)).collect();
+                let released = [self.release_cache(*node), self.run_stores(*node, false)];
+                let rows = rows.into_iter().chain(released.into_iter().flatten()).collect();
                 Applied { outcome: Outcome::Done, rows }
             }
             Command::ClaimCache(node) => {
@@ -82,6 +86,10 @@ impl ReplicatedState {
                 let rows = self.release_cache(*node).into_iter().collect();
                 Applied { outcome: Outcome::Done, rows }
             }
+            Command::RunStores { node, runs } => {
+                let row = self.run_stores(*node, *runs && !self.removed.contains(node));
+                Applied { outcome: Outcome::Done, rows: row.into_iter().collect() }
+            }
             Command::Name { node, name } => {
                 self.names.grant(*node, name, &self.removed);
                 Applied { outcome: Outcome::Done, rows: vec![name_row(*node, &self.names.0[node])] }
@@ -93,6 +101,14 @@ impl ReplicatedState {
     fn release_cache(&mut self, node: NodeId) -> Option<Row> {
         self.cache.take_if(|owner| *owner == node)?;
         Some(Row { value: None, ..plain_row(CACHE, node.0) })
+    }
+
+    /// Records whether a node runs stores. Returns the changed row.
+    fn run_stores(&mut self, node: NodeId, runs: bool) -> Option<Row> {
+        let Self { with_stores, .. } = self;
+        let is_changed = if runs { with_stores.insert(node) } else { with_stores.remove(&node) };
+        let row = plain_row(STORES, node.0);
+        is_changed.then(|| Row { value: row.value.filter(|_| runs), ..row })
     }
 
     /// Records the protocol version of a command. Version 1 needs no row, because every build reads it.
@@ -164,6 +180,9 @@ impl ReplicatedState {
                 self.protocol = self.protocol.max(protocol);
             }
             CACHE => self.cache = Some(NodeId(number)),
+            STORES => {
+                self.with_stores.insert(NodeId(number));
+            }
             NAMES => {
                 let name = postcard::from_bytes(rest).map_err(|why| Error::malformed(what, why))?;
                 self.names.insert(NodeId(number), name);
@@ -262,6 +281,10 @@ mod tests {
         assert_eq!(owner_after(&mut replicated, Command::ReleaseCache(NodeId(6))), None);
         assert_eq!(owner_after(&mut replicated, Command::ClaimCache(NodeId(7))), Some(7));
         assert_eq!(owner_after(&mut replicated, Command::Remove(NodeId(7))), None);
+        for (node, runs) in [(7, true), (8, true), (9, true), (9, false)] {
+            command(&mut replicated, Command::RunStores { node: NodeId(node), runs });
+        }
+        assert_eq!(replicated.with_stores, [NodeId(8)].into(), "7 is removed");
         for node in [7, 8, 9].map(NodeId) {
             command(&mut replicated, Command::Name { node, name: "web".into() });
         }

@@ -92,6 +92,8 @@ pub enum Command {
     ReleaseCache(NodeId),
     /// Give a node a name; with a suffix if another node has it.
     Name { node: NodeId, name: Arc<str> },
+    /// Record whether a node runs stores of a Redis Cluster.
+    RunStores { node: NodeId, runs: bool },
 }
 
 /// Result of a command, the same on every node.

@@ -25,6 +25,8 @@ pub struct Settings {
     pub secret: Option<Secret>,
     /// Whether this node should run the cache. The node does so only if no other node has claimed the cache.
     pub cache: bool,
+    /// Whether this node runs stores of a Redis Cluster.
+    pub stores: bool,
     /// Protocol versions that this node reads. Only tests of mixed clusters deviate from [`PROTOCOLS`].
     pub protocols: Protocols,
 }
@@ -42,6 +44,7 @@ impl Settings {
             expect: None,
             secret: None,
             cache: false,
+            stores: false,
             protocols: PROTOCOLS,
         }
     }

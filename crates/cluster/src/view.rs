@@ -39,6 +39,8 @@ pub struct View {
     pub protocol: u16,
     /// Node that runs the cache. It may be down.
     pub cache: Option<NodeId>,
+    /// Nodes that run stores of a Redis Cluster. They may be down.
+    pub with_stores: BTreeSet<NodeId>,
     pub names: Names,
 }
 
@@ -110,6 +112,7 @@ impl View {
             peers: Vec::new(),
             protocol: 0,
             cache: None,
+            with_stores: BTreeSet::new(),
             names: Names::default(),
         }
     }
@@ -196,6 +199,7 @@ impl Cluster {
             lacks_seeds: self.forms_alone(),
             protocol: self.replicated.protocol,
             cache: self.replicated.cache,
+            with_stores: self.replicated.with_stores.clone(),
             names: self.replicated.names.clone(),
         }
     }

@@ -2,11 +2,7 @@
 
 use crate::{
     Applied, Author, Command, Config, ConfigKey, Entry, Gray, HistoryRow, Operation, Outcome,
-    Output, RolloutState, StampedContent,
-    config::{subject, weight_of},
-    many::MissingConfig,
-    patch::without_effect,
-    rows,
+    Output, RolloutState, StampedContent, config::subject, rows,
 };
 use base::{LogIndex, Revision, Row};
 use journal::Kind;
@@ -52,16 +48,8 @@ impl Config {
         self.finish_restore();
         let by = |author, at_ms| Publication { revision: index.into(), at_ms, author };
         match command {
-            Command::Publish { key, content, md5, cas_md5, details, author, at_ms } => {
-                let content = StampedContent { content, md5, details };
-                let entry =
-                    by(author, at_ms).entry(self.entry(&key).map(AsRef::as_ref), key, content);
-                self.apply_publish(entry, cas_md5.as_deref(), Arc::default())
-            }
-            Command::PublishWithMessage { key, content, cas_md5, author, at_ms, message } => {
-                let entry =
-                    by(author, at_ms).entry(self.entry(&key).map(AsRef::as_ref), key, content);
-                self.apply_publish(entry, cas_md5.as_deref(), message)
+            Command::Publish { changes, author, at_ms, message } => {
+                self.apply_changes(changes, &by(author, at_ms), &message)
             }
             Command::Remove { key, author, at_ms } => {
                 self.apply_remove(index.into(), &key, author, at_ms)
@@ -72,21 +60,11 @@ impl Config {
                 let entry = by(author, at_ms).entry(replaced, key, content);
                 self.apply_publish_gray(Gray { rule, entry }, cas_md5.as_deref())
             }
-            Command::PublishMany { changes, author, at_ms } => {
-                self.apply_many(index, changes, &author, at_ms, MissingConfig::Holds)
-            }
-            Command::PublishManyOver { changes, author, at_ms } => {
-                self.apply_many(index, changes, &author, at_ms, MissingConfig::Fails)
-            }
             Command::RemoveGray { key, name, author, at_ms } => {
                 self.apply_remove_gray(index.into(), &key, &name, author, at_ms)
             }
-            Command::PatchMany { patches, author, at_ms } => {
-                let changes = self.completed(patches);
-                self.apply_many(index, changes, &author, at_ms, MissingConfig::Fails)
-            }
             Command::Describe { key, details, author, at_ms } => {
-                self.apply_describe(key, &details, &by(author, at_ms))
+                self.apply_describe(key, details, &by(author, at_ms))
             }
             Command::PatchGray { patch, author, at_ms } => {
                 self.apply_patch_gray(*patch, &by(author, at_ms))
@@ -99,27 +77,7 @@ impl Config {
         }
     }
 
-    fn apply_publish(&mut self, entry: Entry, cas_md5: Option<&str>, message: Arc<str>) -> Applied {
-        let replaced = self.entries.get(&entry.key).map(|entry| &**entry);
-        let weights = (replaced.map_or(0, weight_of), weight_of(&entry));
-        if let Some((outcome, why)) = self.refusal(&entry.key, replaced, weights, cas_md5) {
-            self.outputs.push_back(Output::Event(Kind::Refused(why.into()), subject(&entry.key)));
-            return Applied { outcome, rows: Vec::new() };
-        }
-        if replaced.is_some_and(|replaced| entry.repeats(replaced)) {
-            return without_effect(Outcome::Unchanged);
-        }
-        let revision = entry.revision;
-        let mut rows = Vec::new();
-        self.set_with_message(entry, message, &mut rows);
-        Applied { outcome: Outcome::Published(revision), rows }
-    }
-
-    pub(crate) fn set(&mut self, entry: Entry, rows: &mut Vec<Row>) {
-        self.set_with_message(entry, Arc::default(), rows);
-    }
-
-    fn set_with_message(&mut self, entry: Entry, message: Arc<str>, rows: &mut Vec<Row>) {
+    pub(crate) fn set(&mut self, entry: Entry, message: Arc<str>, rows: &mut Vec<Row>) {
         let replaced = self.entries.get(&entry.key).cloned();
         let operation = match (&replaced, self.running_rollout(&entry.key)) {
             (None, _) => Operation::Insert,
@@ -141,34 +99,13 @@ impl Config {
         self.record_history(&row, rows);
     }
 
-    /// Checks CAS and quota for replacing an entry of size `before` with one of size `after`.
-    pub(crate) fn refusal(
-        &self,
-        key: &ConfigKey,
-        replaced: Option<&Entry>,
-        (before, after): (u64, u64),
-        cas_md5: Option<&str>,
-    ) -> Option<(Outcome, &'static str)> {
-        if let (Some(current), Some(wanted)) = (replaced, cas_md5)
-            && current.md5.as_ref() != wanted
-        {
-            let current_md5 = Arc::clone(&current.md5);
-            return Some((
-                Outcome::CasConflict { current_md5 },
-                "the current md5 differs from the required one",
-            ));
-        }
-        let outcome = self.check_quota([(&*key.namespace, before, after)])?;
-        Some((outcome, "the contents would exceed the quota of the namespace"))
-    }
-
-    /// The outcome that refuses these changes of size, if there is one; see `plane::Usage::check`.
+    /// Checks these changes of size; see `plane::Usage::check`.
     pub(crate) fn check_quota<'a>(
         &self,
         changes: impl IntoIterator<Item = (&'a str, u64, u64)>,
-    ) -> Option<Outcome> {
-        let bytes_max = self.contents_bytes.check(self.contents_bytes_max, changes).err()?;
-        Some(Outcome::QuotaExceeded { bytes_max })
+    ) -> Result<(), Outcome> {
+        let checked = self.contents_bytes.check(self.contents_bytes_max, changes);
+        checked.map_err(|bytes_max| Outcome::QuotaExceeded { bytes_max })
     }
 
     pub(crate) fn apply_remove(

@@ -179,12 +179,11 @@ impl Config {
         let at_ms = now.unix_ms;
         let answer = match request {
             Request::Publish { key, content, cas_md5, details, author } => self
-                .check(&key, &content)
-                .and_then(|()| Self::publish(now, key, content, cas_md5, details, author))
+                .publish(key, (content, details), cas_md5, author, at_ms, Arc::default())
                 .map(propose),
-            Request::PublishWithMessage { key, content, cas_md5, details, author, message } => self
-                .publish_with_message(key, (content, *details), cas_md5, author, at_ms, message)
-                .map(propose),
+            Request::PublishWithMessage { key, content, cas_md5, details, author, message } => {
+                self.publish(key, (content, *details), cas_md5, author, at_ms, message).map(propose)
+            }
             Request::Remove { key, author } => Self::remove(now, key, author).map(propose),
             Request::PublishGray { key, rule, content, cas_md5, details, author } => self
                 .check(&key, &content)
@@ -195,21 +194,23 @@ impl Config {
             Request::RemoveGray { key, name, author } => check_gray(&key, &name, &author)
                 .map(|()| propose(Command::RemoveGray { key, name, author, at_ms })),
             Request::PublishMany { changes, author } => {
-                self.publish_many(now, changes, author).map(propose)
+                let changes = many::stamp(changes, self.settings.content_bytes_max);
+                changes.and_then(|changes| publish_all(changes, author, at_ms)).map(propose)
             }
             Request::Rollout(request) => self.rollout_request(now, to, id, request),
             Request::RecordPast { versions } => self.record_past(now, versions).map(propose),
-            Request::PatchMany { patches, author } => check::author(&author)
-                .and_then(|()| self.stamp_patches(patches))
-                .map(|patches| propose(Command::PatchMany { patches, author, at_ms })),
+            Request::PatchMany { patches, author } => {
+                let changes = self.stamp_patches(patches);
+                changes.and_then(|changes| publish_all(changes, author, at_ms)).map(propose)
+            }
             Request::CheckMany { patches } => {
                 self.check_many(patches).map(Reply::Checked).map(reply)
             }
             Request::Describe { key, details, author } => {
                 Self::describe(key, *details, author, at_ms).map(propose)
             }
-            Request::PatchGray { patch, encrypted_data_key, author } => {
-                self.patch_gray(*patch, encrypted_data_key, author, at_ms).map(propose)
+            Request::PatchGray { patch, author } => {
+                self.patch_gray(*patch, author, at_ms).map(propose)
             }
             Request::PromoteGray { key, name, cas_md5, author } => check_gray(&key, &name, &author)
                 .map(|()| propose(Command::PromoteGray { key, name, cas_md5, author, at_ms })),
@@ -241,7 +242,7 @@ impl Config {
         self.outputs.push_back(answer.unwrap_or_else(|refusal| reply(Reply::Refused(refusal))));
     }
 
-    fn publish_with_message(
+    fn publish(
         &self,
         key: ConfigKey,
         (content, details): (Content, Details),
@@ -252,8 +253,9 @@ impl Config {
     ) -> Result<Command, Refusal> {
         self.check(&key, &content)?;
         check::message(&message)?;
-        let content = stamp(content, details, &author)?;
-        Ok(Command::PublishWithMessage { key, content, cas_md5, author, at_ms, message })
+        let change = StampedChange::new(key, cas_md5, Some(stamp(content, details, &author)?));
+        let changes = vec![StampedChange { may_create: true, ..change }];
+        Ok(Command::Publish { changes, author, at_ms, message })
     }
 
     fn watch(&mut self, connection: ConnectionId, pattern: Pattern) -> Result<Reply, Refusal> {
@@ -272,40 +274,10 @@ impl Config {
         check::content(content, self.settings.content_bytes_max)
     }
 
-    fn publish(
-        now: Now,
-        key: ConfigKey,
-        content: Content,
-        cas_md5: Option<Arc<str>>,
-        details: Details,
-        author: Author,
-    ) -> Result<Command, Refusal> {
-        let StampedContent { content, md5, details } = stamp(content, details, &author)?;
-        Ok(Command::Publish { key, content, md5, cas_md5, details, author, at_ms: now.unix_ms })
-    }
-
     fn remove(now: Now, key: ConfigKey, author: Author) -> Result<Command, Refusal> {
         check::key(&key)?;
         check::author(&author)?;
         Ok(Command::Remove { key, author, at_ms: now.unix_ms })
-    }
-
-    fn publish_many(
-        &self,
-        now: Now,
-        changes: Vec<crate::Change>,
-        author: Author,
-    ) -> Result<Command, Refusal> {
-        check::author(&author)?;
-        let changes = many::stamp(changes, self.settings.content_bytes_max)?;
-        let at_ms = now.unix_ms;
-        let has_md5 =
-            |change: &StampedChange| change.cas_md5.as_ref().is_some_and(|md5| !md5.is_empty());
-        Ok(if changes.iter().any(has_md5) {
-            Command::PublishManyOver { changes, author, at_ms }
-        } else {
-            Command::PublishMany { changes, author, at_ms }
-        })
     }
 
     /// Registers a listener. The reply lists the keys whose current md5 differs from the md5 that the client sent.
@@ -487,6 +459,15 @@ pub(crate) fn stamp(
     let details = Box::new(check::details(details)?);
     let (content, md5) = content.into_parts();
     Ok(StampedContent { content, md5, details })
+}
+
+fn publish_all(
+    changes: Vec<StampedChange>,
+    author: Author,
+    at_ms: u64,
+) -> Result<Command, Refusal> {
+    check::author(&author)?;
+    Ok(Command::Publish { changes, author, at_ms, message: Arc::default() })
 }
 
 /// Validates a request that names an existing gray version.

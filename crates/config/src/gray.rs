@@ -46,18 +46,21 @@ impl Config {
     pub(crate) fn apply_publish_gray(&mut self, gray: Gray, cas_md5: Option<&str>) -> Applied {
         let (key, name) = (gray.entry.key.clone(), gray.rule.name());
         let replaced = self.gray(&key, &name);
-        let weights = (replaced.map_or(0, |gray| gray_weight(gray)), gray_weight(&gray));
+        let before = replaced.map_or(0, |gray| gray_weight(gray));
         let versions = self.grays.get(&key).map_or(0, |grays| grays.versions.len());
-        let refusal = if replaced.is_none() && versions >= GRAY_VERSIONS_MAX {
-            let outcome = Outcome::TooManyVersions { limit: GRAY_VERSIONS_MAX };
-            Some((outcome, "the config has too many gray versions"))
-        } else {
-            self.refusal(&key, replaced.map(|gray| &gray.entry), weights, cas_md5)
+        let checked = match replaced.map(|old| &old.entry.md5) {
+            None if versions >= GRAY_VERSIONS_MAX => {
+                Err(Outcome::TooManyVersions { limit: GRAY_VERSIONS_MAX })
+            }
+            Some(md5) if cas_md5.is_some_and(|wanted| **md5 != *wanted) => {
+                Err(Outcome::conflict(Arc::clone(md5)))
+            }
+            Some(_) | None => self.check_quota([(&*key.namespace, before, gray_weight(&gray))]),
         };
         let operation = if replaced.is_some() { Operation::Update } else { Operation::Insert };
-        if let Some((outcome, why)) = refusal {
-            self.outputs.push_back(Output::Event(Kind::Refused(why.into()), subject(&key)));
-            return Applied { outcome, rows: Vec::new() };
+        if let Err(outcome) = checked {
+            self.report_refusal(&key, &outcome);
+            return without_effect(outcome);
         }
         if replaced.is_some_and(|old| gray.rule == old.rule && gray.entry.repeats(&old.entry)) {
             return without_effect(Outcome::Unchanged);

@@ -133,7 +133,7 @@ pub use model::{
     Operation, Pattern,
 };
 pub use past::{PastVersion, StampedPastVersion};
-pub use patch::{DetailsPatch, GrayPatch, Patch, StampedPatch};
+pub use patch::{DetailsPatch, GrayPatch, Patch};
 pub use request::{Command, KeyListener, Outcome, Refusal, Reply, Request};
 pub use rollout::{
     GUARDED_INSTANCES_MAX, GuardedInstances, GuardedService, ROLLOUTS_MAX, Rollout, RolloutCommand,

@@ -5,12 +5,14 @@
 //! history and quota, each change has the same effect as a separate publish.
 
 use crate::{
-    Applied, Author, Config, ConfigKey, Content, Details, Entry, Outcome, Output, Patch, Refusal,
+    Applied, Config, ConfigKey, Content, Details, DetailsPatch, Entry, Outcome, Output, Patch,
+    Refusal,
     apply::Publication,
     check,
     config::{subject, weight_of},
+    patch::without_effect,
 };
-use base::{LogIndex, Revision};
+use base::Revision;
 use journal::Kind;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
@@ -36,13 +38,27 @@ pub struct Change {
     pub to: Option<(Content, Details)>,
 }
 
-/// A `Change` as stored in the Raft log, with the md5 of its content.
+/// A `Change` or a `Patch` as stored in the Raft log, with the md5 of its content.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StampedChange {
     pub key: ConfigKey,
     pub cas_md5: Option<Arc<str>>,
+    /// Whether the CAS condition also holds if the config does not exist, as in Nacos.
+    pub may_create: bool,
     /// `None` removes the config.
     pub to: Option<StampedContent>,
+    /// If the config exists, only these details change, and those in `to` are not used.
+    pub patch: Option<Box<DetailsPatch>>,
+}
+
+impl StampedChange {
+    pub(crate) fn new(
+        key: ConfigKey,
+        cas_md5: Option<Arc<str>>,
+        to: Option<StampedContent>,
+    ) -> Self {
+        Self { key, cas_md5, may_create: false, to, patch: None }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,15 +76,6 @@ impl StampedContent {
     }
 }
 
-/// Result of the CAS check for a change that expects a non-empty md5 of a config that does not
-/// exist. `Holds` means that the check passes. Only log entries written by older builds rely on
-/// `Holds`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum MissingConfig {
-    Holds,
-    Fails,
-}
-
 /// A change whose CAS condition was not met.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Conflict {
@@ -76,6 +83,14 @@ pub struct Conflict {
     pub at: usize,
     /// Current md5. Empty if the config does not exist.
     pub current_md5: Arc<str>,
+}
+
+impl Outcome {
+    /// Outcome of a single change whose CAS condition was not met.
+    #[must_use]
+    pub fn conflict(current_md5: Arc<str>) -> Self {
+        Self::Conflicts(vec![Conflict { at: 0, current_md5 }])
+    }
 }
 
 /// Validates the changes, and converts them to the form that the Raft log stores.
@@ -111,7 +126,7 @@ pub(crate) fn stamp(
                 Some(StampedContent { content, md5, details })
             }
         };
-        stamped.push(StampedChange { key, cas_md5, to });
+        stamped.push(StampedChange::new(key, cas_md5, to));
     }
     let too_large = |bytes, bytes_max| Refusal::ChangesTooLarge { bytes, bytes_max };
     if content_bytes > content_bytes_max {
@@ -141,30 +156,28 @@ fn bytes_of(details: &Details) -> usize {
 }
 
 impl Config {
-    pub(crate) fn apply_many(
+    pub(crate) fn apply_changes(
         &mut self,
-        index: LogIndex,
-        changes: Vec<StampedChange>,
-        author: &Author,
-        at_ms: u64,
-        missing: MissingConfig,
+        mut changes: Vec<StampedChange>,
+        by: &Publication,
+        message: &Arc<str>,
     ) -> Applied {
-        if let Some(outcome) = self.refusal_of_many(&changes, missing) {
-            if let Outcome::Conflicts(conflicts) = &outcome {
-                for Conflict { at, .. } in conflicts {
-                    let why = Kind::Refused("the current md5 differs from the required one".into());
-                    self.outputs.push_back(Output::Event(why, subject(&changes[*at].key)));
+        if let Err(outcome) = self.complete_and_check(&mut changes) {
+            let refused: Vec<&StampedChange> = match &outcome {
+                Outcome::Conflicts(conflicts) => {
+                    conflicts.iter().map(|it| &changes[it.at]).collect()
                 }
-            }
-            return Applied { outcome, rows: Vec::new() };
+                _ => changes.iter().collect(),
+            };
+            refused.into_iter().for_each(|change| self.report_refusal(&change.key, &outcome));
+            return without_effect(outcome);
         }
-        let by = Publication { revision: index.into(), at_ms, author: author.clone() };
         let revision = by.revision;
         let first_output = self.outputs.len();
         let mut rows = Vec::new();
-        for (place, StampedChange { key, cas_md5: _, to }) in changes.into_iter().enumerate() {
+        for (place, StampedChange { key, to, .. }) in changes.into_iter().enumerate() {
             let Some(content) = to else {
-                let removed = self.apply_remove(revision, &key, author.clone(), at_ms);
+                let removed = self.apply_remove(revision, &key, by.author.clone(), by.at_ms);
                 rows.extend(removed.rows);
                 continue;
             };
@@ -177,7 +190,7 @@ impl Config {
                 entry.created = Revision(revision.0 | (place as u64) << PLACE_SHIFT);
             }
             if !replaced.is_some_and(|replaced| entry.repeats(replaced)) {
-                self.set(entry, &mut rows);
+                self.set(entry, Arc::clone(message), &mut rows);
             }
         }
         self.publish_views_first(first_output);
@@ -188,28 +201,35 @@ impl Config {
 
     /// Outcome with which `PatchMany` would refuse these patches now. `None` if it would accept them.
     pub(crate) fn check_many(&self, patches: Vec<Patch>) -> Result<Option<Outcome>, Refusal> {
-        let changes = self.completed(self.stamp_patches(patches)?);
-        Ok(self.refusal_of_many(&changes, MissingConfig::Fails))
+        Ok(self.complete_and_check(&mut self.stamp_patches(patches)?).err())
     }
 
-    /// Checks all conditions and the quota. Returns the outcome if the changes must be refused.
-    fn refusal_of_many(
-        &self,
-        changes: &[StampedChange],
-        missing: MissingConfig,
-    ) -> Option<Outcome> {
+    /// Adds the refusal of a change to the journal.
+    pub(crate) fn report_refusal(&mut self, key: &ConfigKey, outcome: &Outcome) {
+        let why = match outcome {
+            Outcome::Conflicts(_) => "the current md5 differs from the required one",
+            Outcome::KeyMissing(_) => "an encrypted config would get a content without a key",
+            Outcome::QuotaExceeded { .. } => "the contents would exceed the quota of the namespace",
+            Outcome::TooManyVersions { .. } => "the config has too many gray versions",
+            _ => return,
+        };
+        self.outputs.push_back(Output::Event(Kind::Refused(why.into()), subject(key)));
+    }
+
+    /// Completes patches with the current details of their configs, and checks all conditions and the quota.
+    fn complete_and_check(&self, changes: &mut [StampedChange]) -> Result<(), Outcome> {
+        for StampedChange { key, to, patch, .. } in &mut *changes {
+            if let (Some(to), Some(patch), Some(current)) = (to, patch, self.entry(key)) {
+                to.details = patch.applied_to(current, &to.md5)?;
+            }
+        }
         let mut conflicts = Vec::new();
         let mut sizes = Vec::new();
-        for (at, StampedChange { key, cas_md5, to }) in changes.iter().enumerate() {
+        for (at, StampedChange { key, cas_md5, may_create, to, .. }) in changes.iter().enumerate() {
             let current = self.entries.get(key);
             let current_md5 = current.map_or_else(|| Arc::from(""), |entry| Arc::clone(&entry.md5));
-            let holds = match cas_md5 {
-                Some(md5) if current.is_some() || missing == MissingConfig::Fails => {
-                    *md5 == current_md5
-                }
-                Some(_) | None => true,
-            };
-            if !holds {
+            let is_exempt = *may_create && current.is_none();
+            if !is_exempt && cas_md5.as_ref().is_some_and(|md5| *md5 != current_md5) {
                 conflicts.push(Conflict { at, current_md5 });
             }
             let before = current.map_or(0, |entry| weight_of(entry));
@@ -217,7 +237,7 @@ impl Config {
             sizes.push((&*key.namespace, before, after));
         }
         if !conflicts.is_empty() {
-            return Some(Outcome::Conflicts(conflicts));
+            return Err(Outcome::Conflicts(conflicts));
         }
         self.check_quota(sizes)
     }

@@ -4,15 +4,14 @@
 //! enters the log in between.
 
 use crate::{
-    Applied, Author, Change, Command, Config, ConfigKey, Conflict, Content, Details, Entry, Gray,
-    GrayName, GrayRule, Outcome, Output, Refusal, StampedChange, StampedContent,
+    Applied, Author, Change, Command, Config, ConfigKey, Content, Details, Entry, Gray, GrayName,
+    GrayRule, Outcome, Output, Refusal, StampedChange, StampedContent,
     apply::Publication,
     check,
     config::{stamp, subject},
-    many::{self, MissingConfig},
-    rows,
+    many, rows,
 };
-use base::{LogIndex, Revision};
+use base::Revision;
 use journal::Kind;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -35,26 +34,28 @@ pub struct DetailsPatch {
     pub app_name: Option<Arc<str>>,
     pub description: Option<Arc<str>>,
     pub tags: Option<Arc<str>>,
-    /// Key of the new content. With `None`, the stored key is kept only if the content stays the same, because it belongs
-    /// to that content.
+    /// Key of the new content; empty for plain text. With `None`, an encrypted content must stay the same, because the stored
+    /// key belongs to it.
     pub encrypted_data_key: Option<Arc<str>>,
-}
-
-/// A patch as stored in the Raft log. `change` has the details for a config that does not exist yet.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StampedPatch {
-    pub change: StampedChange,
-    pub details: DetailsPatch,
 }
 
 impl DetailsPatch {
     /// Details for the content with this md5, if it replaces `current`.
-    fn applied_to(&self, current: &Entry, md5: &str) -> Box<Details> {
-        let mut details = current.details.clone();
-        if *current.md5 != *md5 {
-            details.encrypted_data_key = Arc::default();
+    ///
+    /// # Errors
+    /// If another content replaces an encrypted one without a key. Clients encrypt contents themselves, so the server cannot
+    /// tell whether the new one is encrypted, or which key fits it.
+    pub(crate) fn applied_to(&self, current: &Entry, md5: &str) -> Result<Box<Details>, Outcome> {
+        let is_encrypted = !current.details.encrypted_data_key.is_empty();
+        if is_encrypted && *current.md5 != *md5 && self.encrypted_data_key.is_none() {
+            return Err(Outcome::KeyMissing(current.key.clone()));
         }
-        Box::new(self.over(details))
+        Ok(Box::new(self.over(current.details.clone())))
+    }
+
+    /// A patch that changes at most the key of the content.
+    pub(crate) fn of_key(encrypted_data_key: Option<Arc<str>>) -> Self {
+        Self { encrypted_data_key, ..Self::default() }
     }
 
     fn over(&self, details: Details) -> Details {
@@ -78,7 +79,7 @@ impl DetailsPatch {
 
 impl Config {
     /// Validates patches, and converts them to the form that the Raft log stores.
-    pub(crate) fn stamp_patches(&self, patches: Vec<Patch>) -> Result<Vec<StampedPatch>, Refusal> {
+    pub(crate) fn stamp_patches(&self, patches: Vec<Patch>) -> Result<Vec<StampedChange>, Refusal> {
         let (mut changes, mut all_details) = (Vec::new(), Vec::new());
         for Patch { key, cas_md5, to } in patches {
             let (content, details) = to.unzip();
@@ -90,19 +91,8 @@ impl Config {
         let changes = many::stamp(changes, self.settings.content_bytes_max)?.into_iter();
         Ok(changes
             .zip(all_details)
-            .map(|(change, details)| StampedPatch { change, details })
+            .map(|(change, details)| StampedChange { patch: Some(Box::new(details)), ..change })
             .collect())
-    }
-
-    /// Completes patches with the current details of their configs.
-    pub(crate) fn completed(&self, patches: Vec<StampedPatch>) -> Vec<StampedChange> {
-        let complete = |StampedPatch { mut change, details }| {
-            if let (Some(to), Some(current)) = (&mut change.to, self.entry(&change.key)) {
-                to.details = details.applied_to(current, &to.md5);
-            }
-            change
-        };
-        patches.into_iter().map(complete).collect()
     }
 
     pub(crate) fn describe(
@@ -119,34 +109,31 @@ impl Config {
     pub(crate) fn apply_describe(
         &mut self,
         key: ConfigKey,
-        details: &DetailsPatch,
+        details: Box<DetailsPatch>,
         by: &Publication,
     ) -> Applied {
         let Some(current) = self.entry(&key) else { return without_effect(Outcome::Missing) };
-        let details = details.applied_to(current, &current.md5);
-        let to = Some(StampedContent { details, ..StampedContent::of(current) });
-        self.apply_one(StampedChange { key, cas_md5: None, to }, by)
+        let change = StampedChange::new(key, None, Some(StampedContent::of(current)));
+        self.apply_one(StampedChange { patch: Some(details), ..change }, by)
     }
 
     fn apply_one(&mut self, change: StampedChange, by: &Publication) -> Applied {
-        let index = LogIndex(by.revision.0);
-        self.apply_many(index, vec![change], &by.author, by.at_ms, MissingConfig::Fails)
+        self.apply_changes(vec![change], by, &Arc::default())
     }
 
     pub(crate) fn patch_gray(
         &self,
         patch: GrayPatch<Content>,
-        encrypted_data_key: Arc<str>,
         author: Author,
         at_ms: u64,
     ) -> Result<Command, Refusal> {
-        let GrayPatch { key, name, rule, content, cas_md5 } = patch;
+        let GrayPatch { key, name, rule, content, encrypted_data_key, cas_md5 } = patch;
         self.check(&key, &content)?;
         check::gray_name(&name)?;
         rule.as_ref().map_or(Ok(()), check::gray_rule)?;
-        let content =
-            stamp(content, Details { encrypted_data_key, ..Details::default() }, &author)?;
-        let patch = Box::new(GrayPatch { key, name, rule, content, cas_md5 });
+        let details = DetailsPatch::of_key(encrypted_data_key.clone()).over(Details::default());
+        let content = stamp(content, details, &author)?;
+        let patch = Box::new(GrayPatch { key, name, rule, content, encrypted_data_key, cas_md5 });
         Ok(Command::PatchGray { patch, author, at_ms })
     }
 
@@ -155,21 +142,20 @@ impl Config {
         patch: GrayPatch<StampedContent>,
         by: &Publication,
     ) -> Applied {
-        let GrayPatch { key, name, rule, mut content, cas_md5 } = patch;
+        let GrayPatch { key, name, rule, mut content, encrypted_data_key, cas_md5 } = patch;
         let current = self.gray(&key, &name);
         if current.is_none() && cas_md5.is_some() {
-            let conflict = Conflict { at: 0, current_md5: Arc::default() };
-            return without_effect(Outcome::Conflicts(vec![conflict]));
+            return without_effect(Outcome::conflict(Arc::default()));
         }
         let Some(rule) = rule.or_else(|| current.map(|gray| gray.rule.clone())) else {
             return without_effect(Outcome::Missing);
         };
         let replaced = current.map(|gray| &gray.entry);
         if let Some(model) = replaced.or_else(|| self.entry(&key).map(AsRef::as_ref)) {
-            let given = &content.details.encrypted_data_key;
-            let encrypted_data_key = (!given.is_empty()).then(|| Arc::clone(given));
-            let patch = DetailsPatch { encrypted_data_key, ..DetailsPatch::default() };
-            content.details = patch.applied_to(model, &content.md5);
+            match DetailsPatch::of_key(encrypted_data_key).applied_to(model, &content.md5) {
+                Ok(details) => content.details = details,
+                Err(outcome) => return without_effect(outcome),
+            }
         }
         let entry = by.entry(replaced, key, content);
         self.apply_publish_gray(Gray { rule, entry }, cas_md5.as_deref())
@@ -185,7 +171,7 @@ impl Config {
     ) -> Applied {
         let Some(gray) = self.gray(&key, &name) else { return without_effect(Outcome::Missing) };
         let to = Some(StampedContent::of(&gray.entry));
-        let mut applied = self.apply_one(StampedChange { key: key.clone(), cas_md5, to }, by);
+        let mut applied = self.apply_one(StampedChange::new(key.clone(), cas_md5, to), by);
         match applied.outcome {
             Outcome::Published(Revision(revision)) => {
                 let removed = Kind::GrayRemoved { version: name.to_string().into(), revision };
@@ -213,6 +199,8 @@ pub struct GrayPatch<C> {
     /// New rule, which must have this `name`. `None` keeps the rule of an existing version.
     pub rule: Option<GrayRule>,
     pub content: C,
+    /// As in [`DetailsPatch`].
+    pub encrypted_data_key: Option<Arc<str>>,
     /// CAS condition: the md5 that the gray version must currently have. It fails if the version does not exist.
     pub cas_md5: Option<Arc<str>>,
 }

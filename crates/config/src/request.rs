@@ -4,7 +4,7 @@ use crate::{
     Audience, Author, Change, ConfigKey, Conflict, Content, Details, DetailsPatch, GrayName,
     GrayPatch, GrayRule, HistoryRow, LabelRuleError, PastVersion, Patch, Pattern, Rollout,
     RolloutCommand, RolloutRefusal, RolloutRequest, StampedChange, StampedContent,
-    StampedPastVersion, StampedPatch, limits,
+    StampedPastVersion, limits,
 };
 use base::{Limit, Revision};
 use serde::{Deserialize, Serialize};
@@ -85,8 +85,6 @@ pub enum Request {
     /// Change the content of a gray version, or create the version.
     PatchGray {
         patch: Box<GrayPatch<Content>>,
-        /// Key of an encrypted content; empty for plain text.
-        encrypted_data_key: Arc<str>,
         author: Author,
     },
     /// Publish a gray version to all clients and remove it, atomically.
@@ -162,17 +160,15 @@ pub enum Request {
 /// same result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Replicated form of `Request::Publish`.
+    /// Publishes or removes one or more configs, atomically. Replicated form of every request that gives a config a new formal
+    /// content.
     Publish {
-        key: ConfigKey,
-        content: Arc<str>,
-        /// Computed by the proposing node.
-        md5: Arc<str>,
-        cas_md5: Option<Arc<str>>,
-        details: Box<Details>,
+        changes: Vec<StampedChange>,
         author: Author,
         /// Wall clock of the proposing node, in milliseconds since 1970.
         at_ms: u64,
+        /// The author's reason, for the history. May be empty.
+        message: Arc<str>,
     },
     /// Replicated form of `Request::Remove`.
     Remove {
@@ -202,43 +198,10 @@ pub enum Command {
         /// Wall clock, as in `Publish`.
         at_ms: u64,
     },
-    /// Replicated form of `Request::PublishMany` if every `cas_md5` is absent or empty. In this
-    /// variant, the CAS check always passes for a config that does not exist. That also holds for a
-    /// non-empty `cas_md5`, which log entries of older builds may contain.
-    PublishMany {
-        changes: Vec<StampedChange>,
-        author: Author,
-        /// Wall clock, as in `Publish`.
-        at_ms: u64,
-    },
-    /// Replicated form of `Request::PublishMany` if at least one change has a non-empty `cas_md5`. In this variant, a
-    /// non-empty `cas_md5` fails the CAS check if the config does not exist.
-    PublishManyOver {
-        changes: Vec<StampedChange>,
-        author: Author,
-        /// Wall clock, as in `Publish`.
-        at_ms: u64,
-    },
     Rollout(RolloutCommand),
     /// Replicated form of `Request::RecordPast`.
     RecordPast {
         versions: Vec<StampedPastVersion>,
-    },
-    /// Replicated form of `Request::PublishWithMessage`.
-    PublishWithMessage {
-        key: ConfigKey,
-        content: StampedContent,
-        cas_md5: Option<Arc<str>>,
-        author: Author,
-        /// Wall clock, as in `Publish`.
-        at_ms: u64,
-        message: Arc<str>,
-    },
-    /// Replicated form of `Request::PatchMany`.
-    PatchMany {
-        patches: Vec<StampedPatch>,
-        author: Author,
-        at_ms: u64,
     },
     /// Replicated form of `Request::Describe`.
     Describe {
@@ -279,13 +242,11 @@ pub enum Outcome {
         /// Whether the command removed something.
         existed: bool,
     },
-    /// Nothing changed, because the current md5 differs from the required one.
-    CasConflict {
-        /// Current md5. Never empty, because the CAS condition is ignored if the config does not exist.
-        current_md5: Arc<str>,
-    },
-    /// Nothing changed, because the CAS conditions of these changes in a `PublishMany` were not met.
+    /// Nothing changed, because the CAS conditions of these changes were not met.
     Conflicts(Vec<Conflict>),
+    /// Nothing changed, because this config is encrypted, and its new content has no key. That content may be an earlier
+    /// encrypted version, which no client could read, or a secret in plain text.
+    KeyMissing(ConfigKey),
     /// Nothing changed, because the contents of a namespace would exceed its quota, which is `bytes_max` at present.
     QuotaExceeded { bytes_max: u64 },
     /// Nothing changed, because the config has too many gray versions.
@@ -399,7 +360,7 @@ impl Reply {
                 | Outcome::Unchanged
                 | Outcome::Missing
                 | Outcome::Removed { .. }
-                | Outcome::CasConflict { .. }
+                | Outcome::KeyMissing(_)
                 | Outcome::Conflicts(_)
                 | Outcome::RolloutRefused(RolloutRefusal::NoConfig | RolloutRefusal::AlreadyRuns),
             )

@@ -102,8 +102,8 @@ pub enum RolloutRequest {
         key: ConfigKey,
         /// As in `Request::Publish`.
         content: Content,
-        /// As in `Details`.
-        encrypted_data_key: Arc<str>,
+        /// As in `DetailsPatch`.
+        encrypted_data_key: Option<Arc<str>>,
         /// Required md5 of the formal version.
         cas_md5: Option<Arc<str>>,
         plan: Box<RolloutPlan>,
@@ -168,6 +168,7 @@ pub enum RolloutCommand {
         content: Arc<str>,
         /// Computed by the proposing node.
         md5: Arc<str>,
+        encrypted_data_key: Option<Arc<str>>,
         /// Required md5 of the formal version.
         cas_md5: Option<Arc<str>>,
         plan: Box<RolloutPlan>,
@@ -198,17 +199,6 @@ pub enum RolloutCommand {
     },
     /// Replicated form of `RolloutRequest::Stop`.
     Stop { key: ConfigKey, author: Author, at_ms: u64 },
-    /// Like `Start`, for an encrypted content.
-    StartEncrypted {
-        key: ConfigKey,
-        content: Arc<str>,
-        encrypted_data_key: Arc<str>,
-        md5: Arc<str>,
-        cas_md5: Option<Arc<str>>,
-        plan: Box<RolloutPlan>,
-        author: Author,
-        at_ms: u64,
-    },
 }
 
 /// Reason why a rollout cannot start.
@@ -294,23 +284,19 @@ impl Config {
         let command = match request {
             RolloutRequest::Start { key, content, encrypted_data_key, cas_md5, plan, author } => {
                 self.check(&key, &content)?;
-                check::encrypted_data_key(&encrypted_data_key)?;
+                encrypted_data_key.as_deref().map_or(Ok(()), check::encrypted_data_key)?;
                 check::rollout_plan(&plan)?;
                 check::author(&author)?;
                 let (content, md5) = content.into_parts();
-                if encrypted_data_key.is_empty() {
-                    RolloutCommand::Start { key, content, md5, cas_md5, plan, author, at_ms }
-                } else {
-                    RolloutCommand::StartEncrypted {
-                        key,
-                        content,
-                        encrypted_data_key,
-                        md5,
-                        cas_md5,
-                        plan,
-                        author,
-                        at_ms,
-                    }
+                RolloutCommand::Start {
+                    key,
+                    content,
+                    md5,
+                    encrypted_data_key,
+                    cas_md5,
+                    plan,
+                    author,
+                    at_ms,
                 }
             }
             RolloutRequest::Stop { key, author } => {

@@ -196,7 +196,7 @@ impl ConfigTransfer {
     fn handle_one(&mut self, key: &ConfigKey, reply: Reply) -> Result<(), Reply> {
         match reply {
             Reply::Outcome(Outcome::Published(_) | Outcome::Unchanged) => self.published += 1,
-            Reply::Outcome(Outcome::CasConflict { .. }) => {
+            Reply::Outcome(Outcome::Conflicts(_)) => {
                 let existing = unpublished(key, String::new());
                 match self.policy {
                     TransferPolicy::Skip => self.skipped.push(existing),

@@ -88,11 +88,10 @@ impl Counters {
         let counter = match reply {
             Reply::Config(config::Reply::Outcome(outcome)) => match outcome {
                 config::Outcome::Published(_) | config::Outcome::Unchanged => &mut self.published,
-                config::Outcome::CasConflict { .. } | config::Outcome::Conflicts(_) => {
-                    &mut self.publish_conflicts
-                }
+                config::Outcome::Conflicts(_) => &mut self.publish_conflicts,
                 config::Outcome::QuotaExceeded { .. }
                 | config::Outcome::Missing
+                | config::Outcome::KeyMissing(_)
                 | config::Outcome::TooManyVersions { .. }
                 | config::Outcome::RolloutRefused(_) => &mut self.publish_refused,
                 config::Outcome::Removed { existed: true } => &mut self.removed,

@@ -131,6 +131,7 @@ mod tests {
             peers: Vec::new(),
             protocol: 0,
             cache: None,
+            with_stores: Default::default(),
             names: cluster::Names::default(),
         }
     }

@@ -55,6 +55,8 @@ pub struct ClusterSettings {
     pub token: Option<JoinToken>,
     /// Whether this node may run the Redis-compatible cache. It does so only if no other node already runs the cache.
     pub cache: bool,
+    /// Whether this node runs stores of a Redis Cluster.
+    pub stores: bool,
 }
 
 impl ClusterSettings {
@@ -74,6 +76,7 @@ impl ClusterSettings {
             secret: None,
             token: None,
             cache: false,
+            stores: false,
         }
     }
 }
@@ -236,6 +239,7 @@ fn make_node(
         expect: cluster.expect,
         secret: cluster.secret,
         cache: cluster.cache,
+        stores: cluster.stores,
         protocols: cluster::PROTOCOLS,
     };
     cluster.check()?;

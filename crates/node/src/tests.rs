@@ -64,9 +64,7 @@ fn replied(reply: &Reply) -> String {
     match reply {
         Reply::Naming(reply) => format!("{reply:?}"),
         Reply::Config(config::Reply::Outcome(config::Outcome::Published(_))) => "published".into(),
-        Reply::Config(config::Reply::Outcome(config::Outcome::CasConflict { .. })) => {
-            "conflict".into()
-        }
+        Reply::Config(config::Reply::Outcome(config::Outcome::Conflicts(_))) => "conflict".into(),
         Reply::Config(reply) => format!("{reply:?}"),
         Reply::Access(reply) => format!("{reply:?}"),
         Reply::Cluster(::cluster::Reply::Outcome(::cluster::Outcome::Token(_))) => "a token".into(),

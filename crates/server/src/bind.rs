@@ -223,6 +223,7 @@ impl BoundServer {
             secret: settings.secret.clone(),
             token: settings.token.clone(),
             cache: self.settings.cache.cluster == CacheCluster::Single && !self.cache.is_empty(),
+            stores: self.settings.cache.cluster == CacheCluster::Manual,
         })
     }
 }

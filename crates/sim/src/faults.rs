@@ -77,7 +77,7 @@ pub enum DiskFile {
 impl DiskFile {
     fn name(self) -> &'static str {
         match self {
-            Self::Log => "log.redb",
+            Self::Log => "log-3.redb",
             Self::Tables => "tables.redb",
             Self::WarmStart => "hint",
         }

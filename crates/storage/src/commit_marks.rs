@@ -40,7 +40,7 @@ impl CommitMarks {
         let seen = self.read().unwrap_or_default();
         let lost = |file| Err(Error::corrupt(file, "an acknowledged write is missing"));
         if recovered.log < seen.log {
-            return lost("log.redb");
+            return lost("log-3.redb");
         }
         if recovered.checkpoint < seen.checkpoint {
             return lost("tables.redb");

@@ -177,11 +177,11 @@ fn convert_error(name: &'static str, faults: &FaultCell, error: redb::Error) -> 
     }
 }
 
-/// Changes the format version of `log.redb`, as a later version of the program would.
+/// Changes the format version of `log-3.redb`, as a later version of the program would.
 #[cfg(test)]
 pub(crate) fn pretend_format(sim: &crate::SimDisk, format: u32) {
     let area = Area::open(crate::Location::Simulated(sim.clone())).unwrap();
-    let spec = FileSpec { name: "log.redb", fresh: "", cache_bytes: 1 << 20 };
+    let spec = FileSpec { name: "log-3.redb", fresh: "", cache_bytes: 1 << 20 };
     let file = File::open_as(&area, spec.name, spec).unwrap();
     let write = file.write().unwrap();
     file.put_meta(&write, FORMAT, &format.to_le_bytes()).unwrap();

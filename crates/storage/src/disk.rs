@@ -13,8 +13,8 @@ use base::{LogIndex, LogWrite, RecoveredLog, Row};
 
 pub(crate) const IDENTITY: &str = "identity";
 
-/// Name of the log in builds for which equal publishes were changes, and tokens outlived passwords.
-const OUTDATED_LOG: &str = "raft.redb";
+/// Names of the log in builds whose entries this build would misread, or apply by other rules.
+const OUTDATED_LOGS: [&str; 2] = ["raft.redb", "log.redb"];
 
 /// Durable state found when the disk was opened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -66,7 +66,7 @@ impl Disk {
     pub fn open(place: Location) -> Result<(Self, Recovered), Error> {
         let area = Area::open(place)?;
         // Decided by the name, because opening a file of redb already writes to it.
-        if area.exists(OUTDATED_LOG) && !area.exists(crate::log::FILE) {
+        if OUTDATED_LOGS.iter().any(|name| area.exists(name)) && !area.exists(crate::log::FILE) {
             return Err(Error::Outdated);
         }
         if area.is_half_restored() {

@@ -8,7 +8,7 @@
 //!
 //! # Files
 //!
-//! * `log.redb`: the Raft log. Every commit is durable when it returns. Many log writes share one
+//! * `log-3.redb`: the Raft log. Every commit is durable when it returns. Many log writes share one
 //!   transaction and one fsync.
 //! * `tables.redb`: the state tables. They are durable at checkpoints only, because they can be
 //!   rebuilt from the log. After a crash the node restores the last checkpoint and applies the log

@@ -1,4 +1,4 @@
-//! `log.redb`: the Raft log, its hard state and small named values. Every commit is durable when
+//! `log-3.redb`: the Raft log, its hard state and small named values. Every commit is durable when
 //! it returns.
 
 use crate::{
@@ -10,8 +10,8 @@ use crate::{
 use base::{LogIndex, LogRecord, LogWrite};
 use redb::{ReadableTable, Table, TableDefinition, WriteTransaction};
 
-pub(crate) const FILE: &str = "log.redb";
-pub(crate) const FRESH_FILE: &str = "log.redb.new";
+pub(crate) const FILE: &str = "log-3.redb";
+pub(crate) const FRESH_FILE: &str = "log-3.redb.new";
 const SPEC: FileSpec = FileSpec { name: FILE, fresh: FRESH_FILE, cache_bytes: LOG_CACHE_BYTES };
 
 /// Size of redb's page cache for the Raft log, in bytes. It is small, because the node reads

@@ -212,6 +212,9 @@ impl World {
                 crate::Command::Remove(node) => {
                     self.print(&format!("{name}: proposes removal of {node}"));
                 }
+                crate::Command::RunStores { runs, .. } => {
+                    self.print(&format!("{name}: runs stores: {runs}"))
+                }
                 crate::Command::ClaimCache(_) => self.print(&format!("{name}: claims the cache")),
                 crate::Command::ReleaseCache(_) => {
                     self.print(&format!("{name}: releases the cache"));

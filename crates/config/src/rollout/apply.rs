@@ -5,8 +5,8 @@ use super::{
     RolloutRefusal, RolloutState,
 };
 use crate::{
-    Applied, Config, ConfigKey, Details, Entry, Gray, GrayName, GrayRule, Outcome, Output,
-    StampedContent, apply::Publication, config::subject, rows,
+    Applied, Config, ConfigKey, Details, DetailsPatch, Entry, Gray, GrayName, GrayRule, Outcome,
+    Output, StampedContent, apply::Publication, config::subject, patch::without_effect, rows,
 };
 use base::{Revision, Row};
 use journal::Kind;
@@ -18,17 +18,7 @@ use std::{
 impl Config {
     pub(crate) fn apply_rollout(&mut self, revision: Revision, command: RolloutCommand) -> Applied {
         match command {
-            RolloutCommand::Start { key, content, md5, cas_md5, plan, author, at_ms } => {
-                let by = Publication { revision, at_ms, author };
-                self.apply_start(
-                    &key,
-                    (content, md5, Arc::default()),
-                    cas_md5.as_deref(),
-                    *plan,
-                    by,
-                )
-            }
-            RolloutCommand::StartEncrypted {
+            RolloutCommand::Start {
                 key,
                 content,
                 encrypted_data_key,
@@ -80,7 +70,7 @@ impl Config {
     fn apply_start(
         &mut self,
         key: &ConfigKey,
-        (content, md5, encrypted_data_key): (Arc<str>, Arc<str>, Arc<str>),
+        (content, md5, encrypted_data_key): (Arc<str>, Arc<str>, Option<Arc<str>>),
         cas_md5: Option<&str>,
         plan: RolloutPlan,
         by: Publication,
@@ -88,8 +78,7 @@ impl Config {
         let refused = |why| Applied { outcome: Outcome::RolloutRefused(why), rows: Vec::new() };
         let Some(formal) = self.entry(key) else { return refused(RolloutRefusal::NoConfig) };
         if cas_md5.is_some_and(|wanted| *formal.md5 != *wanted) {
-            let outcome = Outcome::CasConflict { current_md5: Arc::clone(&formal.md5) };
-            return Applied { outcome, rows: Vec::new() };
+            return without_effect(Outcome::conflict(Arc::clone(&formal.md5)));
         }
         if self.running_rollout(key).is_some() {
             return refused(RolloutRefusal::AlreadyRuns);
@@ -103,7 +92,10 @@ impl Config {
                 return refused(RolloutRefusal::TooMany { limit });
             }
         }
-        let details = details_of_new_content(formal, encrypted_data_key);
+        let details = match DetailsPatch::of_key(encrypted_data_key).applied_to(formal, &md5) {
+            Ok(details) => details,
+            Err(outcome) => return without_effect(outcome),
+        };
         let content = StampedContent { content, md5: Arc::clone(&md5), details };
         let entry = by.entry(None, key.clone(), content);
         let rule = GrayRule::Rollout { percent: 0, below: 0 };
@@ -149,7 +141,7 @@ impl Config {
             let details = details_of_new_content(former.unwrap_or(&gray.entry), encrypted_data_key);
             let Entry { content, md5, .. } = gray.entry;
             let formal = by.entry(former, key, StampedContent { content, md5, details });
-            self.set(formal, &mut rows);
+            self.set(formal, Arc::default(), &mut rows);
             return Applied { outcome: Outcome::Published(by.revision), rows };
         };
         let GrayRule::Rollout { below: former, .. } = gray.rule else {

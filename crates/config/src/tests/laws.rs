@@ -126,51 +126,19 @@ struct Model {
     entries: Vec<Entry>,
     grays: Vec<Gray>,
     history: Vec<HistoryRow>,
-    /// Whether to skip the quota check. Set during a `PublishMany`, whose changes were already checked together.
-    unlimited: bool,
 }
 
 impl Model {
     fn apply(&mut self, index: u64, command: &Command) -> Outcome {
         let revision = Revision(index);
         match command.clone() {
-            Command::Publish { key, content, md5, cas_md5, details, author, at_ms } => {
-                let old = self.entries.iter().find(|entry| entry.key == key).cloned();
-                if let (Some(old), Some(cas)) = (&old, cas_md5)
-                    && old.md5 != cas
-                {
-                    return Outcome::CasConflict { current_md5: old.md5.clone() };
-                }
-                let first = old.as_ref().map(|old| (old.created, old.created_ms));
-                let (created, created_ms) = first.unwrap_or((revision, at_ms));
-                let modified_ms = at_ms;
-                #[rustfmt::skip]
-                let entry = Entry {
-                    key, content, md5, details: *details, revision, created, created_ms, modified_ms, author,
-                };
-                let after = self.weight() - old.as_ref().map_or(0, weight) + weight(&entry);
-                if !self.unlimited
-                    && after as u64 > QUOTA
-                    && weight(&entry) > old.as_ref().map_or(0, weight)
-                {
-                    return Outcome::QuotaExceeded { bytes_max: QUOTA };
-                }
-                if old.as_ref().is_some_and(|old| is_equal(old, &entry)) {
-                    return Outcome::Unchanged;
-                }
-                self.entries.retain(|other| other.key != entry.key);
-                self.entries.push(entry.clone());
-                let operation = if old.is_some() { Operation::Update } else { Operation::Insert };
-                self.remember(HistoryRow::new(revision, operation, entry, None));
-                Outcome::Published(revision)
-            }
             Command::PublishGray { key, rule, content, md5, cas_md5, details, author, at_ms } => {
                 let same = |gray: &&Gray| gray.entry.key == key && gray.rule.name() == rule.name();
                 let old = self.grays.iter().find(same).cloned();
                 if let (Some(old), Some(cas)) = (&old, cas_md5)
                     && old.entry.md5 != cas
                 {
-                    return Outcome::CasConflict { current_md5: old.entry.md5.clone() };
+                    return Outcome::conflict(old.entry.md5.clone());
                 }
                 let first = old.as_ref().map(|old| (old.entry.created, old.entry.created_ms));
                 let (created, created_ms) = first.unwrap_or((revision, at_ms));
@@ -196,16 +164,14 @@ impl Model {
                 self.remember(HistoryRow::new(revision, operation, entry, Some(rule)));
                 Outcome::Published(revision)
             }
-            Command::PublishMany { changes, author, at_ms }
-            | Command::PublishManyOver { changes, author, at_ms } => {
-                let missing_fails = matches!(command, Command::PublishManyOver { .. });
+            Command::Publish { changes, author, at_ms, message: _ } => {
                 let old = |key: &crate::ConfigKey| {
                     self.entries.iter().find(|entry| entry.key == *key).cloned()
                 };
                 let conflict = |(at, change): (usize, &crate::StampedChange)| {
                     let wanted = change.cas_md5.as_ref()?;
                     let current = old(&change.key).map(|entry| entry.md5);
-                    if current.is_none() && !missing_fails {
+                    if current.is_none() && change.may_create {
                         return None;
                     }
                     let current_md5 = current.unwrap_or_default();
@@ -231,29 +197,21 @@ impl Model {
                         continue;
                     };
                     let crate::StampedContent { content, md5, details } = to;
-                    let is_new = self.entries.iter().all(|entry| entry.key != key);
-                    let cas_md5 = None;
+                    let old = self.entries.iter().find(|entry| entry.key == key).cloned();
+                    let first = old.as_ref().map(|old| (old.created, old.created_ms));
+                    let new = (Revision(index + ((place as u64) << 44)), at_ms);
+                    let ((created, created_ms), modified_ms) = (first.unwrap_or(new), at_ms);
                     #[rustfmt::skip]
-                    let single = Command::Publish {
-                        key, content, md5, cas_md5, details, author, at_ms,
+                    let entry = Entry {
+                        key, content, md5, details: *details, revision, created, created_ms, modified_ms, author,
                     };
-                    // The quota was checked for all changes together.
-                    self.unlimited = true;
-                    self.apply(index, &single);
-                    self.unlimited = false;
-                    let created = Revision(index + ((place as u64) << 44));
-                    if is_new && let Some(entry) = self.entries.last_mut() {
-                        entry.created = created;
-                        // The history row may have been pruned already, because proposing nodes
-                        // have different clocks.
-                        let key = entry.key.clone();
-                        let own = |row: &&mut HistoryRow| {
-                            row.entry.key == key && row.revision == revision
-                        };
-                        if let Some(row) = self.history.last_mut().filter(own) {
-                            row.entry.created = created;
-                        }
+                    if old.as_ref().is_some_and(|old| is_equal(old, &entry)) {
+                        continue;
                     }
+                    self.entries.retain(|other| other.key != entry.key);
+                    self.entries.push(entry.clone());
+                    let operation = old.map_or(Operation::Insert, |_| Operation::Update);
+                    self.remember(HistoryRow::new(revision, operation, entry, None));
                 }
                 if self.entries == entries_before {
                     Outcome::Unchanged
@@ -261,10 +219,9 @@ impl Model {
                     Outcome::Published(revision)
                 }
             }
-            Command::PatchMany { .. }
-            | Command::Describe { .. }
-            | Command::PatchGray { .. }
-            | Command::PromoteGray { .. } => unreachable!("`patches.rs` tests {command:?}"),
+            Command::Describe { .. } | Command::PatchGray { .. } | Command::PromoteGray { .. } => {
+                unreachable!("`patches.rs` tests {command:?}")
+            }
             Command::RemoveGray { key, name, author, at_ms } => {
                 let same = |gray: &Gray| gray.entry.key == key && gray.rule.name() == name;
                 let Some(at) = self.grays.iter().position(same) else {
@@ -287,7 +244,7 @@ impl Model {
                 Outcome::Removed { existed: true }
             }
             Command::Rollout(_) => unreachable!("`rollouts.rs` tests them"),
-            Command::RecordPast { .. } | Command::PublishWithMessage { .. } => {
+            Command::RecordPast { .. } => {
                 unreachable!("a script tests it")
             }
         }

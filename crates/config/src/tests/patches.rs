@@ -6,6 +6,7 @@ use crate::{
     Output, Patch, Request, Settings, md5_hex,
 };
 use base::{ConnectionId, HybridTime, LogIndex, NodeId, Now, RequestId};
+use journal::Kind;
 
 /// The plane with its log.
 struct Node(Config, LogIndex);
@@ -26,10 +27,13 @@ impl Node {
     }
 
     fn apply(&mut self, command: Command) -> Outcome {
+        while self.0.poll().is_some() {}
         self.1 = self.1.next();
         let applied = self.0.apply(self.1, command);
         if !matches!(applied.outcome, Outcome::Published(_)) {
-            assert_eq!((applied.rows, self.0.poll()), (Vec::new(), None));
+            let output =
+                self.0.poll().filter(|it| !matches!(it, Output::Event(Kind::Refused(_), _)));
+            assert_eq!((applied.rows, output), (Vec::new(), None));
         }
         applied.outcome
     }
@@ -55,12 +59,9 @@ fn describe(details: DetailsPatch) -> Request {
 
 fn beta(content: &str, ips: Option<&str>) -> Request {
     let (name, rule) = (GrayName::Beta, ips.map(|ips| GrayRule::Beta(ips.into())));
-    let patch = GrayPatch { key: key("app"), name, rule, content: content.into(), cas_md5: None };
-    Request::PatchGray {
-        encrypted_data_key: "".into(),
-        patch: Box::new(patch),
-        author: Author::default(),
-    }
+    let (key, content) = (key("app"), content.into());
+    let patch = GrayPatch { key, name, rule, content, encrypted_data_key: None, cas_md5: None };
+    Request::PatchGray { patch: Box::new(patch), author: Author::default() }
 }
 
 fn promote() -> Request {
@@ -90,12 +91,20 @@ fn concurrent_patches_keep_each_others_details() {
 #[test]
 fn encryption_key_stays_only_with_its_content() {
     let mut node = Node::new();
-    let key = DetailsPatch { encrypted_data_key: Some("k".into()), ..DetailsPatch::default() };
-    node.run(patch("secret", key));
-    node.run(patch("secret", tags("a")));
-    node.run(describe(tags("b")));
+    let with_key = |key: &str| DetailsPatch::of_key(Some(key.into()));
+    node.run(patch("one", tags("a")));
+    // As on a node that has not yet applied the encryption.
+    let rollout = super::scripts::start_rollout("app", "plain", &[100], None);
+    let late = [patch("plain", tags("a")), beta("plain", Some("10.0.0.1")), rollout];
+    let late = late.map(|request| node.propose(request));
+    node.run(patch("secret", with_key("k")));
+    for command in late {
+        assert_eq!(node.apply(command), Outcome::KeyMissing(key("app")));
+    }
+    node.run(patch("secret", tags("b")));
+    node.run(describe(tags("c")));
     assert_eq!(&*node.details().encrypted_data_key, "k");
-    node.run(patch("plain", DetailsPatch::default()));
+    node.run(patch("plain", with_key("")));
     assert_eq!(&*node.details().encrypted_data_key, "");
 }
 

@@ -79,7 +79,7 @@ pub(super) fn start_rollout(
     Request::Rollout(RolloutRequest::Start {
         key: key(data_id),
         content: content.into(),
-        encrypted_data_key: "".into(),
+        encrypted_data_key: None,
         cas_md5: None,
         plan: Box::new(RolloutPlan { steps: steps.into(), interval_ms: 10_000, guard }),
         author: Author { user: "ann".into(), address: "10.0.0.1".into() },
@@ -324,17 +324,10 @@ impl Conversation {
             let applied = self.config.apply(self.index, command);
             self.drain();
             let outcome = match applied.outcome {
-                Outcome::CasConflict { current_md5 } => {
-                    format!("CasConflict {}", self.contents[current_md5.as_ref()])
+                Outcome::Conflicts(conflicts) => {
+                    format!("CasConflict {}", self.contents[conflicts[0].current_md5.as_ref()])
                 }
-                outcome @ (Outcome::Published(_)
-                | Outcome::Unchanged
-                | Outcome::Missing
-                | Outcome::Removed { .. }
-                | Outcome::QuotaExceeded { .. }
-                | Outcome::Conflicts(_)
-                | Outcome::TooManyVersions { .. }
-                | Outcome::RolloutRefused(_)) => format!("{outcome:?}"),
+                outcome => format!("{outcome:?}"),
             };
             let (puts, deletes): (Vec<&Row>, Vec<&Row>) =
                 applied.rows.iter().partition(|row| row.value.is_some());
@@ -412,9 +405,14 @@ impl Conversation {
     fn shown(&mut self, output: Output) -> String {
         match output {
             Output::Propose { to, command, .. } => {
-                if let Command::Publish { content, .. } | Command::PublishGray { content, .. } =
-                    &command
-                {
+                let content = match &command {
+                    Command::Publish { changes, .. } => {
+                        changes[0].to.as_ref().map(|to| &to.content)
+                    }
+                    Command::PublishGray { content, .. } => Some(content),
+                    _ => None,
+                };
+                if let Some(content) = content {
                     self.md5(content);
                 }
                 self.proposed.push_back((to, command));

@@ -45,7 +45,7 @@ pub(super) fn remove_result(reply: Option<edge::Reply>) -> Result<bool, Problem>
         other @ (Outcome::Published(_)
         | Outcome::Unchanged
         | Outcome::Missing
-        | Outcome::CasConflict { .. }
+        | Outcome::KeyMissing(_)
         | Outcome::QuotaExceeded { .. }
         | Outcome::Conflicts(_)
         | Outcome::TooManyVersions { .. }

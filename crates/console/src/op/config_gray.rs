@@ -7,7 +7,6 @@
 
 use super::{
     config_delete::remove_result,
-    config_encryption::key_for,
     config_outcome,
     config_put::{self, cas_conflict, refuse_conditions, required_md5},
     config_right,
@@ -53,8 +52,8 @@ pub(crate) fn put(request: &mut HttpRequest) -> Result<Plan, Problem> {
         // Only the Nacos API can define a rule for labels.
         GrayName::Labels(_) | GrayName::Rollout => None,
     };
-    let patch = GrayPatch { key, name, rule, content: content.into(), cas_md5 };
-    Ok(Plan::new(right, GrayPut { patch, encrypted_data_key }))
+    let patch = GrayPatch { key, name, rule, content: content.into(), encrypted_data_key, cas_md5 };
+    Ok(Plan::new(right, GrayPut { patch }))
 }
 
 pub(crate) fn delete(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -116,27 +115,23 @@ impl Operation for GrayList {
 #[derive(Debug)]
 struct GrayPut {
     patch: GrayPatch<Content>,
-    encrypted_data_key: Option<Arc<str>>,
 }
 
 impl Operation for GrayPut {
     fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let GrayPatch { key, name, content, .. } = &self.patch;
+        let GrayPatch { key, name, .. } = &self.patch;
         if reply.is_none() {
-            let (grays, formal) = (cx.views.grays(key), cx.views.config(key));
-            let gray = grays.as_ref().and_then(|grays| grays.versions.get(name));
-            let replaced = gray.map(|gray| &gray.entry).or(formal.as_deref());
-            let encrypted_data_key =
-                key_for(content.text(), self.encrypted_data_key.as_ref(), replaced)?;
             let (patch, author) = (Box::new(self.patch.clone()), cx.author());
-            let request = Request::PatchGray { patch, encrypted_data_key, author };
+            let request = Request::PatchGray { patch, author };
             return Ok(Next::Request(edge::Request::Config(request)));
         }
         match (config_outcome(reply)?, name) {
-            (Outcome::CasConflict { current_md5 }, _) => {
-                Err(cas_conflict(format!("{key} {name} has changed: its md5 is {current_md5}")))
+            (Outcome::Conflicts(conflicts), _) => {
+                Err(cas_conflict(match &*conflicts[0].current_md5 {
+                    "" => format!("{key} has no version {name}"),
+                    md5 => format!("{key} {name} has changed: its md5 is {md5}"),
+                }))
             }
-            (Outcome::Conflicts(_), _) => Err(cas_conflict(format!("{key} has no version {name}"))),
             (Outcome::Missing, GrayName::Labels(name)) => Err(invalid_name(name)),
             (Outcome::Missing, _) => Err(Problem::invalid(
                 "nothing was published",

@@ -2,7 +2,6 @@
 //! /v1/configs.
 
 use super::{
-    config_encryption::check_patch,
     config_listener_counts::ListenerCounter,
     config_publish::{ParsedChange, keys_of, parse_changes},
     config_put, config_refusal, config_reply,
@@ -48,7 +47,6 @@ impl Operation for ShowPlan {
         let listeners = match reply {
             None => {
                 let patches: Vec<_> = self.changes.iter().map(ParsedChange::patch).collect();
-                patches.iter().try_for_each(|patch| check_patch(cx, patch))?;
                 let check = config::Request::CheckMany { patches };
                 return Ok(Next::Request(edge::Request::Config(check)));
             }

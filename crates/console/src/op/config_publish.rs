@@ -1,7 +1,7 @@
 //! POST /v1/configs: changes several configs atomically. Omitted details, such as type and
 //! description, stay unchanged.
 
-use super::{config_encryption::check_patch, config_outcome, config_put, config_resource};
+use super::{config_outcome, config_put, config_resource};
 use crate::{
     api::PlannedChange,
     names,
@@ -78,7 +78,6 @@ impl Operation for ConfigPublish {
             return config_put::respond(&keys_of(&self.changes), config_outcome(reply)?);
         }
         let patches: Vec<_> = self.changes.iter().map(ParsedChange::patch).collect();
-        patches.iter().try_for_each(|patch| check_patch(cx, patch))?;
         Ok(Next::Request(edge::Request::Config(Request::PatchMany {
             patches,
             author: cx.author(),

@@ -1,7 +1,7 @@
 //! PUT /v1/configs/{data_id}: publishes the body as content. With `If-Match: "md5"`, only if the
 //! current content has this md5. Omitted details, such as type and description, stay unchanged.
 
-use super::{config_encryption::check_patch, config_outcome, config_right, quota_exceeded};
+use super::{config_outcome, config_right, quota_exceeded};
 use crate::{
     api::WriteResult,
     operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
@@ -89,7 +89,6 @@ impl Operation for ConfigPut {
         if reply.is_some() {
             return respond(&[&self.0.key], config_outcome(reply)?);
         }
-        check_patch(cx, &self.0)?;
         let (patches, author) = (vec![self.0.clone()], cx.author());
         Ok(Next::Request(edge::Request::Config(Request::PatchMany { patches, author })))
     }
@@ -113,6 +112,11 @@ pub(super) fn refusal(keys: &[&ConfigKey], outcome: Outcome) -> Problem {
                 |conflict: &Conflict| Some(conflict_reason(keys.get(conflict.at)?, conflict));
             cas_conflict(conflicts.iter().filter_map(reason).collect::<Vec<_>>().join("; "))
         }
+        Outcome::KeyMissing(key) => Problem::invalid(
+            "nothing was published",
+            format!("{key} is encrypted, and the new content has no key"),
+            "send its key as `encrypted_data_key` (--encrypted-data-key), or an empty key for a content in plain text",
+        ),
         Outcome::QuotaExceeded { bytes_max } => quota_exceeded(bytes_max),
         Outcome::TooManyVersions { limit } => Problem::limit(
             "nothing was published",
@@ -123,7 +127,6 @@ pub(super) fn refusal(keys: &[&ConfigKey], outcome: Outcome) -> Problem {
         | Outcome::Unchanged
         | Outcome::Missing
         | Outcome::Removed { .. }
-        | Outcome::CasConflict { .. }
         | Outcome::RolloutRefused(_)) => {
             unexpected_reply(&Some(edge::Reply::Config(config::Reply::Outcome(other))))
         }

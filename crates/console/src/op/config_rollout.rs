@@ -6,7 +6,7 @@
 
 use super::{
     config_outcome,
-    config_put::{cas_conflict, refuse_conditions, required_md5},
+    config_put::{refuse_conditions, required_md5},
     config_reply, config_right, no_config, no_service, service_right,
 };
 use crate::{
@@ -129,11 +129,7 @@ impl StartRollout {
         Ok(request(RolloutRequest::Start {
             key: self.key.clone(),
             content: Arc::clone(&self.content).into(),
-            encrypted_data_key: super::config_encryption::key_for(
-                &self.content,
-                self.encrypted_data_key.as_ref(),
-                cx.views.config(&self.key).as_deref(),
-            )?,
+            encrypted_data_key: self.encrypted_data_key.clone(),
             cas_md5: self.cas_md5.clone(),
             plan: Box::new(RolloutPlan { steps, interval_ms, guard }),
             author: cx.author(),
@@ -148,9 +144,6 @@ impl Operation for StartRollout {
         }
         let key = &self.key;
         match config_outcome(reply)? {
-            Outcome::CasConflict { current_md5 } => {
-                Err(cas_conflict(format!("{key} has changed: its md5 is {current_md5}")))
-            }
             Outcome::RolloutRefused(why) => Err(refusal(key, why)),
             outcome => super::config_put::respond(&[key], outcome),
         }

@@ -82,7 +82,9 @@ fn check_slots(
     let status = match cache::status::of_responses(cx, responses, silent) {
         Ok(Some(status)) => status,
         Ok(None) => return Ok(()),
-        Err(nodes) if has_answered && !nodes.contains(&name) => return Ok(()),
+        Err(nodes) if !nodes.contains(&name) && (has_answered || !cache::runs_stores(cx, node)) => {
+            return Ok(());
+        }
         Err(_) => {
             return Err(refusal(format!("the cache does not answer, so {name} may own slots")));
         }

@@ -8,7 +8,6 @@ pub(crate) mod cache;
 pub(crate) mod config_archive;
 mod config_at;
 pub(crate) mod config_delete;
-mod config_encryption;
 pub(crate) mod config_get;
 pub(crate) mod config_gray;
 pub(crate) mod config_history;
@@ -166,6 +165,9 @@ fn naming_refusal(refusal: &naming::Refusal) -> Problem {
         ),
         naming::Refusal::TooManyPatterns { .. } => {
             Problem::limit("nothing is watched", why, "watch fewer patterns")
+        }
+        naming::Refusal::SubscriptionsFull { .. } => {
+            Problem::limit("nothing is watched", why, "use another node")
         }
         naming::Refusal::TooMany { .. } => {
             Problem::limit("nothing was done", why, "use another connection")

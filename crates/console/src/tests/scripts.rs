@@ -195,11 +195,9 @@ impl Conversation {
                 let part = format!(r#"{{"items":[{},{}],"silent":[]}}"#, count("b"), count("app"));
                 responses(&[(1, &part), (2, &part)], &[3])
             }
-            "gray conflict" => {
-                edge::Reply::Config(config::Reply::Outcome(config::Outcome::CasConflict {
-                    current_md5: "0cc1".into(),
-                }))
-            }
+            "gray conflict" => edge::Reply::Config(config::Reply::Outcome(
+                config::Outcome::conflict("0cc1".into()),
+            )),
             "too many versions" => {
                 edge::Reply::Config(config::Reply::Outcome(config::Outcome::TooManyVersions {
                     limit: 10,
@@ -440,6 +438,10 @@ impl Subject for Conversation {
                 let view = self.views.cluster.as_mut().map(Arc::make_mut).expect("a cluster");
                 view.cache =
                     view.members.iter().find(|it| it.node.to_string() == *node).map(|it| it.node);
+            }
+            ["stores", "at", node] => {
+                let view = self.views.cluster.as_mut().map(Arc::make_mut).expect("a cluster");
+                view.with_stores.insert(NodeId(node[1..].parse().expect("a node")));
             }
             ["behind"] => self.views.caught_up = false,
             ["needs", "waiting"] => self.views.needs_waiting = true,

@@ -208,7 +208,7 @@ pub(crate) fn outcome_step(transport: &Transport, event: Event) -> Step {
         Event::Reply(edge::Reply::Config(Reply::Outcome(
             Outcome::Published(_) | Outcome::Unchanged,
         ))) => Step::Respond(success_response(transport)),
-        Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::CasConflict { .. }))) => {
+        Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Conflicts(_)))) => {
             let status = StatusCode::INTERNAL_SERVER_ERROR;
             let error = ApiError::new(ErrorFormat::Caused, status, 500, CAS_CONFLICT);
             Step::Fail(error.with_code(ErrorCode::Conflict))

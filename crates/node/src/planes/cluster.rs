@@ -21,7 +21,10 @@ impl Plane for Cluster {
             | Command::Remove(_)
             | Command::MakeSingleToken { .. }
             | Command::UseToken { .. } => 1,
-            Command::ClaimCache(_) | Command::ReleaseCache(_) | Command::Name { .. } => 2,
+            Command::ClaimCache(_)
+            | Command::ReleaseCache(_)
+            | Command::Name { .. }
+            | Command::RunStores { .. } => 2,
         }
     }
 

@@ -15,9 +15,7 @@ impl Plane for Config {
 
     fn command_protocol(command: &Command) -> u16 {
         match command {
-            Command::PublishWithMessage { .. }
-            | Command::PatchMany { .. }
-            | Command::Describe { .. }
+            Command::Describe { .. }
             | Command::PatchGray { .. }
             | Command::PromoteGray { .. }
             | Command::PublishGray { rule: config::GrayRule::Labels(_), .. }
@@ -26,8 +24,6 @@ impl Plane for Config {
             | Command::Remove { .. }
             | Command::PublishGray { .. }
             | Command::RemoveGray { .. }
-            | Command::PublishMany { .. }
-            | Command::PublishManyOver { .. }
             | Command::Rollout(_)
             | Command::RecordPast { .. } => 1,
         }

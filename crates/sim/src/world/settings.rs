@@ -72,6 +72,7 @@ pub(super) fn cluster_settings(machine: usize, machines: usize) -> host::Cluster
         secret: Some(cluster::Secret::new(&[7; 32]).expect("32 bytes are enough")),
         token: None,
         cache: false,
+        stores: false,
     }
 }
 

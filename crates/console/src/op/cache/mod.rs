@@ -23,7 +23,7 @@ use crate::{
 use base::{LogIndex, NodeId};
 use edge::{CacheReply, CacheRequest, CacheUse, HostReply, HostRequest, NodeRead, NodeResponse};
 use serde::de::DeserializeOwned;
-use std::{fmt::Debug, sync::Arc};
+use std::{collections::BTreeSet, fmt::Debug, sync::Arc};
 
 /// A read that all stores answer.
 trait CacheRead: Debug + Send + 'static {
@@ -67,8 +67,6 @@ impl<R: CacheRead> Operation for Read<R> {
             Some(edge::Reply::Responses { responses, mut silent }) => {
                 let has_answered = |node: &NodeId| responses.iter().any(|(it, _)| it == node);
                 silent.extend(all_nodes::stopped_nodes(cx.views).filter(|it| !has_answered(it)));
-                silent.sort_unstable();
-                silent.dedup();
                 Ok(self.read.merge(cx, NodeResponses::new(cx, responses, &silent)?))
             }
             other => unexpected_reply(&other),
@@ -114,8 +112,11 @@ impl NodeResponses {
         mut responses: Vec<(NodeId, NodeResponse)>,
         silent: &[NodeId],
     ) -> Result<Self, Problem> {
+        let has_answered = |node: &NodeId| responses.iter().any(|(it, _)| it == node);
+        let absent = nodes_with_stores(cx).into_iter().filter(|node| !has_answered(node));
+        let silent: BTreeSet<NodeId> = absent.chain(silent.iter().copied()).collect();
         responses.retain(|(_, response)| problem_code(response).as_deref() != Some("no-cache"));
-        let names = cx.names().of_all(silent);
+        let names = cx.names().of_all(&silent);
         if !responses.is_empty() {
             Ok(Self { responses, silent: names, names: cx.names() })
         } else if silent.contains(&cx.facts.connection.node) {
@@ -155,6 +156,16 @@ fn problem_code(response: &NodeResponse) -> Option<String> {
 /// The node that runs the cache with `cluster = "single"`.
 pub(super) fn single_owner(cx: &Context<'_>) -> Option<NodeId> {
     cx.views.cluster()?.cache
+}
+
+/// The nodes that run stores by their settings, in either mode. They may be down.
+fn nodes_with_stores(cx: &Context<'_>) -> Vec<NodeId> {
+    let view = cx.views.cluster();
+    view.iter().flat_map(|view| view.with_stores.iter().chain(&view.cache)).copied().collect()
+}
+
+pub(super) fn runs_stores(cx: &Context<'_>, node: NodeId) -> bool {
+    nodes_with_stores(cx).contains(&node)
 }
 
 fn store_name(node: &str, number: usize) -> String {

@@ -1,6 +1,8 @@
 //! GET /v1/cache: statistics of the cache, and its stores.
 
-use super::{CacheRead, NodeResponses, StoreReplies, single_owner, stores, unexpected_store_reply};
+use super::{
+    CacheRead, NodeResponses, StoreReplies, nodes_with_stores, stores, unexpected_store_reply,
+};
 use crate::{
     api::{CacheStatus, Warning, Warnings},
     operation::{Context, HttpRequest, HttpResponse, Next, Plan, Right},
@@ -58,14 +60,17 @@ pub(super) fn of_cluster(
     Ok(status)
 }
 
-/// Merges the responses of all nodes to `GET /v1/cache`. `Ok(None)` if none of the answering nodes runs a store, and
+/// Merges the responses of all nodes to `GET /v1/cache`. `Ok(None)` if no node is known to run a store, and
 /// `Err` with the names of the nodes that do if none of their stores has answered.
 pub(crate) fn of_responses(
     cx: &Context<'_>,
     responses: Vec<(NodeId, NodeResponse)>,
     silent: &[NodeId],
 ) -> Result<Option<CacheStatus>, Vec<String>> {
-    let Ok(responses) = NodeResponses::new(cx, responses, silent) else { return Ok(None) };
+    let Ok(responses) = NodeResponses::new(cx, responses, silent) else {
+        let nodes = cx.names().of_all(&nodes_with_stores(cx));
+        return if nodes.is_empty() { Ok(None) } else { Err(nodes) };
+    };
     let nodes = cx.names().of_all(responses.responses.iter().map(|(node, _)| node));
     of_cluster(cx, responses).map(Some).map_err(|_| nodes)
 }
@@ -77,7 +82,6 @@ pub(crate) fn add_warnings(
     silent: &[NodeId],
     warnings: &mut Warnings,
 ) {
-    let owner = single_owner(cx).map(|owner| cx.names().of(owner));
     let has_peers = cx.views.cluster().is_some_and(|view| view.members.len() > 1);
     match of_responses(cx, responses, silent) {
         Ok(Some(status)) => {
@@ -88,7 +92,7 @@ pub(crate) fn add_warnings(
             }
             warnings.silent.extend(status.silent);
         }
-        Ok(None) => warnings.items.extend(owner.map(|owner| Warning::cache_silent(vec![owner]))),
+        Ok(None) => {}
         Err(nodes) => warnings.items.push(Warning::cache_silent(nodes)),
     }
     warnings.silent.extend(cx.names().of_all(silent));

@@ -206,9 +206,9 @@ fn of_configs(word: &str, rest: &str) -> Option<edge::Reply> {
         "removed" => {
             edge::Reply::Config(config::Reply::Outcome(config::Outcome::Removed { existed: true }))
         }
-        "conflict" => edge::Reply::Config(config::Reply::Outcome(config::Outcome::CasConflict {
-            current_md5: "x".into(),
-        })),
+        "conflict" => {
+            edge::Reply::Config(config::Reply::Outcome(config::Outcome::conflict("x".into())))
+        }
         "conflicts" => {
             edge::Reply::Config(config::Reply::Outcome(config::Outcome::Conflicts(Vec::new())))
         }

@@ -1,6 +1,6 @@
 """Bounds of the cache: the longest turn with large data, memory after many changes, and the costs of saving all keys.
 
-Run it with conformance/cache/python/.venv/bin/python. TRINE_BIN is the server's binary. Needs Redis and 4 GB of
+Run it with tests/conformance/cache/python/.venv/bin/python. TRINE_BIN is the server's binary. Needs Redis and 4 GB of
 memory. Prints a table in Markdown, and fails if a goal is missed.
 """
 
@@ -18,7 +18,7 @@ import tempfile
 import threading
 import time
 
-sys.path.append(str(pathlib.Path(__file__).parents[1] / "conformance/cache"))
+sys.path.append(str(pathlib.Path(__file__).parents[1] / "tests/conformance/cache"))
 from exchange import start_ours, start_theirs, stop
 
 LARGE = 10_000_000

@@ -1,6 +1,6 @@
 """A Redis Cluster of Trine beside one of Redis, with the same node timeout: bytes on the cluster bus, and failover times.
 
-Run it with conformance/cache/python/.venv/bin/python. TRINE_BIN is the server's binary. Needs `redis-cli` and `ss`.
+Run it with tests/conformance/cache/python/.venv/bin/python. TRINE_BIN is the server's binary. Needs `redis-cli` and `ss`.
 Prints a table in Markdown, and fails if a goal is missed.
 """
 
@@ -12,7 +12,7 @@ import subprocess
 import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).parents[1] / "conformance/cache"))
+sys.path.append(str(pathlib.Path(__file__).parents[1] / "tests/conformance/cache"))
 from nodes import check, processes, tool, until
 
 BUS_SIZES = (6, 20)

@@ -76,7 +76,7 @@ def metric_families() -> list[tuple[str, str, str]]:
 def errors() -> list[Row]:
     """Codes of all errors, as written in the source."""
     codes = set()
-    for crate in ["cli", "console", "server", "trine"]:
+    for crate in ["cli/cli", "cli/trine", "edges/api", "runtime/server"]:
         for path in (ROOT / "crates" / crate / "src").rglob("*.rs"):
             if "tests" not in path.parts and path.stem != "tests":
                 codes.update(ERROR_CODE.findall(path.read_text().split("#[cfg(test)]\nmod tests")[0]))

@@ -67,7 +67,7 @@ fn sbom(release: &Release) -> Result<(), String> {
     cyclonedx.args(["--override-filename", "sbom"]);
     cyclonedx.env("SOURCE_DATE_EPOCH", &release.epoch).current_dir(&copy);
     run_command(&mut cyclonedx)?;
-    let path = copy.join("crates/trine/sbom.json");
+    let path = copy.join("crates/cli/trine/sbom.json");
     let failed = |error| format!("{}: {error}", path.display());
     let text = fs::read_to_string(&path).map_err(failed)?;
     let text = text.replace(&copy.display().to_string(), "");

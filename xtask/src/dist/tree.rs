@@ -16,8 +16,8 @@ const FILES: &[&str] = &[
 /// Git path patterns of the files that keep their paths in the archive, because the manual refers to these paths.
 const TREES: &[&str] = &[
     "CHANGELOG.md",
-    "conformance/README.md",
-    "crates/nacos/apis.txt",
+    "tests/conformance/README.md",
+    "crates/edges/nacos/apis.txt",
     "deploy/grafana",
     "deploy/helm",
     "deploy/prometheus",

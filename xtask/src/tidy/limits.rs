@@ -7,7 +7,7 @@ use super::workspace::Workspace;
 use proc_macro2::TokenTree;
 
 /// File with the list of all limits.
-const LIST: &str = "crates/server/src/metrics/counted_limits.rs";
+const LIST: &str = "crates/runtime/server/src/metrics/counted_limits.rs";
 
 pub fn check(workspace: &Workspace) -> Vec<Finding> {
     let list = workspace.files.get(LIST).map_or("", String::as_str);

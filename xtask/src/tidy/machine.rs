@@ -135,11 +135,11 @@ mod tests {
     #[test]
     fn private_mirror_is_found() {
         let elsewhere = "\"resolved\": \"https://npm.example.org:8443/a.tgz\"";
-        assert_eq!(count("conformance/node/package-lock.json", elsewhere), 1);
+        assert_eq!(count("tests/conformance/node/package-lock.json", elsewhere), 1);
         assert_eq!(count("docs/a.md", elsewhere), 0);
-        assert_eq!(count("conformance/go/go.sum", "h1:okPTz/Y=://c83e2Do="), 0);
+        assert_eq!(count("tests/conformance/go/go.sum", "h1:okPTz/Y=://c83e2Do="), 0);
         let public = "\"resolved\": \"https://registry.npmjs.org/a.tgz\"";
-        assert_eq!(count("conformance/node/package-lock.json", public), 0);
+        assert_eq!(count("tests/conformance/node/package-lock.json", public), 0);
         let mirror = ["https", "me:secret@pypi.mirror.example.org/simple"].join("://");
         assert_eq!(count(".ci/run", &mirror), 1);
     }

@@ -15,7 +15,7 @@ pub struct Dependency {
 pub struct Manifest {
     /// Path of the file from the root.
     pub path: String,
-    /// Folder of the package, such as `crates/base`.
+    /// Folder of the package, such as `crates/base/journal`.
     pub folder: String,
     pub name: String,
     pub dependencies: Vec<Dependency>,
@@ -27,8 +27,8 @@ impl Manifest {
     /// Parses a manifest; `None` if the file is not the manifest of a package of this workspace.
     pub fn read(path: &str, text: &str) -> Option<Self> {
         let folder = path.strip_suffix("/Cargo.toml")?;
-        let is_nested = folder.starts_with("crates/") || folder.starts_with("patches/");
-        if folder.split('/').count() > if is_nested { 2 } else { 1 } {
+        let is_ours = folder.starts_with("crates/") || folder.starts_with("patches/");
+        if !is_ours && folder.contains('/') && folder != "tests/fuzz" {
             return None;
         }
         let table: Table = text.parse().ok()?;
@@ -96,6 +96,6 @@ mod tests {
         found.sort_unstable();
         assert_eq!(found, [("c", 4, false), ("d", 6, true)]);
         assert!(!manifest.lints);
-        assert!(Manifest::read("conformance/rust/Cargo.toml", text).is_none());
+        assert!(Manifest::read("tests/conformance/rust/Cargo.toml", text).is_none());
     }
 }

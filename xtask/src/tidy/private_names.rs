@@ -46,7 +46,7 @@ const TYPES: &[&str] =
 const BY_CRATE: &[(&str, &[&str])] = &[
     ("access", &["tidy"]),
     (
-        "cluster",
+        "membership",
         &[
             "asked",
             "asking",

@@ -20,7 +20,7 @@ pub fn check(workspace: &Workspace) -> Vec<Finding> {
             line: 1,
             what: "no Rust file belongs to any package".to_owned(),
             why: "without files, every check passes",
-            what_to_do: "keep packages in crates/<name>, or teach xtask where they are",
+            what_to_do: "keep packages in crates/<group>/<name>, or teach xtask where they are",
         });
     }
     findings

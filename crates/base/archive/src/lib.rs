@@ -1,0 +1,451 @@
+//! Archives of configs in the format of Nacos's console: a zip file with one file per config.
+//!
+//! An uploaded archive is untrusted. [`Archive::inspect`] checks all of it in one pass and writes nothing to the disk.
+//! Afterwards, files are decompressed one at a time, so an archive needs little more memory than its own bytes.
+//!
+//! `rawzip` reads and writes the format. It returns the entries of the directory unchanged, so duplicate names,
+//! overlapping files and false sizes can be detected here. It does not decompress, so this module decompresses the
+//! files itself, with limits.
+//!
+//! Files must be stored or deflated, with names in UTF-8. Encryption, links and nested archives are refused.
+//! Directories are skipped.
+#![forbid(unsafe_code)]
+
+use bytes::Bytes;
+use flate2::{Compression, Crc, read::DeflateDecoder, write::DeflateEncoder};
+use rawzip::{
+    CompressionMethod, CreatorSystem, DataDescriptorOutput, EntryFlags, ZipArchive,
+    ZipArchiveWriter, ZipFileBuilder, ZipFileHeaderRecord, ZipSliceArchive, ZipSliceEntry,
+    ZipVerification, path::EntryPath, time::UtcDateTime,
+};
+use std::{
+    collections::BTreeSet,
+    io::{Read, Write},
+    ops::Range,
+    sync::Arc,
+};
+
+/// Maximum number of files in an archive.
+pub const ARCHIVE_FILES_MAX: usize = 10_000;
+/// Maximum size of all files together after decompression.
+pub const ARCHIVE_INFLATED_BYTES_MAX: usize = 100 << 20;
+/// Maximum compression ratio of a file. Smaller files than `RATIO_FREE_BYTES` may exceed it.
+pub const ARCHIVE_RATIO_MAX: usize = 200;
+
+/// Files up to this size have no maximum ratio, because short repetitive texts compress well.
+const RATIO_FREE_BYTES: usize = 64 << 10;
+/// Size of the buffer for decompression.
+const CHUNK_BYTES: usize = 16 << 10;
+/// Modification time of all files: 1980-01-01, the first day that the format supports. The default of `rawzip` is an
+/// invalid date.
+const FIRST_DAY_UNIX_SECONDS: i64 = 315_532_800;
+
+/// Error of [`Archive::inspect`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ArchiveError {
+    /// The archive is damaged, or no zip file.
+    #[error("the archive cannot be read: {0}")]
+    Malformed(&'static str),
+    /// The archive uses an unsupported feature of the format.
+    #[error("the archive uses {0}, which is not supported: create it without")]
+    Unsupported(&'static str),
+    /// A file of the archive is invalid.
+    #[error("the file {name:?} in the archive is invalid: {reason}")]
+    File {
+        /// Name of the file, truncated.
+        name: String,
+        /// Reason for the rejection.
+        reason: &'static str,
+    },
+    /// The archive exceeds a limit.
+    #[error("the archive has more than {limit} {unit}: split it")]
+    TooLarge {
+        /// Unit of the limit.
+        unit: &'static str,
+        /// Maximum in this unit.
+        limit: usize,
+    },
+}
+
+/// Maximum size of the data descriptor that can follow a file's content. A local file header is longer, so no file can
+/// hide in a gap of this size.
+const DATA_DESCRIPTOR_BYTES_MAX: u64 = 24;
+
+use ArchiveError::{Malformed, TooLarge, Unsupported};
+
+/// An inspected archive. Every file in it can be decompressed.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Archive {
+    bytes: Bytes,
+    files: Vec<File>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct File {
+    name: Arc<str>,
+    /// Range of its compressed bytes in the archive.
+    packed: Range<usize>,
+    deflated: bool,
+    is_executable: bool,
+    /// Size and checksum of the content, according to the directory.
+    expected: ZipVerification,
+}
+
+impl std::fmt::Debug for Archive {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Archive({} files, {} bytes)", self.files.len(), self.bytes.len())
+    }
+}
+
+impl Archive {
+    /// Checks a whole archive and decompresses each file once. The time depends on the decompressed size.
+    ///
+    /// # Errors
+    /// Any part of the archive is invalid, unsupported or too large.
+    pub fn inspect(bytes: Bytes) -> Result<Self, ArchiveError> {
+        let files = list(&bytes)?;
+        let mut inflated = 0;
+        for file in &files {
+            let room = ARCHIVE_INFLATED_BYTES_MAX - inflated;
+            inflated += check(file, &bytes, room)?;
+        }
+        Ok(Self { bytes, files })
+    }
+
+    /// Names of the files, in the order of the directory.
+    pub fn names(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.files.iter().map(|file| &file.name)
+    }
+
+    /// Decompressed size of the file at this index.
+    #[must_use]
+    pub fn size(&self, index: usize) -> Option<u64> {
+        Some(self.files.get(index)?.expected.uncompressed_size)
+    }
+
+    /// Content of the file at this index; `None` if there is no such file, or the content is not UTF-8.
+    #[must_use]
+    pub fn content(&self, index: usize) -> Option<String> {
+        let file = self.files.get(index)?;
+        let mut content = Vec::with_capacity(file.expected.uncompressed_size as usize);
+        inflate(file, &self.bytes, &mut |chunk| content.extend_from_slice(chunk));
+        String::from_utf8(content).ok()
+    }
+
+    /// Creates an archive of the same files with other names, without decompressing them. A file is omitted if `rename`
+    /// returns `None`. The caller must choose valid, unique names.
+    ///
+    /// # Errors
+    /// A new name is longer than 65 535 bytes.
+    pub fn renamed(&self, rename: impl Fn(&str) -> Option<String>) -> Result<Bytes, ArchiveError> {
+        let mut archive = ZipArchiveWriter::new(Vec::new());
+        for file in &self.files {
+            if let Some(name) = rename(&file.name) {
+                copy(&mut archive, &name, file, &self.bytes[file.packed.clone()])
+                    .map_err(|_| invalid_file(&name, "its name is too long"))?;
+            }
+        }
+        Ok(archive.finish().expect("a Vec takes any bytes").into())
+    }
+}
+
+/// Reads the directory, and checks that no two files overlap.
+fn list(bytes: &[u8]) -> Result<Vec<File>, ArchiveError> {
+    let zip = ZipArchive::from_slice(bytes).map_err(|_| Malformed("it has no end record"))?;
+    if zip.end_offset() != bytes.len() as u64 {
+        return Err(Malformed("it has bytes after the end record"));
+    }
+    if zip.entries_hint() > ARCHIVE_FILES_MAX as u64 {
+        return Err(TooLarge { unit: "files", limit: ARCHIVE_FILES_MAX });
+    }
+    let (mut files, mut ranges, mut names) = (Vec::new(), Vec::new(), BTreeSet::new());
+    for record in zip.entries() {
+        let record = record.map_err(|_| Malformed("its directory is damaged"))?;
+        // This limits the number of files, because the count in the end record was checked above.
+        if ranges.len() as u64 == zip.entries_hint() {
+            return Err(Malformed("its directory has more files than its end record states"));
+        }
+        let (file, range) = entry(&zip, &record)?;
+        if !names.insert(file.name.clone()) {
+            return Err(invalid_file(&file.name, "its name is not unique"));
+        }
+        ranges.push(range);
+        if !record.is_dir() {
+            files.push(file);
+        } else if file.expected.uncompressed_size > 0 {
+            return Err(invalid_file(&file.name, "it is a directory with content"));
+        }
+    }
+    if ranges.len() as u64 != zip.entries_hint() {
+        return Err(Malformed("its directory has fewer files than its end record states"));
+    }
+    ranges.sort_by_key(|range| range.start);
+    if ranges.windows(2).any(|pair| pair[0].end > pair[1].start) {
+        return Err(Malformed("its files overlap"));
+    }
+    // Rejects gaps between files. A gap could hide a file that the directory omits, but that a program finds when it
+    // reads the archive from its start.
+    let ends = [0].into_iter().chain(ranges.iter().map(|range| range.end));
+    let starts = ranges.iter().map(|range| range.start).chain([zip.directory_offset()]);
+    if ends.zip(starts).any(|(end, start)| start.saturating_sub(end) > DATA_DESCRIPTOR_BYTES_MAX) {
+        return Err(Malformed("it has bytes outside of its files"));
+    }
+    Ok(files)
+}
+
+/// Checks one entry of the directory. Returns the file, and the range of its header and content in the archive.
+fn entry(
+    zip: &ZipSliceArchive<&[u8]>,
+    record: &ZipFileHeaderRecord<'_>,
+) -> Result<(File, Range<u64>), ArchiveError> {
+    let path = record.file_path();
+    let name = name(path.as_bytes())?;
+    let of_unix = record.version_made_by().creator_system() == CreatorSystem::UNIX;
+    let kind = record.external_attributes() >> 16 & 0o170_000;
+    // Only archives made on Unix can contain links. Their attributes include the file type: unknown (0), file and
+    // directory are accepted.
+    if of_unix && ![0, 0o100_000, 0o040_000].contains(&kind) {
+        return Err(invalid_file(&name, "it is a link or a device"));
+    }
+    if is_encrypted(record.flags()) {
+        return Err(Unsupported("encryption"));
+    }
+    let deflated = match record.compression_method() {
+        CompressionMethod::STORE => false,
+        CompressionMethod::DEFLATE => true,
+        _ => return Err(Unsupported("a compression method other than deflate")),
+    };
+    let outside = Malformed("a file is not at the offset in its directory");
+    let Ok(found) = zip.get_entry(record.wayfinder()) else { return Err(outside) };
+    let (start, end) = found.compressed_data_range();
+    if end > zip.directory_offset() {
+        return Err(outside);
+    }
+    // Both offsets are within `bytes`, so they fit into `usize`.
+    let packed = start as usize..end as usize;
+    if let Some(reason) = contradiction(record, &found, &zip.get_ref()[packed.end..]) {
+        return Err(invalid_file(&name, reason));
+    }
+    let is_executable = of_unix && (record.external_attributes() >> 16) & 0o100 != 0;
+    let file = File { name, packed, deflated, is_executable, expected: found.claim_verifier() };
+    Ok((file, record.local_header_offset()..end))
+}
+
+/// Compares the local header of a file with its entry in the directory. Programs that read an archive from its start
+/// use only the local header, and must get the same files. `after` is the archive after the content of the file.
+fn contradiction(
+    record: &ZipFileHeaderRecord<'_>,
+    found: &ZipSliceEntry<'_>,
+    after: &[u8],
+) -> Option<&'static str> {
+    let local = found.local_header();
+    if local.file_path().as_bytes() != record.file_path().as_bytes() {
+        return Some("its local header and the directory state different names");
+    }
+    if local.compression_method() != record.compression_method() {
+        return Some("its local header and the directory state different compression methods");
+    }
+    if is_encrypted(local.flags()) {
+        return Some("only its local header states that it is encrypted");
+    }
+    let expected =
+        [record.crc32().into(), record.compressed_size_hint(), record.uncompressed_size_hint()];
+    let stated =
+        [local.crc32().into(), local.compressed_size_hint(), local.uncompressed_size_hint()];
+    // If a data descriptor follows, the writer may not know the sizes and the checksum yet. It then
+    // fills these fields with zero or with the zip64 marker `0xFFFFFFFF`.
+    let has_descriptor = local.flags().has_data_descriptor();
+    let is_unknown = |value| has_descriptor && [0, u64::from(u32::MAX)].contains(&value);
+    if stated
+        .into_iter()
+        .zip(expected)
+        .any(|(stated, expected)| stated != expected && !is_unknown(stated))
+    {
+        return Some("its local header and the directory state different sizes or checksums");
+    }
+    (has_descriptor && !starts_with_descriptor(after, expected))
+        .then_some("its data descriptor and the directory state different sizes or checksums")
+}
+
+/// Whether `bytes` start with a data descriptor of these values (APPNOTE 4.3.9).
+///
+/// The signature is optional, and the sizes have 4 or 8 bytes. `rawzip` infers their width from the directory, but
+/// Python can write 8 bytes although the directory does not indicate zip64. So both widths are accepted.
+fn starts_with_descriptor(bytes: &[u8], [crc, packed, size]: [u64; 3]) -> bool {
+    let matches = |fields: &[u8], width: usize| {
+        let number = |range: Range<usize>| {
+            let little_endian = fields.get(range)?.iter().rev();
+            Some(little_endian.fold(0, |number, byte| number << 8 | u64::from(*byte)))
+        };
+        let stated = [0..4, 4..4 + width, 4 + width..4 + 2 * width].map(number);
+        stated == [crc, packed, size].map(Some)
+    };
+    let starts = [Some(bytes), bytes.strip_prefix(b"PK\x07\x08")];
+    starts.into_iter().flatten().any(|fields| matches(fields, 4) || matches(fields, 8))
+}
+
+fn is_encrypted(flags: EntryFlags) -> bool {
+    flags.is_encrypted() || flags.has_strong_encryption() || flags.is_masked()
+}
+
+/// Checks that a name is a relative path within the archive.
+///
+/// Some tools write `./` before every name, and as the name of the packed folder. This prefix is removed.
+fn name(bytes: &[u8]) -> Result<Arc<str>, ArchiveError> {
+    let Ok(written) = std::str::from_utf8(bytes) else {
+        return Err(invalid_file(&String::from_utf8_lossy(bytes), "its name is not UTF-8"));
+    };
+    let name = written.trim_start_matches("./");
+    if name.is_empty() && !written.is_empty() {
+        return Ok("./".into());
+    }
+    let reason = if name.is_empty() {
+        "its name is empty"
+    } else if name.chars().any(char::is_control) {
+        "its name has control characters"
+    } else if name.starts_with('/') || name.contains(['\\', ':']) && name.get(1..2) == Some(":") {
+        "its path is absolute"
+    } else if name.contains('\\') {
+        "its name has backslashes"
+    } else if name.split('/').any(|part| part == "..") {
+        "its path leads out of the archive"
+    } else if name.split('/').any(|part| part == ".") {
+        "its path has a segment `.`"
+    } else {
+        return Ok(name.into());
+    };
+    Err(invalid_file(written, reason))
+}
+
+fn invalid_file(name: &str, reason: &'static str) -> ArchiveError {
+    ArchiveError::File { name: name.chars().take(80).collect(), reason }
+}
+
+/// Decompresses a file to check its size, checksum and ratio. Returns its size, which must be at most `room`.
+fn check(file: &File, bytes: &[u8], room: usize) -> Result<usize, ArchiveError> {
+    let allowed = file.packed.len().saturating_mul(ARCHIVE_RATIO_MAX).max(RATIO_FREE_BYTES);
+    let (mut counted, mut crc, mut first) = (0_usize, Crc::new(), [0; 4]);
+    let (mut too_long, mut too_dense) = (false, false);
+    let is_valid = inflate_while(file, bytes, &mut |chunk| {
+        for (target, byte) in first.iter_mut().skip(counted).zip(chunk) {
+            *target = *byte;
+        }
+        counted += chunk.len();
+        crc.update(chunk);
+        too_long = counted > room;
+        too_dense = counted > allowed;
+        !too_long && !too_dense && counted as u64 <= file.expected.uncompressed_size
+    });
+    if too_long {
+        let unit = "bytes of content";
+        return Err(TooLarge { unit, limit: ARCHIVE_INFLATED_BYTES_MAX });
+    }
+    if too_dense {
+        return Err(TooLarge {
+            unit: "bytes of content per compressed byte",
+            limit: ARCHIVE_RATIO_MAX,
+        });
+    }
+    let actual = ZipVerification { crc: crc.sum(), uncompressed_size: counted as u64 };
+    if !is_valid || actual != file.expected {
+        return Err(invalid_file(&file.name, "its content does not match its size and checksum"));
+    }
+    if first == *b"PK\x03\x04" {
+        return Err(invalid_file(&file.name, "it is an archive itself"));
+    }
+    Ok(counted)
+}
+
+fn inflate(file: &File, bytes: &[u8], take: &mut dyn FnMut(&[u8])) {
+    inflate_while(file, bytes, &mut |chunk| {
+        take(chunk);
+        true
+    });
+}
+
+/// Decompresses a file in chunks until `take` returns false. Returns whether the compressed data was complete, with no
+/// bytes after its end.
+fn inflate_while(file: &File, bytes: &[u8], take: &mut dyn FnMut(&[u8]) -> bool) -> bool {
+    let packed = &bytes[file.packed.clone()];
+    if !file.deflated {
+        return packed.chunks(CHUNK_BYTES).all(take);
+    }
+    let mut decoder = DeflateDecoder::new(packed);
+    let mut chunk = [0; CHUNK_BYTES];
+    loop {
+        match decoder.read(&mut chunk) {
+            Ok(0) => return decoder.total_in() as usize == packed.len(),
+            Ok(count) if take(&chunk[..count]) => {}
+            Ok(_) | Err(_) => return false,
+        }
+    }
+}
+
+/// Creates an archive of these names and contents. The names are written unchanged, so the caller must choose valid
+/// ones.
+///
+/// # Panics
+/// If there are more than [`ARCHIVE_FILES_MAX`] files, or a name is longer than 65 535 bytes.
+#[must_use]
+pub fn pack(files: &[(Arc<str>, Arc<str>)]) -> Bytes {
+    assert!(files.len() <= ARCHIVE_FILES_MAX, "the caller counts its files");
+    let mut archive = ZipArchiveWriter::new(Vec::new());
+    for (name, content) in files {
+        add(&mut archive, name, content).expect("a Vec takes any bytes, and names are short");
+    }
+    archive.finish().expect("a Vec takes any bytes").into()
+}
+
+fn add(
+    archive: &mut ZipArchiveWriter<Vec<u8>>,
+    name: &str,
+    content: &str,
+) -> Result<(), rawzip::Error> {
+    let (mut entry, config) = new_file(archive, name).start()?;
+    let mut writer = config.wrap(DeflateEncoder::new(&mut entry, Compression::fast()));
+    writer.write_all(content.as_bytes())?;
+    let (encoder, verification) = writer.finish()?;
+    encoder.finish()?;
+    entry.finish(verification)?;
+    Ok(())
+}
+
+fn copy(
+    archive: &mut ZipArchiveWriter<Vec<u8>>,
+    name: &str,
+    file: &File,
+    packed: &[u8],
+) -> Result<(), rawzip::Error> {
+    let mode = if file.is_executable { 0o100_755 } else { 0o100_644 };
+    let (mut entry, _) = new_file(archive, name).unix_permissions(mode).start()?;
+    if file.deflated {
+        entry.write_all(packed)?;
+    } else {
+        let mut encoder = DeflateEncoder::new(&mut entry, Compression::none());
+        encoder.write_all(packed)?;
+        encoder.finish()?;
+    }
+    entry.finish(DataDescriptorOutput::new(file.expected.crc, file.expected.uncompressed_size))?;
+    Ok(())
+}
+
+/// Begins a deflated file. `rawzip` writes sizes after the content, and Java's `ZipInputStream` accepts this layout
+/// only for deflated files.
+fn new_file<'archive, 'name>(
+    archive: &'archive mut ZipArchiveWriter<Vec<u8>>,
+    name: &'name str,
+) -> ZipFileBuilder<'archive, 'name, Vec<u8>> {
+    // `rawzip` marks a name as UTF-8 only if it also normalizes the name. That would change some names: for example, it
+    // treats the part of a data id before a `:` as a drive.
+    let is_normal =
+        !name.contains([':', '\\']) && name.split('/').all(|part| !matches!(part, "" | "." | ".."));
+    let path =
+        if is_normal { EntryPath::conformant(name) } else { EntryPath::verbatim(name.as_bytes()) };
+    archive
+        .new_file(path)
+        .compression_method(CompressionMethod::DEFLATE)
+        .last_modified(UtcDateTime::from_unix(FIRST_DAY_UNIX_SECONDS))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,69 @@
+use keyspace::LogError;
+use rdb::FileError;
+use std::io;
+
+/// Reason why the files of a store cannot be read or written.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The operating system refuses an operation.
+    #[error("{file}: {source}")]
+    Io {
+        /// Path in the directory of the store.
+        file: String,
+        /// Error from the operating system.
+        source: io::Error,
+    },
+    /// The manifest is malformed, or names a file outside its directory.
+    #[error("{file}, line {line}: {reason}")]
+    Manifest {
+        /// Path of the manifest.
+        file: String,
+        /// Number of the line, counted from 1.
+        line: usize,
+        /// What is wrong with the line.
+        reason: &'static str,
+    },
+    /// Base files or logs exist, but the manifest is missing.
+    #[error("{file} is there, but the manifest `appendonly.aof.manifest` is missing: copy it, too")]
+    Unlisted {
+        /// Path in the directory of the store.
+        file: String,
+    },
+    /// An RDB snapshot is damaged, or contains something that the cache does not support.
+    #[error("{file}: {source}")]
+    Keys {
+        /// Path in the directory of the store.
+        file: String,
+        /// Reason and position.
+        source: FileError,
+    },
+    /// A log contains a command that the cache does not support, or that fails.
+    #[error("{file}: {source}, at byte {offset}")]
+    Command {
+        /// Path in the directory of the store.
+        file: String,
+        /// Position of the command, or of the transaction or block that contains it.
+        offset: u64,
+        /// The command, and why it fails.
+        source: LogError,
+    },
+    /// A log is damaged in a way that recovery does not repair. Recovery only truncates an incomplete end of the last
+    /// log.
+    #[error("{file} is damaged at byte {offset}: {reason}")]
+    Damaged {
+        /// Path in the directory of the store.
+        file: String,
+        /// Position of the damaged part.
+        offset: u64,
+        /// What is wrong with it.
+        reason: &'static str,
+    },
+}
+
+impl Error {
+    /// Adds the path to an error of the operating system.
+    pub(crate) fn io(file: &str) -> impl FnOnce(io::Error) -> Self {
+        let file = file.to_owned();
+        |source| Self::Io { file, source }
+    }
+}

@@ -1,0 +1,206 @@
+//! Writes the log.
+
+use crate::{
+    BaseWriter, Directory, Error, LogFile,
+    base::remove_incomplete_dump,
+    block::{BlockLine, header},
+    manifest::{Entry, Manifest},
+};
+use keyspace::SnapshotWriter;
+use std::sync::Arc;
+
+/// Minimum total size of the logs for a rewrite, like `auto-aof-rewrite-min-size` of Redis.
+const REWRITE_BYTES_MIN: u64 = 64 << 20;
+/// Number of logs above which a rewrite is due, whatever their size. Logs accumulate because each
+/// start of the store begins a new one.
+const LOGS_MAX: usize = 16;
+
+/// Appends the commands that changed keys to the current log.
+///
+/// After an error, the writer must be dropped, because its log may end with a partial write.
+/// [`Self::replace`] creates a new writer, with a new base and a new log.
+pub struct LogWriter {
+    directory: Arc<dyn Directory>,
+    manifest: Manifest,
+    log: Log,
+    /// Whether the manifest on disk lists the current log. If not, a crash loses that log.
+    is_listed: bool,
+    /// Bytes of the logs before the current one.
+    earlier: u64,
+    base_length: u64,
+    buffer: Vec<u8>,
+}
+
+/// The current log.
+struct Log {
+    file: Box<dyn LogFile>,
+    path: String,
+    salt: u32,
+    length: u64,
+    /// Bytes that are durable.
+    synced: u64,
+}
+
+impl Log {
+    /// Creates a log that contains only its first line, and adds it to the manifest.
+    fn create(
+        directory: &dyn Directory,
+        manifest: &mut Manifest,
+        salt: u32,
+    ) -> Result<Self, Error> {
+        let entry = Entry::log(manifest.next_log());
+        let (path, header) = (entry.path(), header(salt));
+        let created = directory.create(&path).and_then(|mut file| {
+            file.append(header.as_bytes())?;
+            file.sync()?;
+            Ok(file)
+        });
+        let file = created.map_err(Error::io(&path))?;
+        manifest.logs.push(entry);
+        let length = header.len() as u64;
+        Ok(Self { file, path, salt, length, synced: length })
+    }
+}
+
+impl LogWriter {
+    /// Creates a writer with a new log, which follows the files that [`crate::Recovery`] has read.
+    /// `earlier` is the total length of the existing logs.
+    ///
+    /// # Errors
+    /// If the files cannot be written.
+    pub(crate) fn after(
+        directory: Arc<dyn Directory>,
+        mut manifest: Manifest,
+        base_length: u64,
+        earlier: u64,
+        salt: u32,
+    ) -> Result<Self, Error> {
+        let log = Log::create(&*directory, &mut manifest, salt)?;
+        manifest.store(&*directory)?;
+        manifest.remove_others(&*directory)?;
+        remove_incomplete_dump(&*directory);
+        let buffer = Vec::new();
+        Ok(Self { directory, manifest, log, is_listed: true, earlier, base_length, buffer })
+    }
+
+    /// Begins a new log and a new base after the previous writer has failed. The manifest on disk
+    /// lists neither file until [`Self::finish_base`]. So a restart before that restores only what
+    /// the failed writer had saved.
+    ///
+    /// # Errors
+    /// If the files cannot be written.
+    pub fn replace(
+        directory: Arc<dyn Directory>,
+        snapshot: SnapshotWriter,
+        salt: u32,
+    ) -> Result<(Self, BaseWriter), Error> {
+        let mut manifest = Manifest::load(&*directory)?.unwrap_or_default();
+        let log = Log::create(&*directory, &mut manifest, salt)?;
+        let base = BaseWriter::after(&*directory, &manifest, snapshot)?;
+        let (earlier, base_length, buffer) = (0, 0, Vec::new());
+        let writer =
+            Self { directory, manifest, log, is_listed: false, earlier, base_length, buffer };
+        Ok((writer, base))
+    }
+
+    /// Appends whole commands and transactions.
+    ///
+    /// # Errors
+    /// If the disk is full or fails.
+    pub fn append(&mut self, commands: &[u8]) -> Result<(), Error> {
+        self.buffer.clear();
+        let Log { file, path, salt, length, synced } = &mut self.log;
+        BlockLine::new(*salt, *synced, commands).write(&mut self.buffer);
+        self.buffer.extend_from_slice(commands);
+        file.append(&self.buffer).map_err(Error::io(path))?;
+        *length += self.buffer.len() as u64;
+        Ok(())
+    }
+
+    /// Waits until the log is durable.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn sync(&mut self) -> Result<(), Error> {
+        let Log { file, path, length, synced, .. } = &mut self.log;
+        if synced < length {
+            file.sync().map_err(Error::io(path))?;
+            *synced = *length;
+        }
+        Ok(())
+    }
+
+    /// Ends the log with an empty block, which records that everything before it is durable. Later damage is then not
+    /// mistaken for the effect of a power failure.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn close(mut self) -> Result<(), Error> {
+        self.sync()?;
+        self.append(&[])?;
+        self.sync()
+    }
+
+    /// Whether a restart restores everything that was synced. False between [`Self::replace`] and
+    /// [`Self::finish_base`].
+    #[must_use]
+    pub fn is_listed(&self) -> bool {
+        self.is_listed
+    }
+
+    /// Length of all logs in bytes.
+    #[must_use]
+    pub fn length(&self) -> u64 {
+        self.earlier + self.log.length
+    }
+
+    /// Length of the base in bytes.
+    #[must_use]
+    pub fn base_length(&self) -> u64 {
+        self.base_length
+    }
+
+    /// Whether a new base should replace the logs, because they are too many, or have reached both 64 MiB and the size
+    /// of the present base.
+    #[must_use]
+    pub fn needs_base(&self) -> bool {
+        self.length() >= REWRITE_BYTES_MIN.max(self.base_length)
+            || self.manifest.logs.len() > LOGS_MAX
+    }
+
+    /// Begins a rewrite: starts a new log, and returns the writer of a new base that will replace
+    /// all earlier files. `snapshot` must contain exactly the changes that were appended so far.
+    /// Later changes go to the new log.
+    ///
+    /// # Errors
+    /// If the files cannot be written.
+    pub fn begin_base(&mut self, snapshot: SnapshotWriter, salt: u32) -> Result<BaseWriter, Error> {
+        // Sync the current log before starting another, because recovery accepts an incomplete end
+        // only in the last log.
+        self.sync()?;
+        let log = Log::create(&*self.directory, &mut self.manifest, salt)?;
+        if self.is_listed {
+            self.manifest.store(&*self.directory)?;
+        }
+        self.earlier += self.log.length;
+        self.log = log;
+        BaseWriter::after(&*self.directory, &self.manifest, snapshot)
+    }
+
+    /// Completes a rewrite: writes the rest of `base`, lists it in the manifest, and deletes the
+    /// previous base and the logs that `base` replaces.
+    ///
+    /// # Errors
+    /// If the files cannot be written.
+    pub fn finish_base(&mut self, base: BaseWriter) -> Result<(), Error> {
+        let (first_log, length) = base.end()?;
+        self.manifest.base = Some(Entry::base(self.manifest.next_base()));
+        self.manifest.logs.retain(|log| log.number >= first_log);
+        // Sync the current log, because it must be durable before the manifest on disk lists it.
+        // After `Self::replace`, the manifest below is the first to list it.
+        self.sync()?;
+        self.manifest.store(&*self.directory)?;
+        (self.is_listed, self.earlier, self.base_length) = (true, 0, length);
+        self.manifest.remove_others(&*self.directory)
+    }
+}

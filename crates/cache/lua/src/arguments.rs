@@ -1,0 +1,44 @@
+//! Converts the arguments that scripts pass to commands.
+
+use crate::budget::Budget;
+use keyspace::{OwnedArguments, format_general};
+use mlua::{Lua, MultiValue, Value};
+
+/// Memory of an argument besides its text. Also enough for the digits of a number.
+const ARGUMENT_BYTES: usize = 40;
+
+/// # Errors
+/// If the budget has no room for a copy of `values`.
+pub(crate) fn check_size(lua: &Lua, values: &MultiValue) -> mlua::Result<()> {
+    let len = |value: &Value| value.as_string().map_or(0, |text| text.as_bytes().len());
+    let budget = Budget::of(lua);
+    budget.check_room(values.iter().map(|value| ARGUMENT_BYTES + len(value)).sum())?;
+    budget.check(lua)
+}
+
+/// Converts the arguments of `redis.call`. Numbers keep all their significant digits.
+pub(crate) fn command(values: &MultiValue) -> Result<OwnedArguments, &'static str> {
+    if values.is_empty() {
+        return Err("Please specify at least one argument for this redis lib call");
+    }
+    let mut command = OwnedArguments::default();
+    for value in values {
+        match value {
+            Value::String(text) => command.push(&text.as_bytes()),
+            Value::Integer(number) => command.push(number.to_string().as_bytes()),
+            Value::Number(number) => command.push(format_general(*number, 17).as_bytes()),
+            _ => return Err("Lua redis lib command arguments must be strings or integers"),
+        }
+    }
+    Ok(command)
+}
+
+/// Converts a value to a number, as Lua does: a string that contains a number is accepted.
+pub(crate) fn number(lua: &Lua, value: &Value) -> Option<f64> {
+    match value {
+        Value::Integer(number) => Some(*number as f64),
+        Value::Number(number) => Some(*number),
+        Value::String(_) => lua.coerce_number(value.clone()).ok().flatten(),
+        _ => None,
+    }
+}

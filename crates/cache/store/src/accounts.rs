@@ -1,0 +1,81 @@
+//! Logins and users of Redis clients.
+//!
+//! The users belong to the access plane, and the store's thread never hashes a password. So the store sends an
+//! [`AccountRequest`] to the node, where an [`AccountSession`] checks a password or changes a user. Another such session sends
+//! all users and permissions to the store whenever they change.
+
+mod clients;
+mod session;
+mod user_change;
+
+pub use session::{AccountInput, AccountOutput, AccountSession};
+
+use edge::Password;
+use keyspace::ClientId;
+use std::sync::Arc;
+
+/// Default user name. `AUTH` uses it when the client sends only a password.
+pub const DEFAULT_USER: &str = "default";
+
+/// Error for a command that needs the users before the node has loaded them.
+pub(crate) const STARTING: &str = "LOADING the node is starting: try again in a moment";
+
+/// Request of a store to its node. The client waits for the [`AccountReply`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AccountRequest {
+    /// Connection of the client.
+    pub client: ClientId,
+    /// Address of the client with its port.
+    pub address: Arc<str>,
+    /// The operation that the client has requested.
+    pub operation: AccountOperation,
+}
+
+/// Operation of an [`AccountRequest`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AccountOperation {
+    /// Checks a password, for `AUTH` or `HELLO`.
+    Login {
+        /// Name of the user.
+        user: String,
+        /// Password that the client has sent.
+        password: Password,
+    },
+    /// Creates or changes a user, for `ACL SETUSER`.
+    SetUser {
+        /// Name of the user.
+        name: Arc<str>,
+        /// Valid ACL rules, without the rule that adds a password.
+        rules: Vec<String>,
+        /// Password to add after the rules are applied.
+        password: Option<Password>,
+    },
+    /// Removes the users with these names one after another, for `ACL DELUSER`.
+    RemoveUsers(Vec<Arc<str>>),
+}
+
+/// Answer to an [`AccountRequest`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AccountReply {
+    /// The password is correct. Contains the name of the user.
+    Right {
+        /// Name of the user.
+        user: Arc<str>,
+        /// Revision of the node's users and permissions when the password check ended.
+        revision: base::Revision,
+    },
+    /// The user is unknown or the password is wrong.
+    Wrong,
+    /// The `ACL SETUSER` or `ACL DELUSER` has succeeded, and its changes are committed.
+    Changed {
+        /// Number of users that were changed or removed.
+        users: usize,
+        /// Users and permissions after the change. The store needs them before it runs the client's next command.
+        view: Arc<access::View>,
+    },
+    /// The node is starting and has not loaded the users yet. The client receives the error `LOADING`, which makes Redis
+    /// client libraries retry.
+    Starting,
+    /// The request has failed for this reason.
+    Failed(String),
+}

@@ -1,0 +1,123 @@
+//! Applies account replies and user updates from the node to the connections of a store.
+
+use super::{AccountReply, AccountRequest, DEFAULT_USER, STARTING};
+use crate::{
+    Clients, commands,
+    server::Server,
+    session::{Session, Waits},
+};
+use base::Revision;
+use keyspace::{ClientId, Reply, Rights};
+use std::{collections::BTreeMap, mem, sync::Arc};
+
+const WRONG_PASSWORD: &str = "WRONGPASS invalid username-password pair or user is disabled.";
+const FEWER_RIGHTS: &str = "NOPERM a subscriber or replica cannot change to a user with fewer permissions: open a new connection";
+
+impl Clients {
+    /// Takes the next request that the caller must send to the node.
+    pub fn take_account_request(&mut self) -> Option<AccountRequest> {
+        self.server.account_requests.pop_front()
+    }
+
+    /// Handles the reply to an [`AccountRequest`], and continues with the client's next commands.
+    pub fn end_account_request(&mut self, client: ClientId, reply: AccountReply) {
+        if let AccountReply::Changed { view, .. } = &reply {
+            self.set_access(view.clone());
+        }
+        self.step(client, |session, server, scratch, output| {
+            let start = output.len();
+            session.end_account_request(reply, server, output);
+            session.suppress(start, output);
+            session.receive(&[], server, scratch, output);
+        });
+        self.deliver();
+    }
+
+    /// Applies new users and permissions. Closes all connections of users who were removed or disabled.
+    ///
+    /// If a user loses a permission, also closes those of the user's connections that are replicas,
+    /// subscribers, or blocked in a command such as `BLPOP`.
+    pub fn set_access(&mut self, view: Arc<access::View>) {
+        // Views arrive from two sessions on the node, so an older view can arrive after a newer one.
+        if self.server.access.as_ref().is_some_and(|known| known.revision > view.revision) {
+            return;
+        }
+        self.server.access = Some(view);
+        let mut known: BTreeMap<Arc<str>, Option<Arc<Rights>>> = BTreeMap::new();
+        let mut sessions = mem::take(&mut self.server.sessions);
+        for session in sessions.values_mut().flatten() {
+            let Some(user) = &session.user else { continue };
+            // If no login is required, clients start as the default user and keep all rights.
+            if !self.server.facts.login && &**user == DEFAULT_USER {
+                continue;
+            }
+            let rights = known.entry(user.clone()).or_insert_with(|| self.server.rights(user));
+            match rights.as_ref().filter(|rights| session.may_continue_with(rights)) {
+                Some(rights) => session.caller.rights = rights.clone(),
+                None => {
+                    session.close();
+                    self.server.killed.push(session.caller.client);
+                }
+            }
+        }
+        self.server.sessions = sessions;
+        self.deliver();
+    }
+}
+
+impl Session {
+    /// Whether the connection may stay open when its rights are replaced by `rights`. Rights are
+    /// checked only when a command runs, but replicas, subscribers and clients blocked on a key
+    /// receive data without sending commands. So such a connection must close if it loses any
+    /// right.
+    fn may_continue_with(&self, rights: &Rights) -> bool {
+        let receives_data =
+            self.is_replica || self.waits == Some(Waits::Key) || !self.subscriptions.is_empty();
+        !receives_data || rights.include(&self.caller.rights)
+    }
+
+    /// Writes the reply to the command that has waited for the node.
+    fn end_account_request(&mut self, answer: AccountReply, server: &Server, output: &mut Vec<u8>) {
+        let waits = self.waits.take();
+        let mut reply = Reply::new(output, self.protocol());
+        match (answer, waits) {
+            (AccountReply::Right { user, revision }, waits) => {
+                let Some(rights) = rights_at_login(server, &user, revision) else {
+                    return reply.error(&WRONG_PASSWORD);
+                };
+                if !self.may_continue_with(&rights) {
+                    return self.fail(&FEWER_RIGHTS, output);
+                }
+                self.caller.rights = rights;
+                self.user = Some(user);
+                if waits == Some(Waits::Hello) {
+                    commands::hello::show_server(self.caller.client, server, &mut reply);
+                } else {
+                    reply.ok();
+                }
+            }
+            (AccountReply::Wrong, _) => reply.error(&WRONG_PASSWORD),
+            (AccountReply::Changed { users, .. }, Some(Waits::RemoveUsers)) => {
+                reply.integer(users as i64)
+            }
+            (AccountReply::Changed { .. }, _) => reply.ok(),
+            (AccountReply::Starting, _) => reply.error(&STARTING),
+            (AccountReply::Failed(reason), Some(Waits::Auth | Waits::Hello)) => {
+                reply.error(&format_args!("ERR the password cannot be checked: {reason}"));
+            }
+            (AccountReply::Failed(reason), _) => reply.error(&format_args!("ERR {reason}")),
+        }
+    }
+}
+
+/// Rights of a user whose password was correct at `revision`. `None` if the user is disabled, or was removed since then.
+fn rights_at_login(server: &Server, user: &str, revision: Revision) -> Option<Arc<Rights>> {
+    let is_disabled =
+        |view: &access::View| view.users.contains_key(user) && server.rights(user).is_none();
+    match &server.access {
+        Some(view) if view.revision >= revision || is_disabled(view) => server.rights(user),
+        // The store's view is older than the login, and may not contain the user yet. The login
+        // still succeeds; `Clients::set_access` sets the rights when the newer view arrives.
+        Some(_) | None => Some(server.rights(user).unwrap_or_default()),
+    }
+}

@@ -1,0 +1,626 @@
+//! All connections of one store.
+//!
+//! A *turn* begins when the thread wakes up. [`Clients::receive`] runs the commands of each connection that is
+//! readable. The replies of a turn are collected in one buffer and sent together at its end, so idle connections need
+//! no buffers.
+
+use crate::{
+    input::Scratch,
+    scripts::ScriptSettings,
+    server::{Facts, LOGIN_TIMEOUT, ResourceUsage, Server},
+    session::{Session, Waits},
+};
+use base::{Budget, Duration, Instant, Now, Reservation, Rng};
+use edge::CacheStatus;
+use keyspace::{ClientId, EvictionPolicy, Reply, SMALL_REPLY_BYTES_MAX, Store};
+use lua::LogLevel;
+use std::{
+    collections::{BTreeSet, VecDeque},
+    mem,
+    ops::Range,
+    rc::Rc,
+    sync::Arc,
+};
+
+/// Maximum capacity that the output buffer keeps between turns, in bytes. A larger buffer is shrunk.
+const OUTPUT_KEPT_BYTES: usize = 16 * 1024 * 1024;
+
+/// Age of a connection from which a pending password check no longer extends the time for its login.
+const LOGIN_WAIT_MAX: Duration = Duration::from_secs(60);
+
+/// A store and its connections.
+pub struct Clients {
+    pub(crate) server: Server,
+    last_client: u64,
+    scratch: Scratch,
+    /// Output of the current turn.
+    pub(crate) output: Vec<u8>,
+    /// Size of `output` in the output budget, unless it is small.
+    output_room: Option<Reservation>,
+    /// Ranges of `output`, each with the client that receives these bytes. An empty range means: close the connection.
+    replies: VecDeque<(ClientId, Range<usize>)>,
+    /// Connections whose next commands are delayed until their earlier replies are sent.
+    paused: BTreeSet<ClientId>,
+}
+
+impl Clients {
+    /// Creates an empty store without connections.
+    #[must_use]
+    pub fn new(now: Now, mut rng: Rng, facts: Facts) -> Self {
+        let seed = rng.next_u64();
+        Self {
+            server: Server::new(Store::new(now, rng), facts, now, seed),
+            last_client: 0,
+            scratch: Scratch::default(),
+            output: Vec::new(),
+            output_room: None,
+            replies: VecDeque::new(),
+            paused: BTreeSet::new(),
+        }
+    }
+
+    /// Creates an empty store that replaces this store after a panic. The new store never reuses a client id, so a late login
+    /// reply for an old connection cannot reach a new connection.
+    #[must_use]
+    pub fn successor(&self, now: Now, rng: Rng, facts: Facts) -> Self {
+        let mut next = Self::new(now, rng, facts);
+        next.last_client = self.last_client;
+        next.server.access = self.server.access.clone();
+        next.continue_replication(self);
+        next
+    }
+
+    /// Limits the memory of keys and values, until a client changes the limit with `CONFIG SET`.
+    pub fn limit_memory(&mut self, bytes: usize, policy: EvictionPolicy) {
+        self.server.store.limit_memory(Some(bytes), policy);
+    }
+
+    /// Changes the settings for scripts. A new time limit also applies to the running script.
+    pub fn configure_scripts(&mut self, settings: ScriptSettings) {
+        self.server.scripts.settings = settings;
+    }
+
+    /// Makes the output of new connections count against this budget, which the store shares with the rest of its node.
+    pub fn limit_output(&mut self, budget: Budget) {
+        self.server.output_budget = budget;
+    }
+
+    /// Sets whether new connections must log in.
+    pub fn require_login(&mut self, login: bool) {
+        self.server.facts.login = login;
+    }
+
+    /// Adds a connection from the client's address `remote` to the store's address `local`.
+    pub fn connect(&mut self, remote: &str, local: &str) -> ClientId {
+        self.last_client += 1;
+        let client = ClientId(self.last_client);
+        let mut session = Session::new(client, remote, local, &self.server);
+        if session.user.is_none() {
+            session.login_due = self.server.expect_login(client);
+        }
+        self.server.sessions.insert(client, Some(Box::new(session)));
+        self.server.traffic.connections_accepted += 1;
+        client
+    }
+
+    /// Removes a connection that has ended.
+    pub fn disconnect(&mut self, client: ClientId) {
+        self.paused.remove(&client);
+        let runs_script = self.server.scripts.client() == Some(client);
+        if runs_script && let Some(Some(session)) = self.server.sessions.get_mut(&client) {
+            // Keeps the session until its script ends. Stopping the script early could leave its changes half done.
+            return session.is_disconnected = true;
+        }
+        if let Some(mut session) = self.server.sessions.remove(&client).flatten() {
+            session.end(&mut self.server);
+        }
+    }
+
+    /// Returns statistics for operators.
+    #[must_use]
+    pub fn status(&self) -> CacheStatus {
+        let store = &self.server.store;
+        let (lookups, (limit, eviction)) = (store.lookups(), store.memory_limit());
+        let view = self.server.cluster.as_ref().map(|member| &member.view);
+        let replication = &self.server.replication;
+        CacheStatus {
+            keys: store.len() as u64,
+            memory_bytes: store.heap_size() as u64,
+            memory_bytes_max: limit.unwrap_or(0) as u64,
+            eviction: eviction.name(),
+            disk: self.server.persistence.disk(),
+            disk_bytes: {
+                let files = &self.server.persistence.status;
+                files.log_bytes + files.base_bytes
+            },
+            hits: lookups.hits,
+            misses: lookups.misses,
+            expired: store.expired_keys,
+            evicted: store.evicted_keys,
+            commands: self.server.traffic.commands,
+            connections: self.server.sessions.len() as u64,
+            slots: view.map_or(slots::SLOTS, |view| view.slots_len) as u64,
+            is_cluster_down: view.is_some_and(|view| !view.map.cluster_ok),
+            lease_end: view.map(|view| view.lease_end()),
+            offset: replication.backlog.end,
+            is_link_up: replication.link.as_ref().map(|link| link.is_online()),
+        }
+    }
+
+    /// Discards the output of this turn, and returns its room to the output budget.
+    pub fn discard_output(&mut self) {
+        self.output.clear();
+        self.output.shrink_to(OUTPUT_KEPT_BYTES);
+        self.output_room = None;
+        self.replies.clear();
+    }
+
+    /// Begins a turn, and discards the output of the previous turn.
+    pub fn begin_turn(&mut self, now: Now) {
+        self.discard_output();
+        self.server.now = now;
+        self.server.has_pause_ended |= mem::take(&mut self.server.scripts.gives_way);
+        if self.server.scripts.running.is_some() {
+            self.continue_script(now);
+        } else {
+            self.begin_store_turn(now);
+        }
+        self.server.end_overdue_pauses(now.instant);
+        self.end_anonymous(now.instant);
+        self.begin_replication_turn(now.instant);
+        self.deliver();
+    }
+
+    /// Closes connections that have not logged in within [`LOGIN_TIMEOUT`].
+    fn end_anonymous(&mut self, now: Instant) {
+        while let Some((due, client)) = self.server.logins_due.front().copied()
+            && due <= now
+        {
+            self.server.logins_due.pop_front();
+            self.step(client, |session, server, _, output| {
+                if session.user.is_some() || session.login_due != due {
+                    return;
+                }
+                // A client that reads no replies waits only for itself.
+                let age = now.since(session.connected.instant);
+                if session.waits.as_ref().is_some_and(|it| *it != Waits::Output)
+                    && age < LOGIN_WAIT_MAX
+                {
+                    return session.login_due = server.expect_login(client);
+                }
+                let seconds = LOGIN_TIMEOUT.as_secs();
+                session.fail(&format_args!("ERR no login within {seconds} s"), output);
+            });
+        }
+    }
+
+    /// Time at which a turn must begin, even if nothing is received.
+    #[must_use]
+    pub fn deadline(&self) -> Option<Instant> {
+        let loses_keys =
+            self.server.cluster.as_ref().is_some_and(|member| !member.lost_slots.is_empty());
+        let is_behind = self.is_running_script() || self.server.tracking.is_full() || loses_keys;
+        if is_behind || self.server.scripts.gives_way {
+            return Some(self.server.now.instant);
+        }
+        let pause = self.server.pauses.values().map(|pause| pause.until).min();
+        let login = self.server.logins_due.front().map(|(due, _)| *due);
+        [self.server.store.deadline(), pause, login, self.replication_deadline()]
+            .into_iter()
+            .flatten()
+            .min()
+    }
+
+    /// Whether a script is still running. Each turn runs a part of it.
+    #[must_use]
+    pub fn is_running_script(&self) -> bool {
+        self.server.scripts.running.is_some()
+    }
+
+    fn begin_store_turn(&mut self, now: Now) {
+        let is_monitored = !self.server.timing.latency_after.is_zero();
+        let started = is_monitored.then(|| self.server.timing.time());
+        self.server.store.begin_turn(now);
+        self.server.delete_lost_keys();
+        if let Some(started) = started {
+            let duration = self.server.timing.time().since(started);
+            self.server.timing.add_event("expire-cycle", duration, now);
+        }
+        self.server.report_changes(ClientId::default());
+    }
+
+    /// Sets the clock that measures the duration of commands. Without a clock, all durations are zero.
+    pub fn measure_time(&mut self, clock: impl Fn() -> Instant + 'static) {
+        self.server.scripts.clock = Rc::new(clock);
+        self.server.timing.clock = Some(self.server.scripts.clock.clone());
+    }
+
+    /// Sets the function that `INFO` calls to read the resource usage, such as CPU time and memory.
+    pub fn measure_usage(&mut self, read: impl Fn() -> ResourceUsage + 'static) {
+        self.server.read_usage = Box::new(read);
+    }
+
+    /// Counts a connection that was refused because of a limit.
+    pub fn count_rejected_connection(&mut self) {
+        self.server.traffic.connections_rejected += 1;
+    }
+
+    /// CPU time of the longest turn since the start, or since `CONFIG RESETSTAT`.
+    #[must_use]
+    pub fn longest_turn(&self) -> Duration {
+        self.server.timing.longest_turn
+    }
+
+    /// Records the CPU time of a turn. Only the maximum is kept, for `longest_turn`.
+    pub fn record_turn(&mut self, cpu: Duration) {
+        self.server.timing.longest_turn = self.longest_turn().max(cpu);
+    }
+
+    /// Takes the next line that a script has logged with `redis.log`.
+    pub fn take_log_line(&mut self) -> Option<(LogLevel, String)> {
+        self.server.log.pop_front()
+    }
+
+    /// Takes the address of a client that was closed because it has selected another database than 0, and that database.
+    pub fn take_refused_database(&mut self) -> Option<(Arc<str>, i64)> {
+        self.server.refused_database.take()
+    }
+
+    /// Whether the thread should stop reading from client sockets. True while a script runs, until it reaches
+    /// `busy-reply-threshold`.
+    #[must_use]
+    pub fn must_not_receive(&self) -> bool {
+        self.server.scripts.blocks_silently()
+    }
+
+    /// Runs the next part of the running script. The store's clock, which decides when keys expire,
+    /// does not advance until the script has ended.
+    fn continue_script(&mut self, now: Now) {
+        let Some(client) = self.server.scripts.client() else { return };
+        let Some(input) = self.server.scripts.next_input(now.instant) else { return };
+        self.step(client, |session, server, _, output| {
+            session.continue_script(input, server, output)
+        });
+        let becomes_busy = self.server.scripts.check_time(now.instant);
+        self.server.is_busy |= becomes_busy;
+        if !self.is_running_script() {
+            self.server.is_busy = false;
+            (self.server.scripts.gives_way, self.server.scripts.last_slow_client) = (true, client);
+            self.server.store.serve_waiting();
+            self.take_next_role();
+            // Advances the store's clock before `end_migration`, because that call runs the
+            // commands that the migration has paused.
+            self.begin_store_turn(now);
+            if let Some(result) = self.server.migration_result.take() {
+                self.end_migration(result);
+            }
+            let session = self.server.sessions.get(&client).and_then(Option::as_ref);
+            if session.is_some_and(|session| session.is_disconnected) {
+                self.disconnect(client);
+            }
+        }
+        if becomes_busy || !self.is_running_script() {
+            self.release_held();
+        }
+    }
+
+    /// Runs the requests that had to wait for a script or a pause, such as `CLIENT PAUSE`. The client of the last slow script
+    /// comes last, so that the scripts of all clients take turns.
+    fn release_held(&mut self) {
+        let mut held: Vec<ClientId> = self
+            .server
+            .sessions
+            .iter()
+            .filter(|(_, session)| session.as_ref().is_some_and(|session| session.holds_input()))
+            .map(|(client, _)| *client)
+            .collect();
+        let first = held.partition_point(|client| *client <= self.server.scripts.last_slow_client);
+        held.rotate_left(first);
+        for client in held {
+            self.step(client, |session, server, scratch, output| {
+                session.receive(&[], server, scratch, output);
+            });
+        }
+    }
+
+    /// Parses the bytes received from a client, and runs the commands in them.
+    pub fn receive(&mut self, client: ClientId, input: &[u8]) {
+        self.server.traffic.input_bytes += input.len() as u64;
+        self.step(client, |session, server, scratch, output| {
+            session.last_active = server.now;
+            session.receive(input, server, scratch, output);
+        });
+        self.deliver();
+    }
+
+    /// Delays the next commands of a connection until [`Self::resume`], because the client has not received earlier
+    /// replies.
+    pub fn pause(&mut self, client: ClientId) {
+        // Never pauses a replica, because its `REPLCONF ACK` commands must be handled even while it
+        // has unsent output.
+        if self.is_replica(client) {
+            return;
+        }
+        if let Some(Some(session)) = self.server.sessions.get_mut(&client)
+            && !session.is_waiting()
+        {
+            session.waits = Some(Waits::Output);
+            self.paused.insert(client);
+        }
+    }
+
+    /// Connections whose next commands wait until [`Self::resume`] is called. A connection is paused by [`Self::pause`], or
+    /// automatically if its requests or replies in one turn are too large.
+    pub fn paused(&self) -> impl Iterator<Item = ClientId> {
+        self.paused.iter().copied()
+    }
+
+    /// Whether the next commands of a connection wait until [`Self::resume`].
+    #[must_use]
+    pub fn is_paused(&self, client: ClientId) -> bool {
+        self.paused.contains(&client)
+    }
+
+    /// Continues with the commands of a paused connection, after its output was sent.
+    pub fn resume(&mut self, client: ClientId) {
+        if self.paused.remove(&client) {
+            self.step(client, |session, server, scratch, output| {
+                // Clears only `Waits::Output`. The connection can have another reason to wait by now, for example a `BLPOP`
+                // whose last bytes arrived during the pause.
+                if session.waits == Some(Waits::Output) {
+                    session.waits = None;
+                }
+                session.receive(&[], server, scratch, output);
+            });
+            self.deliver();
+        }
+    }
+
+    /// Answers a client that has sent `SAVE`.
+    pub(crate) fn end_save(&mut self, client: ClientId, has_failed: bool) {
+        self.step(client, |session, server, scratch, output| {
+            let protocol = session.protocol();
+            session.end_wait(output, |output| {
+                let mut reply = Reply::new(output, protocol);
+                if has_failed {
+                    reply.error(&"ERR the file could not be written: see the log of Trine");
+                } else {
+                    reply.ok();
+                }
+            });
+            session.receive(&[], server, scratch, output);
+        });
+        self.deliver();
+    }
+
+    /// Discards this turn's replies to `clients`, and closes their connections.
+    pub(crate) fn drop_replies(&mut self, clients: &[ClientId]) {
+        self.replies.retain(|(client, _)| !clients.contains(client));
+        self.replies.extend(clients.iter().map(|client| (*client, 0..0)));
+    }
+
+    /// Calls `step` with the session of `client`. During the call, the session's entry in `server.sessions` is `None`.
+    pub(crate) fn step(
+        &mut self,
+        client: ClientId,
+        step: impl FnOnce(&mut Session, &mut Server, &mut Scratch, &mut Vec<u8>),
+    ) {
+        let Some(mut session) = self.server.sessions.get_mut(&client).and_then(Option::take) else {
+            return;
+        };
+        let start = self.output.len();
+        step(&mut session, &mut self.server, &mut self.scratch, &mut self.output);
+        session.count_memory(&mut self.server, &mut self.output);
+        self.add_output(client, start..self.output.len());
+        if session.is_closing() {
+            self.replies.push_back((client, 0..0));
+        }
+        if session.waits == Some(Waits::Output) {
+            self.paused.insert(client);
+        }
+        self.server.report_changes(client);
+        if let Some(place) = self.server.sessions.get_mut(&client) {
+            *place = Some(session);
+        }
+    }
+
+    /// Sends a part of `output` to a client, unless the part is empty.
+    pub(crate) fn add_output(&mut self, client: ClientId, range: Range<usize>) {
+        if !range.is_empty() {
+            self.replies.push_back((client, range));
+        }
+        if self.output.len() > SMALL_REPLY_BYTES_MAX {
+            let budget = &self.server.output_budget;
+            self.output_room.get_or_insert_with(|| budget.count(0)).resize(self.output.len());
+        }
+    }
+
+    /// Sends the same output to several clients.
+    pub(crate) fn broadcast(&mut self, clients: &[ClientId], output: &[u8]) {
+        if !clients.is_empty() && !output.is_empty() {
+            let start = self.output.len();
+            self.output.extend_from_slice(output);
+            let range = start..self.output.len();
+            self.replies.extend(clients.iter().map(|client| (*client, range.clone())));
+        }
+    }
+
+    /// Adds pending data to the output: replies for blocked clients, Pub/Sub messages and `CLIENT TRACKING` invalidations.
+    /// Also closes killed connections.
+    pub(crate) fn deliver(&mut self) {
+        self.accept_offsets();
+        if mem::take(&mut self.server.has_pause_ended) {
+            for session in self.server.sessions.values_mut().flatten() {
+                session.waits = session.waits.take().filter(|waits| *waits != Waits::Pause);
+            }
+            self.release_held();
+        }
+        while let Some((client, reply)) = self.server.store.take_reply() {
+            self.step(client, |session, server, scratch, output| {
+                // A blocking command such as `BLPOP` can change keys. Its reply therefore needs a valid write lease, like the
+                // reply to any write.
+                if let Some(member) = &mut server.cluster
+                    && member.view.map.has_slots()
+                    && !reply.starts_with(b"-")
+                {
+                    member.add_writer(client);
+                }
+                server.errors.observe(&reply);
+                session.end_wait(output, |output| output.extend_from_slice(&reply));
+                session.receive(&[], server, scratch, output);
+            });
+        }
+        for client in mem::take(&mut self.server.killed) {
+            // Ends the session now instead of when its socket is closed. Otherwise, a killed subscriber or blocked client
+            // could still receive data in between.
+            self.step(client, |session, server, _, _| {
+                if session.is_closing() {
+                    session.end(server);
+                }
+            });
+            self.replies.push_back((client, 0..0));
+        }
+        self.deliver_pushes();
+    }
+
+    /// Next output to send. Several parts for one client must be sent in this order. An empty part means that the
+    /// connection must be closed after the earlier parts are sent.
+    pub fn take_output(&mut self) -> Option<(ClientId, &[u8])> {
+        let (client, range) = self.take_output_range()?;
+        Some((client, &self.output[range]))
+    }
+
+    /// Like [`Self::take_output`], with a range of [`Self::output`]. Clients that receive the same bytes get equal ranges.
+    pub fn take_output_range(&mut self) -> Option<(ClientId, Range<usize>)> {
+        let (client, range) = self.replies.pop_front()?;
+        self.server.traffic.output_bytes += range.len() as u64;
+        Some((client, range))
+    }
+
+    /// The output of this turn, for all clients.
+    #[must_use]
+    pub fn output(&self) -> &[u8] {
+        &self.output
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::AccountReply;
+
+    fn right_password() -> AccountReply {
+        AccountReply::Right { user: "a".into(), revision: base::Revision(1) }
+    }
+
+    fn clients(login: bool) -> Clients {
+        let facts = Facts { login, ..Facts::default() };
+        Clients::new(Now::START, Rng::from_seed([1; 32]), facts)
+    }
+
+    #[test]
+    fn client_without_login_is_closed_after_5_s() {
+        let mut clients = clients(true);
+        let silent = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+        let user = clients.connect("10.0.0.9:2", "10.0.0.1:6379");
+        clients.receive(user, b"auth a b\r\n");
+        clients.end_account_request(user, right_password());
+        let at = |ms| Now::START.after(Duration::from_millis(ms));
+        clients.begin_turn(at(4_999));
+        assert_eq!(clients.take_output(), None);
+        assert_eq!(clients.deadline(), Some(at(5_000).instant));
+        clients.begin_turn(at(5_000));
+        let error: &[u8] = b"-ERR no login within 5 s\r\n";
+        assert_eq!(clients.take_output(), Some((silent, error)));
+        assert_eq!(clients.take_output(), Some((silent, &[][..])), "it is closed");
+        assert_eq!(clients.take_output(), None);
+    }
+
+    /// In Redis 7.0, a `CLIENT PAUSE` does not end while a script runs. It then blocks
+    /// `SCRIPT KILL`, and only a restart stops the script.
+    #[test]
+    fn pause_ends_during_script() {
+        let mut clients = clients(false);
+        let [user, operator] = [1, 2].map(|_| clients.connect("10.0.0.9:1", "10.0.0.1:6379"));
+        let script = b"multi\r\nclient pause 100\r\neval \"while true do end\" 0\r\nexec\r\n";
+        clients.receive(user, script);
+        clients.begin_turn(Now::START.after(Duration::from_secs(6)));
+        clients.receive(operator, b"script kill\r\n");
+        assert_eq!(clients.take_output(), Some((operator, &b"+OK\r\n"[..])));
+    }
+
+    #[test]
+    fn select_of_other_database_closes_connection() {
+        for start in ["ping", "multi"] {
+            let mut clients = clients(false);
+            let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+            clients.receive(client, format!("set job 1\r\n{start}\r\n").as_bytes());
+            clients.begin_turn(Now::START);
+            clients.receive(client, b"select 1\r\nflushdb\r\nexec\r\n");
+            let error: &[u8] = b"-ERR DB index is out of range\r\n";
+            assert_eq!(clients.take_output(), Some((client, error)));
+            assert_eq!(clients.take_output(), Some((client, &[][..])), "it is closed");
+            assert_eq!(clients.take_refused_database(), Some(("10.0.0.9:1".into(), 1)));
+            assert_eq!(clients.status().keys, 1);
+        }
+    }
+
+    #[test]
+    fn status_counts_found_and_missing_keys() {
+        let mut clients = clients(false);
+        let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+        clients.receive(client, b"set a 1\r\nincr a\r\nget a\r\nget b\r\nmget a b c\r\n");
+        let CacheStatus { keys, hits, misses, commands, .. } = clients.status();
+        assert_eq!((keys, hits, misses, commands), (1, 2, 3, 5));
+        let hot = clients.server.store.hot_keys(9);
+        assert_eq!((hot.0, &*hot.1[0].key), (1, &b"a"[..]), "the first command is sampled");
+    }
+
+    /// A password check for a connection of the old store can finish after the store has restarted. Its result must not log in
+    /// a new connection.
+    #[test]
+    fn late_login_does_not_reach_the_next_store() {
+        let mut clients = clients(true);
+        let before = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+        clients.receive(before, b"auth a b\r\n");
+        let facts = clients.server.facts.clone();
+        let mut next = clients.successor(Now::START, Rng::from_seed([2; 32]), facts);
+        let after = next.connect("10.0.0.9:2", "10.0.0.1:6379");
+        next.end_account_request(before, right_password());
+        next.receive(after, b"get k\r\n");
+        let denied: &[u8] = b"-NOAUTH Authentication required.\r\n";
+        assert_eq!(next.take_output(), Some((after, denied)));
+    }
+
+    #[test]
+    fn lowered_memory_limit_evicts_without_writes() {
+        let mut clients = clients(false);
+        let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+        for number in 0..1000 {
+            clients.receive(client, format!("set {number} {}\r\n", "x".repeat(1000)).as_bytes());
+        }
+        let limit = clients.server.store.heap_size() / 2;
+        clients.limit_memory(limit, EvictionPolicy::AllKeysLru);
+        while clients.deadline() == Some(Now::START.instant) {
+            clients.begin_turn(Now::START);
+        }
+        assert!((limit * 9 / 10..=limit).contains(&clients.server.store.heap_size()));
+    }
+
+    #[test]
+    fn no_touch_keeps_last_access() {
+        let mut clients = clients(false);
+        let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+        clients.receive(client, b"set a 1\r\nclient no-touch on\r\n");
+        let mut idle_after = |commands: &str| {
+            let now = clients.server.now.after(Duration::from_secs(10));
+            clients.begin_turn(now);
+            clients.receive(client, format!("{commands}\r\nobject idletime a\r\n").as_bytes());
+            let output = clients.take_output().expect("replies").1.to_vec();
+            String::from_utf8(output).expect("text")
+        };
+        assert!(idle_after("get a").ends_with(":10\r\n"));
+        assert!(idle_after("client no-touch off").ends_with(":20\r\n"));
+        assert!(idle_after("get a").ends_with(":0\r\n"));
+    }
+}

@@ -1,0 +1,167 @@
+//! Decides whether this store runs a command, or which store the client must use instead.
+
+use super::{Member, PreferredEndpoint};
+use crate::{
+    server::{READ_ONLY, Server},
+    session::{Asking, Session},
+};
+use keyspace::{Arguments, CommandError, Store, command::Command};
+use slots::{KeyAccess, KeysPresent, Route, ShardNode};
+
+/// Commands whose first argument is a sharded Pub/Sub channel. A replica also serves these commands.
+const SHARDED_CHANNELS: [&str; 3] = ["spublish", "ssubscribe", "sunsubscribe"];
+
+/// Reason why this store does not run a command. It is sent to the client as a Redis Cluster error.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Redirect {
+    CrossSlot,
+    SlotUnassigned,
+    ClusterDown,
+    TryAgain,
+    /// `MOVED` or `ASK`, with the slot and the address of the other store.
+    Other(&'static str, u16, String),
+}
+
+impl From<Redirect> for CommandError {
+    fn from(redirect: Redirect) -> Self {
+        match redirect {
+            Redirect::CrossSlot => "CROSSSLOT Keys in request don't hash to the same slot".into(),
+            Redirect::SlotUnassigned => "CLUSTERDOWN Hash slot not served".into(),
+            Redirect::ClusterDown => "CLUSTERDOWN The cluster is down".into(),
+            Redirect::TryAgain => "TRYAGAIN Multiple keys request during rehashing of slot".into(),
+            Redirect::Other(kind, slot, address) => {
+                Self::Other(format!("{kind} {slot} {address}").into())
+            }
+        }
+    }
+}
+
+/// Keys of a command, or of all commands of a transaction.
+#[derive(Default)]
+struct Request<'a> {
+    keys: Vec<&'a [u8]>,
+    access: KeyAccess,
+    /// Whether `keys` contains sharded Pub/Sub channels instead of keys. Both the primary and its replicas serve such channels.
+    has_channels: bool,
+}
+
+impl<'a> Request<'a> {
+    fn add(&mut self, command: &Command, args: Arguments<'a>) {
+        let keys = command.keys_in(args).into_iter();
+        self.keys.extend(keys.filter_map(|(number, _)| args.get(number)));
+        self.access.writes |= command.is_write;
+        self.access.asking |= command.flags.contains(&"asking");
+        self.has_channels |= SHARDED_CHANNELS.contains(&command.name);
+        self.access.migrates |= command.name == "migrate";
+    }
+}
+
+impl Session {
+    /// Checks whether this store may run a command. Returns the slot of the command's keys, or the error for the client.
+    pub fn check_slot(
+        &self,
+        command: &Command,
+        args: Arguments<'_>,
+        server: &mut Server,
+    ) -> Result<Option<u16>, Redirect> {
+        if server.cluster.is_none() {
+            return Ok(None);
+        }
+        let mut request = Request::default();
+        if command.name == "exec" {
+            self.queued().for_each(|(command, args)| request.add(command, args.borrow()));
+        } else {
+            request.add(command, args);
+        }
+        self.check_request(request, server)
+    }
+
+    /// Checks whether this store can run the remaining commands of a transaction.
+    pub fn check_rest(&self, server: &mut Server) -> Result<(), CommandError> {
+        let mut request = Request::default();
+        self.queued().for_each(|(command, args)| request.add(command, args.borrow()));
+        if request.access.writes && server.replication.link.is_some() {
+            return Err(READ_ONLY.into());
+        }
+        self.check_request(request, server)?;
+        Ok(())
+    }
+
+    fn check_request(
+        &self,
+        mut request: Request<'_>,
+        server: &mut Server,
+    ) -> Result<Option<u16>, Redirect> {
+        let Server { cluster: Some(member), store, .. } = server else { return Ok(None) };
+        request.access.asking |= self.asking == Asking::Present;
+        request.access.replica_suffices = self.reads_replica || request.has_channels;
+        let slot = request.keys.first().map(|first| slots::slot(first));
+        if let Some(slot) = slot {
+            request.access.slot = slot;
+            request.access.several_keys = request.keys.iter().any(|key| *key != request.keys[0]);
+            member.route(&request, store)?;
+        }
+        // Every write needs the write lease, even `FLUSHALL` and a write to a slot that is being
+        // imported. Only a store without slots needs no lease, because no failover can replace it.
+        let needs_lease = request.access.writes && member.view.map.has_slots();
+        if needs_lease && !member.begin_write(self.caller.client, store.now().instant) {
+            return Err(Redirect::ClusterDown);
+        }
+        Ok(slot)
+    }
+}
+
+impl Member {
+    /// Redirect for a client that waits for a key, for example with `BLPOP`. `None` if the client can keep waiting.
+    pub fn redirect_waiting(&self, key: &[u8]) -> Option<Redirect> {
+        let slot = slots::slot(key);
+        let map = &self.view.map;
+        let access = KeyAccess { slot, writes: true, asking: true, ..KeyAccess::default() };
+        match map.route(access, || KeysPresent::All) {
+            Route::Moved(node) => Some(Redirect::Other("MOVED", slot, self.endpoint.address(node))),
+            Route::SlotUnassigned => Some(Redirect::SlotUnassigned),
+            Route::ClusterDown => Some(Redirect::ClusterDown),
+            Route::Local | Route::Ask(_) | Route::TryAgain => None,
+        }
+    }
+
+    fn route(&self, request: &Request<'_>, store: &mut Store) -> Result<(), Redirect> {
+        let Request { keys, access, has_channels } = request;
+        let map = &self.view.map;
+        if map.owner(access.slot).is_none() {
+            return Err(Redirect::SlotUnassigned);
+        }
+        if keys.iter().any(|key| slots::slot(key) != access.slot) {
+            return Err(Redirect::CrossSlot);
+        }
+        let present = || if *has_channels { KeysPresent::All } else { find_keys(keys, store) };
+        let other = |kind, node: &ShardNode| {
+            Err(Redirect::Other(kind, access.slot, self.endpoint.address(node)))
+        };
+        match map.route(*access, present) {
+            Route::Local => Ok(()),
+            Route::Moved(node) => other("MOVED", node),
+            Route::Ask(node) => other("ASK", node),
+            Route::TryAgain => Err(Redirect::TryAgain),
+            Route::SlotUnassigned => Err(Redirect::SlotUnassigned),
+            Route::ClusterDown => Err(Redirect::ClusterDown),
+        }
+    }
+}
+
+fn find_keys(keys: &[&[u8]], store: &mut Store) -> KeysPresent {
+    let found = keys.iter().filter(|key| store.contains(key)).count();
+    match found {
+        0 => KeysPresent::None,
+        _ if found == keys.len() => KeysPresent::All,
+        _ => KeysPresent::Some,
+    }
+}
+
+impl PreferredEndpoint {
+    /// Formats the address of `node` for a redirect. If the host part is empty, clients reuse the host that they used to
+    /// connect to this store.
+    fn address(self, node: &ShardNode) -> String {
+        format!("{}:{}", self.host(node).unwrap_or_default(), node.address.port)
+    }
+}

@@ -1,0 +1,275 @@
+//! `CONFIG`: settings that clients read and change while the store runs.
+
+use super::{Context, Handler};
+use crate::{
+    cluster::{ClusterRow, Member, parse_yes_no, yes_no},
+    error_counts::ErrorCounts,
+    server::{ClientTraffic, Server},
+    timing::SLOW_ENTRIES_MAX,
+};
+use base::Duration;
+use keyspace::{CommandError, EventSelection, EvictionPolicy};
+use std::{collections::BTreeMap, ops::RangeInclusive};
+
+pub(super) const COMMANDS: &[(&str, Handler)] =
+    &[("config|get", get), ("config|set", set), ("config|resetstat", reset_statistics)];
+
+/// Redis settings that clients can change and read, but that have no effect in Trine. Most of them choose how Redis encodes small
+/// collections, and Trine has only one compact encoding. They are accepted because tools and tests set them.
+const WITHOUT_EFFECT: [(&str, &str); 19] = [
+    ("activerehashing", "yes"),
+    ("hash-max-listpack-entries", "512"),
+    ("hash-max-listpack-value", "64"),
+    ("hash-max-ziplist-entries", "512"),
+    ("hash-max-ziplist-value", "64"),
+    ("hll-sparse-max-bytes", "3000"),
+    ("lazyfree-lazy-eviction", "yes"),
+    ("lazyfree-lazy-expire", "yes"),
+    ("lazyfree-lazy-server-del", "yes"),
+    ("lazyfree-lazy-user-del", "yes"),
+    ("lazyfree-lazy-user-flush", "yes"),
+    ("list-compress-depth", "0"),
+    ("list-max-listpack-size", "-2"),
+    ("list-max-ziplist-size", "-2"),
+    ("set-max-intset-entries", "512"),
+    ("zset-max-listpack-entries", "128"),
+    ("zset-max-listpack-value", "64"),
+    ("zset-max-ziplist-entries", "128"),
+    ("zset-max-ziplist-value", "64"),
+];
+
+/// Values that clients have set for the settings in `WITHOUT_EFFECT`, by setting name.
+pub(crate) type Overrides = BTreeMap<&'static str, String>;
+
+/// A setting that is a number.
+struct Number {
+    name: &'static str,
+    range: RangeInclusive<i64>,
+    get: fn(&Server) -> i64,
+    set: fn(&mut Server, i64),
+}
+
+impl Number {
+    /// Parses a new value for the setting. The error text says why the value is refused.
+    fn parse(&self, text: &str) -> Result<i64, String> {
+        let value = keyspace::parse_integer(text.as_bytes());
+        let value = value.ok_or("argument couldn't be parsed into an integer")?;
+        if !self.range.contains(&value) {
+            let (min, max) = (self.range.start(), self.range.end());
+            return Err(format!("argument must be between {min} and {max} inclusive"));
+        }
+        Ok(value)
+    }
+}
+
+/// Defines the setting `busy-reply-threshold`, or its alias `lua-time-limit`. While a script runs, other clients wait. If the
+/// script runs longer than this time, they receive `BUSY` errors instead.
+const fn busy_after(name: &'static str) -> Number {
+    Number {
+        name,
+        range: 0..=i64::MAX,
+        get: |server| server.scripts.busy_after.as_millis() as i64,
+        set: |server, value| server.scripts.busy_after = Duration::from_millis(value as u64),
+    }
+}
+
+const NUMBERS: [Number; 10] = [
+    busy_after("busy-reply-threshold"),
+    busy_after("lua-time-limit"),
+    Number {
+        name: "latency-monitor-threshold",
+        range: 0..=i64::MAX,
+        get: |server| server.timing.latency_after.as_millis() as i64,
+        set: |server, value| server.timing.latency_after = Duration::from_millis(value as u64),
+    },
+    Number {
+        name: "min-replicas-max-lag",
+        range: 0..=i32::MAX as i64,
+        get: |server| server.replication.guards.lag_max.as_secs() as i64,
+        set: |server, value| server.replication.guards.lag_max = Duration::from_secs(value as u64),
+    },
+    Number {
+        name: "min-replicas-to-write",
+        range: 0..=i32::MAX as i64,
+        get: |server| server.replication.guards.replicas_min as i64,
+        set: |server, value| server.replication.guards.replicas_min = value as usize,
+    },
+    Number {
+        name: "repl-ping-replica-period",
+        range: 1..=i32::MAX as i64,
+        get: |server| server.replication.ping_interval.as_secs() as i64,
+        set: |server, value| server.set_ping_interval(Duration::from_secs(value as u64)),
+    },
+    Number {
+        name: "repl-backlog-size",
+        range: 16 * 1024..=1 << 40,
+        get: |server| server.replication.backlog.bytes_max as i64,
+        set: |server, value| server.replication.backlog.bytes_max = value as usize,
+    },
+    Number {
+        name: "slowlog-log-slower-than",
+        range: -1..=i64::MAX,
+        get: |server| server.timing.slow_after().map_or(-1, |after| after.as_micros() as i64),
+        set: |server, value| {
+            let after = u64::try_from(value).ok().map(Duration::from_micros);
+            server.timing.configure_slow_log(after, server.timing.slow_entries_max());
+        },
+    },
+    Number {
+        name: "slowlog-max-len",
+        range: 0..=SLOW_ENTRIES_MAX as i64,
+        get: |server| server.timing.slow_entries_max() as i64,
+        set: |server, value| {
+            server.timing.configure_slow_log(server.timing.slow_after(), value as usize);
+        },
+    },
+    Number {
+        name: "tracking-table-max-keys",
+        range: 0..=i64::MAX,
+        get: |server| server.tracking.keys_max as i64,
+        set: |server, value| server.tracking.keys_max = value as usize,
+    },
+];
+
+/// All settings with their present values.
+fn values(context: &Context<'_, '_>) -> BTreeMap<&'static str, String> {
+    let server = &context.server;
+    let mut values: BTreeMap<&'static str, String> =
+        WITHOUT_EFFECT.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
+    values.extend(server.overrides.clone());
+    values.extend(NUMBERS.iter().map(|number| (number.name, (number.get)(server).to_string())));
+    values.insert("databases", "1".to_owned());
+    values.insert("maxclients", server.usage().connections_max.to_string());
+    let (limit, policy) = server.store.memory_limit();
+    values.insert("maxmemory", limit.unwrap_or(0).to_string());
+    values.insert("maxmemory-policy", policy.name().to_owned());
+    values.insert("notify-keyspace-events", server.store.event_selection().text());
+    values.insert("port", server.facts.port.to_string());
+    values.insert("proto-max-bulk-len", keyspace::request::BULK_BYTES_MAX.to_string());
+    values.insert("replica-serve-stale-data", yes_no(server.replication.guards.serves_stale));
+    values.insert("timeout", "0".to_owned());
+    let sync = server.persistence.sync;
+    values.insert("appendonly", yes_no(sync.is_some()));
+    values.insert("appendfsync", sync.unwrap_or("no").to_owned());
+    values.insert("save", String::new());
+    values.insert("cluster-enabled", yes_no(server.cluster.is_some()));
+    values.extend(server.cluster.iter().flat_map(Member::settings));
+    values
+}
+
+/// `CONFIG GET PATTERN...`
+fn get(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let patterns: Vec<Vec<u8>> =
+        context.args.iter_from(2).map(<[u8]>::to_ascii_lowercase).collect();
+    let mut found = values(context);
+    found.retain(|name, _| {
+        patterns.iter().any(|pattern| keyspace::matches_glob(pattern, name.as_bytes()))
+    });
+    context.reply.map(found.len());
+    for (name, value) in found {
+        context.reply.bulk(name.as_bytes());
+        context.reply.bulk(value.as_bytes());
+    }
+    Ok(())
+}
+
+/// `CONFIG SET NAME VALUE...`. If any name or value is refused, no setting is changed.
+fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    if !context.args.len().is_multiple_of(2) {
+        return Err(CommandError::Arity("config|set"));
+    }
+    let known = values(context);
+    let mut events = None;
+    let mut serves_stale = context.server.replication.guards.serves_stale;
+    let mut limit = context.server.store.memory_limit();
+    let mut overrides = context.server.overrides.clone();
+    let mut numbers: Vec<(&Number, i64)> = Vec::new();
+    let mut cluster = context.server.cluster.as_ref().map(Member::current_settings);
+    for number in (2..context.args.len()).step_by(2) {
+        let (name, value) = (context.text(number).to_lowercase(), context.text(number + 1));
+        let failed = |reason: &str| {
+            CommandError::Other(
+                format!("ERR CONFIG SET failed (possibly related to argument '{name}') - {reason}")
+                    .into(),
+            )
+        };
+        if name == "notify-keyspace-events" {
+            events =
+                Some(EventSelection::parse(value.as_bytes()).ok_or_else(|| {
+                    failed("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
+                })?);
+        } else if name == "maxmemory" {
+            let bytes = parse_size(&value);
+            let bytes = bytes.ok_or_else(|| failed("argument must be a memory value"))?;
+            limit.0 = (bytes > 0).then_some(bytes);
+        } else if name == "maxmemory-policy" {
+            let policy = EvictionPolicy::parse(&value);
+            limit.1 = policy.ok_or_else(|| failed("argument must be an eviction policy"))?;
+        } else if name == "replica-serve-stale-data" {
+            serves_stale =
+                parse_yes_no(&value).ok_or_else(|| failed("argument must be 'yes' or 'no'"))?;
+        } else if let Some(number) = NUMBERS.iter().find(|number| number.name == name) {
+            numbers.push((number, number.parse(&value).map_err(|reason| failed(&reason))?));
+        } else if let Some(settings) = &mut cluster
+            && let Some(row) = ClusterRow::find(&name)
+        {
+            (row.set)(settings, &value).ok_or_else(|| failed("argument is invalid"))?;
+        } else if let Some((name, _)) = WITHOUT_EFFECT.iter().find(|(known, _)| *known == name) {
+            overrides.insert(name, value);
+        } else if PRIMARY_LOGIN.contains(&name.as_str()) {
+            return Err(failed(PRIMARY_LOGIN_ADVICE));
+        } else if !known.contains_key(name.as_str()) {
+            return Err(CommandError::Other(
+                format!("ERR Unknown option or number of arguments for CONFIG SET - '{name}'")
+                    .into(),
+            ));
+        } else if known[name.as_str()] != value {
+            return Err(failed("it needs a restart: change the settings of Trine"));
+        }
+    }
+    context.server.overrides = overrides;
+    context.server.replication.guards.serves_stale = serves_stale;
+    if let (Some(settings), Some(member)) = (cluster, &context.server.cluster) {
+        member.configure(context.server.now, settings);
+    }
+    for (number, value) in numbers {
+        (number.set)(context.server, value);
+    }
+    context.server.store.limit_memory(limit.0, limit.1);
+    if let Some(events) = events {
+        context.server.store.select_events(events);
+    }
+    context.reply.ok();
+    Ok(())
+}
+
+/// Redis and Valkey settings that hold the user and password of a replica. The replica uses them to log in to its primary.
+const PRIMARY_LOGIN: [&str; 4] = ["masterauth", "masteruser", "primaryauth", "primaryuser"];
+const PRIMARY_LOGIN_ADVICE: &str =
+    "set `primary_user` and `primary_password_file` in the section `cache`, and restart the node";
+
+/// Reads a size such as `100mb`. `k` is 1000, `kb` is 1024.
+fn parse_size(text: &str) -> Option<usize> {
+    let text = text.to_lowercase();
+    let digits = text.trim_end_matches(|letter: char| !letter.is_ascii_digit());
+    let unit = match &text[digits.len()..] {
+        "" | "b" => 1,
+        "k" => 1000,
+        "kb" => 1 << 10,
+        "m" => 1_000_000,
+        "mb" => 1 << 20,
+        "g" => 1_000_000_000,
+        "gb" => 1 << 30,
+        _ => return None,
+    };
+    digits.parse::<usize>().ok()?.checked_mul(unit)
+}
+
+fn reset_statistics(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    context.server.traffic = ClientTraffic::default();
+    context.server.errors = ErrorCounts::default();
+    context.server.timing.reset_statistics();
+    context.server.store.reset_statistics();
+    context.reply.ok();
+    Ok(())
+}

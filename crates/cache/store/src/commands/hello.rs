@@ -1,0 +1,74 @@
+//! `HELLO`, with its options `AUTH` and `SETNAME`.
+
+use super::{Context, Handler, login};
+use crate::{server::Server, session::Waits};
+use keyspace::{ClientId, CommandError, Protocol, Reply};
+
+pub(super) const COMMANDS: &[(&str, Handler)] = &[("hello", hello)];
+
+/// `HELLO [VERSION [AUTH USER PASSWORD] [SETNAME NAME]]`
+fn hello(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let protocol = match context.args.get(1) {
+        None => context.session.protocol(),
+        Some(b"2") => Protocol::V2,
+        Some(b"3") => Protocol::V3,
+        Some(other) if keyspace::parse_integer(other).is_none() => {
+            return Err(CommandError::from(
+                "ERR Protocol version is not an integer or out of range",
+            ));
+        }
+        Some(_) => return Err(CommandError::from("NOPROTO unsupported protocol version")),
+    };
+    let (mut login, mut name, mut next) = (None, None, 2);
+    while next < context.args.len() {
+        if context.is_word(next, "auth") && next + 2 < context.args.len() {
+            login = Some((context.text(next + 1), context.text(next + 2)));
+            next += 3;
+        } else if context.is_word(next, "setname") && next + 1 < context.args.len() {
+            name = Some(next + 1);
+            next += 2;
+        } else {
+            let option = context.text(next);
+            return Err(CommandError::Other(
+                format!("ERR Syntax error in HELLO option '{option}'").into(),
+            ));
+        }
+    }
+    if login.is_none() && context.session.user.is_none() {
+        return Err(CommandError::from(
+            "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time",
+        ));
+    }
+    if let Some(name) = name {
+        context.session.name = super::client::check_name(&context.args[name])?;
+    }
+    context.session.caller.protocol = protocol;
+    if let Some((user, password)) = login {
+        return login::begin(context, user, password, Waits::Hello);
+    }
+    let client = context.session.caller.client;
+    show_server(client, context.server, &mut context.reply.with_protocol(protocol));
+    Ok(())
+}
+
+/// Writes the map that describes the server.
+pub(crate) fn show_server(client: ClientId, server: &Server, reply: &mut Reply<'_>) {
+    reply.map(7);
+    for (key, value) in [("server", "redis"), ("version", server.facts.redis_version)] {
+        reply.bulk(key.as_bytes());
+        reply.bulk(value.as_bytes());
+    }
+    reply.bulk(b"proto");
+    reply.integer(if reply.protocol() == Protocol::V3 { 3 } else { 2 });
+    reply.bulk(b"id");
+    reply.integer(client.0 as i64);
+    // Without a cluster, the mode is `standalone`. Clients then know that one command may use keys of different slots.
+    let mode = if server.cluster.is_some() { "cluster" } else { "standalone" };
+    let role = if server.replication.link.is_some() { "replica" } else { "master" };
+    for (key, value) in [("mode", mode), ("role", role)] {
+        reply.bulk(key.as_bytes());
+        reply.bulk(value.as_bytes());
+    }
+    reply.bulk(b"modules");
+    reply.array(0);
+}

@@ -1,0 +1,223 @@
+//! `INFO`, with the sections and fields that monitoring tools read.
+
+use super::{Context, Handler, replication};
+use crate::{
+    persistence::{Persistence, SaveRequest, SaveStatus},
+    timing::CommandStatistics,
+};
+use base::{Duration, Instant};
+use keyspace::{CommandError, Subscription, command};
+use std::fmt::{Display, Write as _};
+
+pub(super) const COMMANDS: &[(&str, Handler)] = &[("info", info)];
+
+type Fields = Vec<(&'static str, String)>;
+/// A section: its title, and a function that returns its lines.
+type Section = (&'static str, fn(&Context<'_, '_>) -> String);
+
+/// This section is long, so `INFO` without arguments leaves it out.
+const COMMAND_STATISTICS: &str = "Commandstats";
+
+const SECTIONS: &[Section] = &[
+    ("Server", |context| lines(server(context))),
+    ("Clients", |context| lines(clients(context))),
+    ("Memory", |context| lines(memory(context))),
+    ("Persistence", |context| lines(persistence(context))),
+    ("Stats", |context| lines(statistics(context))),
+    ("Replication", |context| lines(replication::info(context))),
+    ("CPU", |context| lines(cpu(context))),
+    (COMMAND_STATISTICS, command_statistics),
+    ("Errorstats", errors),
+    ("Cluster", |_| lines([("cluster_enabled", "1".to_owned())])),
+    ("Keyspace", |context| lines(keyspace(context))),
+];
+
+/// `INFO [SECTION...]`
+fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let wanted: Vec<String> =
+        (1..context.args.len()).map(|number| context.text(number).to_lowercase()).collect();
+    let wants = |name: &str| wanted.contains(&name.to_lowercase());
+    let wants_all = wants("all") || wants("everything");
+    let wants_default = wanted.is_empty() || wants("default");
+    let mut text = String::new();
+    for (name, section) in SECTIONS {
+        if !(wants_all || wants(name) || wants_default && *name != COMMAND_STATISTICS) {
+            continue;
+        }
+        if !text.is_empty() {
+            text += "\r\n";
+        }
+        let _ = write!(text, "# {name}\r\n{}", section(context));
+    }
+    context.reply.verbatim(&text);
+    Ok(())
+}
+
+fn lines(fields: impl IntoIterator<Item = (impl Display, String)>) -> String {
+    fields.into_iter().fold(String::new(), |mut text, (field, value)| {
+        let _ = write!(text, "{field}:{value}\r\n");
+        text
+    })
+}
+
+fn server(context: &Context<'_, '_>) -> Fields {
+    let (server, now) = (&context.server, context.server.now);
+    let uptime = now.instant.since(server.started.instant).as_secs();
+    vec![
+        ("redis_version", server.facts.redis_version.to_owned()),
+        ("redis_mode", "cluster".to_owned()),
+        ("server_name", "trine".to_owned()),
+        ("trine_version", server.facts.version.to_owned()),
+        ("arch_bits", usize::BITS.to_string()),
+        ("process_id", server.facts.process_id.to_string()),
+        ("run_id", server.facts.run_id.clone()),
+        ("tcp_port", server.facts.port.to_string()),
+        ("server_time_usec", (now.unix_ms * 1000).to_string()),
+        ("uptime_in_seconds", uptime.to_string()),
+        ("uptime_in_days", (uptime / 86_400).to_string()),
+    ]
+}
+
+fn clients(context: &Context<'_, '_>) -> Fields {
+    let sessions = context.server.sessions.values().flatten();
+    let blocked = sessions.filter(|session| session.is_waiting()).count();
+    vec![
+        ("connected_clients", context.server.sessions.len().to_string()),
+        ("maxclients", context.server.usage().connections_max.to_string()),
+        ("blocked_clients", blocked.to_string()),
+        ("tracking_clients", context.server.tracking.counts()[0].to_string()),
+    ]
+}
+
+fn memory(context: &Context<'_, '_>) -> Fields {
+    let used = context.server.store.heap_size();
+    let (limit, policy) = context.server.store.memory_limit();
+    vec![
+        ("used_memory", used.to_string()),
+        ("used_memory_rss", context.server.usage().resident_bytes.to_string()),
+        ("used_memory_dataset", used.to_string()),
+        ("number_of_cached_scripts", context.server.scripts.len().to_string()),
+        ("maxmemory", limit.unwrap_or(0).to_string()),
+        ("maxmemory_policy", policy.name().to_owned()),
+    ]
+}
+
+fn persistence(context: &Context<'_, '_>) -> Fields {
+    let (server, now) = (&context.server, context.server.now.instant);
+    let Persistence { sync, status, loading, changes_saved, .. } = &server.persistence;
+    let flag = |is_set: bool| u8::from(is_set).to_string();
+    let outcome = |has_failed| if has_failed { "err" } else { "ok" }.to_owned();
+    let [dumping, rewriting] =
+        [SaveRequest::Dump, SaveRequest::Base].map(|save| server.persistence.started(save));
+    let running = |started: Option<Instant>| {
+        started.map_or("-1".to_owned(), |started| now.since(started).as_secs().to_string())
+    };
+    let last =
+        |save: &SaveStatus| save.last_seconds.map_or("-1".to_owned(), |last| last.to_string());
+    let (dump, base) = (&status.dump, &status.base);
+    let saved_ms = if dump.completed > 0 { dump.completed_ms } else { server.started.unix_ms };
+    let mut fields = vec![
+        ("loading", flag(loading.is_some())),
+        ("rdb_changes_since_last_save", (server.store.changes() - changes_saved).to_string()),
+        ("rdb_bgsave_in_progress", flag(dumping.is_some())),
+        ("rdb_last_save_time", (saved_ms / 1000).to_string()),
+        ("rdb_last_bgsave_status", outcome(dump.has_failed)),
+        ("rdb_last_bgsave_time_sec", last(dump)),
+        ("rdb_current_bgsave_time_sec", running(dumping)),
+        ("rdb_saves", dump.completed.to_string()),
+        ("aof_enabled", flag(sync.is_some())),
+        ("aof_rewrite_in_progress", flag(rewriting.is_some())),
+        ("aof_rewrite_scheduled", "0".to_owned()),
+        ("aof_last_rewrite_time_sec", last(base)),
+        ("aof_current_rewrite_time_sec", running(rewriting)),
+        ("aof_last_bgrewrite_status", outcome(base.has_failed)),
+        ("aof_rewrites", base.completed.to_string()),
+        ("aof_last_write_status", outcome(status.error.is_some())),
+    ];
+    if sync.is_some() {
+        fields.extend([
+            ("aof_current_size", (status.log_bytes + status.base_bytes).to_string()),
+            ("aof_base_size", status.base_bytes.to_string()),
+            ("aof_buffer_length", status.pending_bytes.to_string()),
+            ("aof_delayed_fsync", status.delays.to_string()),
+        ]);
+    }
+    if let Some(loading) = loading {
+        let percent = loading.bytes as f64 * 100.0 / loading.bytes_total.max(1) as f64;
+        fields.extend([
+            ("loading_total_bytes", loading.bytes_total.to_string()),
+            ("loading_loaded_bytes", loading.bytes.to_string()),
+            ("loading_loaded_perc", format!("{percent:.2}")),
+        ]);
+    }
+    fields
+}
+
+fn statistics(context: &Context<'_, '_>) -> Fields {
+    let [_, keys, items, prefixes] = context.server.tracking.counts();
+    let lookups = context.server.store.lookups();
+    let syncs = context.server.replication.counts;
+    let (traffic, pubsub) = (&context.server.traffic, &context.server.store.pubsub);
+    vec![
+        ("total_connections_received", traffic.connections_accepted.to_string()),
+        ("rejected_connections", traffic.connections_rejected.to_string()),
+        ("total_commands_processed", traffic.commands.to_string()),
+        ("total_net_input_bytes", traffic.input_bytes.to_string()),
+        ("total_net_output_bytes", traffic.output_bytes.to_string()),
+        ("pubsub_channels", pubsub.count(Subscription::Channel).to_string()),
+        ("pubsub_patterns", pubsub.count(Subscription::Pattern).to_string()),
+        ("keyspace_hits", lookups.hits.to_string()),
+        ("keyspace_misses", lookups.misses.to_string()),
+        ("expired_keys", context.server.store.expired_keys.to_string()),
+        ("evicted_keys", context.server.store.evicted_keys.to_string()),
+        ("total_error_replies", context.server.errors.total.to_string()),
+        ("longest_turn_cpu_usec", context.server.timing.longest_turn.as_micros().to_string()),
+        // Time for which the last snapshot blocked the store. In Redis, this is the duration of `fork`. Trine does not fork, but
+        // keeps the field name for monitoring tools.
+        ("latest_fork_usec", context.server.timing.latest_snapshot.as_micros().to_string()),
+        // Always 0, because each `MIGRATE` opens its own connection.
+        ("migrate_cached_sockets", "0".to_owned()),
+        ("sync_full", syncs.full.to_string()),
+        ("sync_partial_ok", syncs.partial.to_string()),
+        ("sync_partial_err", syncs.refused.to_string()),
+        ("replicas_too_slow", syncs.too_slow.to_string()),
+        ("tracking_total_keys", keys.to_string()),
+        ("tracking_total_items", items.to_string()),
+        ("tracking_total_prefixes", prefixes.to_string()),
+    ]
+}
+
+fn cpu(context: &Context<'_, '_>) -> Fields {
+    let usage = context.server.usage();
+    let seconds = |time: Duration| format!("{:.6}", time.as_secs_f64());
+    vec![("used_cpu_sys", seconds(usage.system_time)), ("used_cpu_user", seconds(usage.user_time))]
+}
+
+/// Formats the section `Commandstats`. The durations are estimates: for fast commands, only some calls are timed.
+fn command_statistics(context: &Context<'_, '_>) -> String {
+    let all = command::all().iter().zip(&context.server.timing.commands);
+    let used = all.filter(|(_, counts)| counts.calls + counts.rejected > 0);
+    lines(used.map(|(command, counts)| {
+        let CommandStatistics { calls, rejected, failed, .. } = counts;
+        let mean = counts.mean_micros();
+        let total = mean * *calls as f64;
+        let value = format!(
+            "calls={calls},usec={total:.0},usec_per_call={mean:.2},rejected_calls={rejected},failed_calls={failed}"
+        );
+        (format!("cmdstat_{}", command.name), value)
+    }))
+}
+
+fn errors(context: &Context<'_, '_>) -> String {
+    let counts = context.server.errors.by_code.iter();
+    lines(counts.map(|(code, count)| (format!("errorstat_{code}"), format!("count={count}"))))
+}
+
+fn keyspace(context: &Context<'_, '_>) -> Fields {
+    let keys = context.server.store.len();
+    let expires = context.server.store.expiring();
+    if keys == 0 {
+        return Vec::new();
+    }
+    vec![("db0", format!("keys={keys},expires={expires},avg_ttl=0"))]
+}

@@ -1,0 +1,49 @@
+//! `AUTH`.
+
+use super::{Context, Handler};
+use crate::{
+    accounts::{AccountOperation, AccountRequest, DEFAULT_USER},
+    session::Waits,
+};
+use edge::Password;
+use keyspace::CommandError;
+
+pub(super) const COMMANDS: &[(&str, Handler)] = &[("auth", auth)];
+
+/// `AUTH [USER] PASSWORD`
+fn auth(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    match context.args.len() {
+        2 if !context.server.facts.login => Err(CommandError::from(
+            "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?",
+        )),
+        2 => begin(context, DEFAULT_USER.to_owned(), context.text(1), Waits::Auth),
+        3 => begin(context, context.text(1), context.text(2), Waits::Auth),
+        _ => Err(CommandError::Syntax),
+    }
+}
+
+/// Sends the password to the node. The connection waits for the answer.
+pub(super) fn begin(
+    context: &mut Context<'_, '_>,
+    user: String,
+    password: String,
+    waits: Waits,
+) -> Result<(), CommandError> {
+    send_to_node(context, AccountOperation::Login { user, password: Password(password) }, waits)
+}
+
+/// Sends a request about users to the node, and makes the connection wait for the reply.
+pub(super) fn send_to_node(
+    context: &mut Context<'_, '_>,
+    operation: AccountOperation,
+    waits: Waits,
+) -> Result<(), CommandError> {
+    // Other clients run commands while this connection waits, so a transaction would not be atomic.
+    if !context.session.caller.may_wait {
+        return Err("ERR logins and changes of users are not available in transactions".into());
+    }
+    let (client, address) = (context.session.caller.client, context.session.address.clone());
+    context.server.account_requests.push_back(AccountRequest { client, address, operation });
+    context.session.waits = Some(waits);
+    Ok(())
+}

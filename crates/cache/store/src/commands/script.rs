@@ -1,0 +1,177 @@
+//! `EVAL` and `SCRIPT`.
+
+use super::{Context, Handler};
+use crate::{
+    scripts::{ScriptFlags, continue_script},
+    session::Session,
+};
+use keyspace::{CommandError, OwnedArguments};
+use lua::{Input, Invocation, ScriptId};
+use std::sync::Arc;
+
+pub(super) const COMMANDS: &[(&str, Handler)] = &[
+    ("eval", |context| eval(context, false)),
+    ("eval_ro", |context| eval(context, true)),
+    ("evalsha", |context| eval_by_id(context, false)),
+    ("evalsha_ro", |context| eval_by_id(context, true)),
+    ("script|load", load),
+    ("script|exists", exists),
+    ("script|flush", flush),
+    ("script|kill", kill),
+    // Redis functions are not supported. These subcommands are answered anyway, because clients and `redis-cli --cluster
+    // add-node` send them. The replies are those of a Redis server that has no functions.
+    ("function|dump", |context| {
+        context.reply.bulk(&NO_FUNCTIONS);
+        Ok(())
+    }),
+    ("function|restore", restore_functions),
+    ("function|list", |context| {
+        context.reply.array(0);
+        Ok(())
+    }),
+];
+
+/// Reply of Redis 7.0 to `FUNCTION DUMP` when no functions are loaded. It contains only the format version and a checksum.
+const NO_FUNCTIONS: [u8; 10] = [10, 0, 0x5d, 0x9b, 0x5c, 0x40, 0x0f, 0x7f, 0xa2, 0xda];
+
+/// `FUNCTION RESTORE DUMP [POLICY]` accepts only a dump without functions.
+fn restore_functions(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    if context.args[2].len() > NO_FUNCTIONS.len() {
+        return Err("ERR the dump contains functions, which are not supported".into());
+    }
+    context.reply.ok();
+    Ok(())
+}
+
+/// `EVAL SCRIPT COUNT KEY... ARGUMENT...`
+fn eval(context: &mut Context<'_, '_>, only_reads: bool) -> Result<(), CommandError> {
+    let keys = count_keys(context)?;
+    let user = admit(context)?;
+    let script = context.server.scripts.define(&user, &context.args[1], false)?;
+    run(context, script, keys, only_reads)
+}
+
+/// `EVALSHA ID COUNT KEY... ARGUMENT...`
+fn eval_by_id(context: &mut Context<'_, '_>, only_reads: bool) -> Result<(), CommandError> {
+    admit(context)?;
+    let script = ScriptId::parse(&context.args[1]);
+    let known = script.filter(|script| context.server.scripts.contains(*script));
+    let known = known.ok_or("NOSCRIPT No matching script. Please use EVAL.");
+    let keys = count_keys(context)?;
+    run(context, known?, keys, only_reads)
+}
+
+/// Checks whether a script may be compiled or started. Returns its user.
+fn admit(context: &Context<'_, '_>) -> Result<Arc<str>, CommandError> {
+    context.server.scripts.admit(context.server.now.instant)?;
+    Ok(user(context.session))
+}
+
+fn user(session: &Session) -> Arc<str> {
+    session.user.clone().unwrap_or_default()
+}
+
+fn count_keys(context: &Context<'_, '_>) -> Result<usize, CommandError> {
+    match context.integer(2)? {
+        ..0 => Err("ERR Number of keys can't be negative".into()),
+        count if count > context.args.len() as i64 - 3 => {
+            Err("ERR Number of keys can't be greater than number of args".into())
+        }
+        count => Ok(count as usize),
+    }
+}
+
+fn run(
+    context: &mut Context<'_, '_>,
+    script: ScriptId,
+    keys: usize,
+    only_reads: bool,
+) -> Result<(), CommandError> {
+    let Context { session, server, args, reply } = context;
+    let mut flags = server.scripts.flags(script).unwrap_or_default();
+    check_flags(flags, only_reads)?;
+    if flags.refuses_cluster && server.cluster.is_some() {
+        return Err("ERR Can not run script on cluster, 'no-cluster' flag is set.".into());
+    }
+    if flags.are_declared && !flags.is_read_only {
+        server.check_write()?;
+    }
+    if !flags.allows_stale {
+        server.replication.check_freshness()?;
+    }
+    if flags.are_declared && !flags.is_read_only && !flags.ignores_memory_limit {
+        let refused = "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'";
+        server.store.check_memory().map_err(|_| CommandError::from(refused))?;
+    }
+    flags.is_read_only |= only_reads;
+    let invocation = Invocation {
+        script,
+        keys: args.iter_from(3).take(keys).collect::<OwnedArguments>(),
+        arguments: args.iter_from(3 + keys).collect(),
+        protocol: reply.protocol(),
+    };
+    server.scripts.begin(session.caller.client, user(session), server.now.instant, flags);
+    continue_script(session, server, Input::Run(invocation), reply.output());
+    Ok(())
+}
+
+/// Refuses `EVAL_RO` and `EVALSHA_RO` for a script that may write. A script may write if it has a `#!` line without the flag
+/// `no-writes`.
+fn check_flags(flags: ScriptFlags, only_reads: bool) -> Result<(), CommandError> {
+    if only_reads && flags.are_declared && !flags.is_read_only {
+        return Err("ERR Can not execute a script with write flag using *_ro command.".into());
+    }
+    Ok(())
+}
+
+/// `SCRIPT LOAD SCRIPT`
+fn load(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let user = admit(context)?;
+    let script = context.server.scripts.define(&user, &context.args[2], true)?;
+    context.reply.bulk(script.as_bytes());
+    Ok(())
+}
+
+/// `SCRIPT EXISTS ID...`
+fn exists(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    context.reply.array(context.args.len() - 2);
+    for id in context.args.iter_from(2) {
+        let known =
+            ScriptId::parse(id).is_some_and(|script| context.server.scripts.contains(script));
+        context.reply.integer(i64::from(known));
+    }
+    Ok(())
+}
+
+/// `SCRIPT FLUSH [ASYNC|SYNC]`. Only an administrator removes the scripts of other users.
+fn flush(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let has_mode = context.is_word(2, "async") || context.is_word(2, "sync");
+    if context.args.len() > 3 || context.args.len() == 3 && !has_mode {
+        return Err("ERR SCRIPT FLUSH only support SYNC|ASYNC option".into());
+    }
+    if context.session.caller.rights.is_administrator {
+        context.server.scripts.clear();
+    } else {
+        context.server.scripts.clear_share(&user(context.session));
+    }
+    context.reply.ok();
+    Ok(())
+}
+
+/// `SCRIPT KILL` ends the running script, unless it has changed keys. Only an administrator ends the script of another user.
+fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let running = context.server.scripts.running.as_mut();
+    let running = running.ok_or("NOTBUSY No scripts in execution right now.")?;
+    if running.user != user(context.session) && !context.session.caller.rights.is_administrator {
+        return Err(
+            "NOPERM only a user with the role ROLE_ADMIN may kill the script of another user"
+                .into(),
+        );
+    }
+    if running.has_written {
+        return Err("UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.".into());
+    }
+    running.is_killed = true;
+    context.reply.ok();
+    Ok(())
+}

@@ -1,0 +1,128 @@
+//! Simple commands: `PING`, `ECHO`, `QUIT`, `RESET`, `SELECT`, `TIME` and others.
+
+use super::{Context, Handler, transaction::end_watches};
+use crate::{
+    accounts::DEFAULT_USER,
+    session::{Asking, Replies, first_caller},
+};
+use keyspace::{CommandError, Protocol};
+
+/// Answer to a `SELECT` of another database than 0.
+pub(crate) const NO_DATABASE: &str = "ERR DB index is out of range";
+
+pub(super) const COMMANDS: &[(&str, Handler)] = &[
+    ("ping", ping),
+    ("echo", echo),
+    ("quit", quit),
+    ("reset", reset),
+    ("select", select),
+    ("migrate", crate::migration::migrate),
+    ("readonly", |context| set_reads_replica(context, true)),
+    ("readwrite", |context| set_reads_replica(context, false)),
+    ("asking", asking),
+    ("time", time),
+    ("function|flush", flush_functions),
+];
+
+/// `PING [MESSAGE]`
+fn ping(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let message = context.args.get(1);
+    if context.args.len() > 2 {
+        return Err(CommandError::Arity("ping"));
+    }
+    if context.session.protocol() == Protocol::V2 && !context.session.subscriptions.is_empty() {
+        // A RESP2 client with subscriptions expects an array instead of `PONG`.
+        context.reply.array(2);
+        context.reply.bulk(b"pong");
+        context.reply.bulk(message.unwrap_or_default());
+        return Ok(());
+    }
+    match message {
+        Some(message) => context.reply.bulk(message),
+        None => context.reply.status("PONG"),
+    }
+    Ok(())
+}
+
+fn echo(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    context.reply.bulk(&context.args[1]);
+    Ok(())
+}
+
+fn quit(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    context.session.close();
+    context.reply.ok();
+    Ok(())
+}
+
+/// `RESET`: returns the connection to its initial state.
+fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    end_watches(context);
+    let login = context.server.facts.login;
+    context.session.end(context.server);
+    let session = &mut *context.session;
+    session.transaction = None;
+    session.subscriptions = Default::default();
+    session.replies = Replies::On;
+    session.name = Box::default();
+    (session.asking, session.reads_replica) = (Asking::No, false);
+    session.caller = first_caller(session.caller.client, context.server);
+    session.user = (!login).then(|| DEFAULT_USER.into());
+    if login {
+        session.login_due = context.server.expect_login(session.caller.client);
+    }
+    context.reply.status("RESET");
+    Ok(())
+}
+
+/// `SELECT NUMBER` accepts only database 0.
+fn select(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    if context.integer(1)? != 0 {
+        let in_cluster = "ERR SELECT is not allowed in cluster mode";
+        return Err(if context.server.cluster.is_some() { in_cluster } else { NO_DATABASE }.into());
+    }
+    context.reply.ok();
+    Ok(())
+}
+
+/// `READONLY` lets a replica in a cluster serve this client's reads. After `READWRITE`, the replica redirects them again.
+/// Both commands have no effect without a cluster.
+fn set_reads_replica(
+    context: &mut Context<'_, '_>,
+    reads_replica: bool,
+) -> Result<(), CommandError> {
+    context.session.reads_replica = reads_replica;
+    context.reply.ok();
+    Ok(())
+}
+
+/// `ASKING`: the next command may use a slot that this store imports.
+fn asking(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    context.session.asking = Asking::Next;
+    context.reply.ok();
+    Ok(())
+}
+
+/// `TIME`: Unix time in seconds and microseconds.
+fn time(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let ms = context.server.now.unix_ms;
+    context.reply.array(2);
+    context.reply.bulk((ms / 1000).to_string().as_bytes());
+    context.reply.bulk((ms % 1000 * 1000).to_string().as_bytes());
+    Ok(())
+}
+
+/// `FUNCTION FLUSH [ASYNC | SYNC]` does nothing, because Redis functions are not supported. The command is accepted because
+/// tools send it when they clear a server.
+fn flush_functions(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let is_valid = match context.args.len() {
+        2 => true,
+        3 => context.is_word(2, "async") || context.is_word(2, "sync"),
+        _ => false,
+    };
+    if !is_valid {
+        return Err("ERR FUNCTION FLUSH only supports SYNC|ASYNC option".into());
+    }
+    context.reply.ok();
+    Ok(())
+}

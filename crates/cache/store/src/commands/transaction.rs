@@ -1,0 +1,161 @@
+//! Transactions: `MULTI`, `EXEC`, `DISCARD`, `WATCH`, `UNWATCH`.
+
+use super::{Context, Handler};
+use crate::{
+    server::Server,
+    session::Session,
+    subscriptions::{check_names, name_bytes},
+};
+use base::Instant;
+use keyspace::{CommandError, Reply, SMALL_REPLY_BYTES_MAX, WRITE_OVERDRAFT_BYTES};
+
+/// A reply of a transaction up to this size is always kept, because an error would not be shorter.
+const KEPT_REPLY_BYTES_MAX: usize = 128;
+/// Size by which the log of a transaction may exceed twice its commands. `SORT STORE` and `SPOP` log much more than they send.
+const LOG_GROWTH_BYTES_MAX: usize = 256 << 20;
+
+pub(super) const COMMANDS: &[(&str, Handler)] = &[
+    ("multi", multi),
+    ("exec", exec),
+    ("discard", discard),
+    ("watch", watch),
+    ("unwatch", unwatch),
+];
+
+fn multi(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    if context.session.transaction.is_some() {
+        return Err(CommandError::from("ERR MULTI calls can not be nested"));
+    }
+    context.session.transaction = Some(Box::default());
+    context.reply.ok();
+    Ok(())
+}
+
+/// Runs the queued commands; no command of another client runs between them. If a watched key has changed, runs nothing.
+fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let transaction =
+        context.session.transaction.take().ok_or(CommandError::from("ERR EXEC without MULTI"))?;
+    let changed = end_watches(context);
+    if transaction.is_broken {
+        return Err(CommandError::from(
+            "EXECABORT Transaction discarded because of previous errors.",
+        ));
+    }
+    if changed {
+        context.reply.null_array();
+        return Ok(());
+    }
+    context.reply.array(transaction.commands.len());
+    context.session.log_bytes_max = 2 * transaction.bytes + LOG_GROWTH_BYTES_MAX;
+    context.session.executing = transaction.commands.into();
+    context.server.scripts.transaction_start.get_or_insert(context.server.now.instant);
+    continue_exec(context.session, context.server, context.reply.output());
+    Ok(())
+}
+
+/// Continues a transaction after one of its scripts has ended. During the script, the store may
+/// have lost its primary role, its write lease or the slot of the keys. In that case, the remaining
+/// commands are refused.
+pub(crate) fn resume_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8>) {
+    if !session.is_waiting()
+        && !session.executing.is_empty()
+        && let Err(error) = session.check_rest(server)
+    {
+        for _ in session.executing.drain(..) {
+            Reply::new(output, session.caller.protocol).error(&error);
+        }
+    }
+    continue_exec(session, server, output);
+}
+
+/// Runs the rest of a transaction, until one of its commands has to wait. If the replies outgrow the output budget, the
+/// remaining commands still run, but an error replaces each reply that does not fit.
+fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8>) {
+    session.caller.may_wait = false;
+    let (first, mut room) = (output.len(), server.output_budget.count(0));
+    let started = server.timing.time();
+    while !session.is_waiting()
+        && let Some((command, args)) = session.executing.pop_front()
+    {
+        let args = args.borrow();
+        let at = server.store.locate_first(command, args);
+        let start = output.len();
+        match check_limits(session, server, started) {
+            Ok(()) => session.execute(command, args, at, server, output),
+            Err(error) => Reply::new(output, session.protocol()).error(&error),
+        }
+        let size = output.len() - first;
+        let overdraft = if command.is_write { WRITE_OVERDRAFT_BYTES } else { 0 };
+        let is_too_long = start - first > server.output_budget.max().saturating_add(overdraft);
+        if size > SMALL_REPLY_BYTES_MAX
+            && output.len() - start > KEPT_REPLY_BYTES_MAX
+            && (is_too_long || !room.try_resize(size, overdraft))
+        {
+            output.truncate(start);
+            Reply::new(output, session.protocol()).error(&CommandError::ReplyLost);
+        }
+        server.errors.observe(&output[start..]);
+    }
+    session.caller.may_wait = true;
+    if server.scripts.running.is_none() {
+        server.scripts.transaction_start = None;
+    }
+    if !session.is_waiting()
+        && let Some(primary) = server.replication.role_after_exec.take()
+    {
+        // `serve_waiting` also ends the transaction in the replication stream. It must run before
+        // `follow`, because a store that has become a replica no longer sends its own changes.
+        server.store.serve_waiting();
+        server.follow(primary);
+    }
+}
+
+/// Checks whether the next command of a transaction may run. As in a script that fails, earlier writes stay.
+fn check_limits(session: &Session, server: &Server, started: Instant) -> Result<(), CommandError> {
+    if server.store.transaction_log_len() > session.log_bytes_max {
+        return Err(
+            "ERR not run: the transaction has written too much for disk and replicas: split it"
+                .into(),
+        );
+    }
+    if server.scripts.settings.is_over(started, server.timing.time()) {
+        return Err(
+            "ERR not run: the transaction has reached cache.script_time_limit: split it".into()
+        );
+    }
+    Ok(())
+}
+
+fn discard(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    context.session.transaction.take().ok_or(CommandError::from("ERR DISCARD without MULTI"))?;
+    end_watches(context);
+    context.reply.ok();
+    Ok(())
+}
+
+/// `WATCH KEY...`
+fn watch(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    if context.session.transaction.is_some() {
+        return Err(CommandError::from("ERR WATCH inside MULTI is not allowed"));
+    }
+    check_names(context.session.watched_bytes, context.args.iter_from(1), "watched keys")?;
+    for key in context.args.iter_from(1) {
+        if context.server.store.watch(context.session.caller.client, key) {
+            context.session.watched_bytes += name_bytes(key);
+        }
+    }
+    context.reply.ok();
+    Ok(())
+}
+
+fn unwatch(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    end_watches(context);
+    context.reply.ok();
+    Ok(())
+}
+
+/// Stops watching all keys. Returns true if one of them has changed.
+pub(super) fn end_watches(context: &mut Context<'_, '_>) -> bool {
+    let watches = std::mem::take(&mut context.session.watched_bytes) > 0;
+    watches && context.server.store.unwatch(context.session.caller.client)
+}

@@ -1,0 +1,344 @@
+//! Receives bytes of one connection, and runs the requests in them.
+
+use crate::{
+    inline,
+    server::Server,
+    session::{Session, Waits},
+};
+use base::Duration;
+use keyspace::{
+    Arguments, KeyLocation, Span, Store,
+    command::{self, Command},
+    request::{Parsed, Progress, ProtocolError, RequestLimits, parse},
+};
+
+/// Maximum number of requests in a batch. A batch is parsed before its first request runs, so that the keys of all its
+/// requests can be prefetched into the CPU cache together.
+const BATCH_MAX: usize = 32;
+
+/// Limit for the bytes of one client's requests in one turn (an iteration of the event loop), and
+/// separately for its replies. Above the limit, the client's next commands wait until its replies
+/// are sent. This keeps a long pipeline from using much memory or delaying other clients.
+const TURN_BYTES: usize = 1024 * 1024;
+/// Like `TURN_BYTES`, for replies while the output budget is full.
+const TURN_BYTES_SCARCE: usize = 16 * 1024;
+/// Like `TURN_BYTES`, for the time of one client's commands. It is checked between batches, and after each slow command.
+const TURN_TIME: Duration = Duration::from_millis(100);
+/// Like `TURN_BYTES`, for the writes of all clients in the log.
+const TURN_LOG_BYTES: usize = 64 * 1024 * 1024;
+/// A connection may always use this much memory for its input, transaction, subscriptions and watched keys.
+const USUAL_MEMORY_BYTES: usize = 16 * 1024;
+
+/// Maximum size of the input that is buffered for a client while one of its commands is blocked. A client that sends more
+/// is disconnected.
+const HELD_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// Like `HELD_BYTES_MAX`, for clients that have not logged in.
+const HELD_BYTES_ANONYMOUS_MAX: usize = 1024 * 1024;
+
+/// A request that is parsed but has not run.
+#[derive(Clone, Copy, Debug)]
+struct Pending {
+    command: Option<&'static Command>,
+    /// Index in `Scratch::spans` just after the last argument of this request.
+    end: usize,
+    /// Byte offset of the end of this request, from the start of the batch's input.
+    bytes: usize,
+    at: KeyLocation,
+}
+
+/// Buffers that all connections of a thread share.
+#[derive(Debug, Default)]
+pub(crate) struct Scratch {
+    spans: Vec<Span>,
+    pending: Vec<Pending>,
+    locations: Vec<KeyLocation>,
+}
+
+/// Input that cannot be handled yet.
+#[derive(Debug)]
+pub(crate) enum Unhandled {
+    /// The beginning of a request whose remaining bytes have not arrived yet.
+    Partial { bytes: Vec<u8>, spans: Vec<Span>, progress: Progress },
+    /// Requests that must wait for an earlier command. The first `handled` bytes belong to requests that have already run.
+    Held { bytes: Vec<u8>, handled: usize },
+}
+
+/// Reason for the end of a batch.
+enum End {
+    Full,
+    Inline(usize),
+    Incomplete(Progress),
+    Invalid(ProtocolError),
+}
+
+impl Session {
+    /// Handles received bytes, and appends the replies to `output`.
+    pub fn receive(
+        &mut self,
+        input: &[u8],
+        server: &mut Server,
+        scratch: &mut Scratch,
+        output: &mut Vec<u8>,
+    ) {
+        match self.unhandled.take().map(|unhandled| *unhandled) {
+            None => {
+                let handled = self.serve(input, server, scratch, output);
+                self.hold(input[handled..].to_vec(), 0);
+            }
+            Some(Unhandled::Held { mut bytes, mut handled }) => {
+                bytes.extend_from_slice(input);
+                handled += self.serve(&bytes[handled..], server, scratch, output);
+                self.hold(bytes, handled);
+            }
+            Some(Unhandled::Partial { mut bytes, spans, progress }) => {
+                // Grows the buffer only by the received bytes. The length that the request announces is not allocated in advance.
+                bytes.extend_from_slice(input);
+                self.receive_rest(bytes, spans, progress, server, scratch, output);
+            }
+        }
+    }
+
+    fn receive_rest(
+        &mut self,
+        bytes: Vec<u8>,
+        mut spans: Vec<Span>,
+        mut progress: Progress,
+        server: &mut Server,
+        scratch: &mut Scratch,
+        output: &mut Vec<u8>,
+    ) {
+        let parsed = if bytes.len() < progress.expected {
+            Ok(Parsed::Incomplete)
+        } else {
+            parse(&bytes, &mut progress, &mut spans, self.request_limits())
+        };
+        match parsed {
+            Ok(Parsed::Incomplete) => {
+                self.unhandled = Some(Box::new(Unhandled::Partial { bytes, spans, progress }))
+            }
+            Ok(Parsed::Inline(_)) => {
+                let handled = self.serve(&bytes, server, scratch, output);
+                self.hold(bytes, handled);
+            }
+            Ok(Parsed::Request(end)) => {
+                let args = Arguments::new(&bytes, &spans);
+                if self.must_wait(server) || self.begins_pause(args, server) {
+                    // `HELD_BYTES_MAX` does not apply here, because a single valid request can be larger than that limit.
+                    self.unhandled = Some(Box::new(Unhandled::Held { bytes, handled: 0 }));
+                    return;
+                }
+                let (command, at) = find(args, &server.store);
+                self.run(args, command, at, server, output);
+                let handled = end + self.serve(&bytes[end..], server, scratch, output);
+                self.hold(bytes, handled);
+            }
+            Err(error) => self.fail(&error, output),
+        }
+    }
+
+    /// Counts the memory that the client has made the store use for its connection. Closes the connection if that memory has
+    /// grown beyond the budget of all connections. Clients without a login have a budget of their own.
+    pub fn count_memory(&mut self, server: &mut Server, output: &mut Vec<u8>) {
+        let input = self.unhandled.as_deref().map_or(0, |unhandled| match unhandled {
+            Unhandled::Partial { bytes, spans, .. } => bytes.len() + size_of_val(&spans[..]),
+            Unhandled::Held { bytes, .. } => bytes.len(),
+        });
+        let queued = self.transaction.as_ref().map_or(0, |transaction| transaction.bytes);
+        let blocked = server.store.waiting_bytes(self.caller.client);
+        let bytes = input + queued + blocked + self.watched_bytes + self.subscriptions.bytes();
+        let before = self.memory.take().map_or(0, |memory| memory.bytes());
+        if bytes <= USUAL_MEMORY_BYTES {
+            return;
+        }
+        let budget =
+            if self.user.is_some() { &server.connection_memory } else { &server.anonymous_memory };
+        self.memory =
+            if bytes <= before { Some(budget.count(bytes)) } else { budget.reserve(bytes) };
+        if self.memory.is_none() && !self.is_closing() {
+            self.unhandled = None;
+            server.store.forget_client(self.caller.client);
+            self.fail(
+                &"ERR the connections of this store use too much memory: send less at once",
+                output,
+            );
+        }
+    }
+
+    /// Whether the next request must wait for an earlier request of this client, or for the script of another client.
+    fn must_wait(&self, server: &Server) -> bool {
+        self.is_waiting() || server.scripts.blocks_silently()
+    }
+
+    /// Keeps `bytes[handled..]`, so that the requests in it can run later. Closes the connection if too many bytes are waiting.
+    fn hold(&mut self, mut bytes: Vec<u8>, mut handled: usize) {
+        if handled == bytes.len() {
+            return;
+        }
+        // Removing the handled bytes copies the remaining bytes. To keep the total cost linear, they are removed only when
+        // they fill more than half of the buffer.
+        if handled > bytes.len() / 2 {
+            bytes = bytes[handled..].to_vec();
+            handled = 0;
+        }
+        let is_known = self.user.is_some();
+        let max = if is_known { HELD_BYTES_MAX } else { HELD_BYTES_ANONYMOUS_MAX };
+        if bytes.len() - handled > max {
+            return self.close();
+        }
+        self.unhandled = Some(Box::new(Unhandled::Held { bytes, handled }));
+    }
+
+    /// Runs the requests in `input` until the connection must wait. An incomplete request at the end is saved in
+    /// `self.unhandled`. Returns the number of bytes that were run or saved.
+    fn serve(
+        &mut self,
+        input: &[u8],
+        server: &mut Server,
+        scratch: &mut Scratch,
+        output: &mut Vec<u8>,
+    ) -> usize {
+        let output_bytes =
+            if server.output_budget.is_full() { TURN_BYTES_SCARCE } else { TURN_BYTES };
+        let (mut rest, output_max, mut started) = (input, output.len() + output_bytes, None);
+        let measured_max = server.timing.measured + TURN_TIME;
+        while !rest.is_empty() && !self.is_closing() {
+            let handled = input.len() - rest.len();
+            // The clock is first read after one batch, so that a single command does not pay for it.
+            let mut is_late = || {
+                let now = server.timing.time();
+                now.since(*started.get_or_insert(now)) > TURN_TIME
+            };
+            if handled > TURN_BYTES
+                || output.len() > output_max
+                || server.timing.measured > measured_max
+                || handled > 0 && (is_crowded(&server.store) || is_late())
+            {
+                self.waits.get_or_insert(Waits::Output);
+            }
+            if self.must_wait(server) {
+                return handled;
+            }
+            let (used, end) = parse_batch(rest, self.request_limits(), &server.store, scratch);
+            let (handled, spans) =
+                self.run_batch(rest, server, scratch, output, (output_max, measured_max));
+            rest = &rest[handled..];
+            if handled < used || self.is_waiting() || self.is_closing() {
+                continue;
+            }
+            match end {
+                End::Full => {}
+                End::Inline(length) => {
+                    self.run_inline(&rest[..length], server, output);
+                    if self.waits != Some(Waits::Pause) {
+                        rest = &rest[length..];
+                    }
+                }
+                End::Incomplete(_) if rest.is_empty() => {}
+                End::Incomplete(progress) => {
+                    let (bytes, spans) = (rest.to_vec(), scratch.spans[spans..].to_vec());
+                    self.unhandled = Some(Box::new(Unhandled::Partial { bytes, spans, progress }));
+                    break;
+                }
+                End::Invalid(error) => self.fail(&error, output),
+            }
+        }
+        input.len()
+    }
+
+    /// Runs parsed requests until a request has to wait, or the output or the measured time exceeds its maximum.
+    /// Returns the number of input bytes and the number of arguments that were consumed.
+    fn run_batch(
+        &mut self,
+        input: &[u8],
+        server: &mut Server,
+        scratch: &mut Scratch,
+        output: &mut Vec<u8>,
+        (output_max, measured_max): (usize, Duration),
+    ) -> (usize, usize) {
+        if scratch.pending.len() > 1 {
+            scratch.locations.clear();
+            scratch.locations.extend(scratch.pending.iter().map(|pending| pending.at));
+            server.store.touch(&scratch.locations);
+        }
+        let (mut first, mut handled) = (0, 0);
+        for &Pending { command, end, bytes, at } in &scratch.pending {
+            let args = Arguments::new(input, &scratch.spans[first..end]);
+            if self.begins_pause(args, server) {
+                break;
+            }
+            self.run(args, command, at, server, output);
+            (first, handled) = (end, bytes);
+            let is_full = output.len() > output_max
+                || server.timing.measured > measured_max
+                || is_crowded(&server.store);
+            if self.is_waiting() || self.is_closing() || is_full {
+                break;
+            }
+        }
+        (handled, first)
+    }
+
+    fn run_inline(&mut self, line: &[u8], server: &mut Server, output: &mut Vec<u8>) {
+        match inline::split(line) {
+            Ok(args) if self.begins_pause(args.borrow(), server) => {}
+            Ok(args) => {
+                let (command, at) = find(args.borrow(), &server.store);
+                self.run(args.borrow(), command, at, server, output);
+            }
+            Err(error) => self.fail(&error, output),
+        }
+    }
+}
+
+/// Whether messages or writes must be passed on before a pipeline continues.
+fn is_crowded(store: &Store) -> bool {
+    store.pubsub.is_crowded() || store.log_len() > TURN_LOG_BYTES
+}
+
+/// Finds the command of a request, and locates its first key.
+fn find(args: Arguments<'_>, store: &Store) -> (Option<&'static Command>, KeyLocation) {
+    let command = args.get(0).and_then(command::find).filter(|command| !command.is_subcommand);
+    let at = command.map_or(KeyLocation::default(), |command| store.locate_first(command, args));
+    (command, at)
+}
+
+/// Parses up to `BATCH_MAX` requests. Returns their size in bytes, and the reason for the end of the batch.
+fn parse_batch(
+    input: &[u8],
+    limits: RequestLimits,
+    store: &Store,
+    scratch: &mut Scratch,
+) -> (usize, End) {
+    scratch.spans.clear();
+    scratch.pending.clear();
+    let mut used = 0;
+    while scratch.pending.len() < BATCH_MAX {
+        let first = scratch.spans.len();
+        let mut progress = Progress::default();
+        match parse(&input[used..], &mut progress, &mut scratch.spans, limits) {
+            Ok(Parsed::Request(length)) => {
+                for span in &mut scratch.spans[first..] {
+                    span.start += used as u32;
+                    span.end += used as u32;
+                }
+                used += length;
+                let (command, at) = find(Arguments::new(input, &scratch.spans[first..]), store);
+                scratch.pending.push(Pending {
+                    command,
+                    end: scratch.spans.len(),
+                    bytes: used,
+                    at,
+                });
+            }
+            Ok(Parsed::Inline(length)) => return (used, End::Inline(length)),
+            Ok(Parsed::Incomplete) => return (used, End::Incomplete(progress)),
+            Err(error) => return (used, End::Invalid(error)),
+        }
+        if limits == RequestLimits::ANONYMOUS {
+            // Before a login, a batch has only one request. The size limits of the next request depend on whether this request
+            // logs the client in.
+            return (used, End::Full);
+        }
+    }
+    (used, End::Full)
+}

@@ -1,0 +1,131 @@
+//! Answers the requests of operators, such as listing keys. These requests run between the commands of Redis clients.
+
+mod stores;
+
+use crate::clients::Clients;
+use edge::{CacheKey, CacheReply, CacheRequest, HotCacheKey};
+use keyspace::{Caller, ClientId, OwnedArguments, Rights, command};
+
+/// Client id for commands of operators. No connection has this id.
+const OPERATOR: ClientId = ClientId(0);
+
+fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}
+
+impl Clients {
+    /// Answers a request. The caller has checked the rights.
+    pub fn answer(&mut self, request: CacheRequest) -> CacheReply {
+        let uses_keys = matches!(request, CacheRequest::Key(_) | CacheRequest::Set { .. });
+        // Refuses to read or write a key in two cases:
+        // - A script is running. The request's changes would be recorded as part of the script's
+        //   transaction.
+        // - The store is loading. The request could delete an expired key that later commands in
+        //   the append-only file still use.
+        if uses_keys && (self.is_running_script() || self.server.store.is_loading) {
+            return CacheReply::Unavailable;
+        }
+        if let Some(redirect) = self.server.redirect_operator(&request) {
+            return CacheReply::Redirect(redirect);
+        }
+        let store = &mut self.server.store;
+        match request {
+            // A store cannot restart itself.
+            CacheRequest::Restart { .. } => CacheReply::Unavailable,
+            CacheRequest::Status => CacheReply::Status(Box::new(self.store_state())),
+            CacheRequest::Keys { pattern, cursor, limit, store: _ } => {
+                match store.list_keys(pattern.as_bytes(), cursor, limit) {
+                    Ok((keys, next)) => {
+                        CacheReply::Keys(keys.iter().map(|key| text(key)).collect(), next)
+                    }
+                    Err(_) => CacheReply::SlowPattern,
+                }
+            }
+            CacheRequest::Key(key) => {
+                let view = store.view_key(key.as_bytes());
+                CacheReply::Key(view.map(|view| CacheKey {
+                    kind: view.kind,
+                    ttl_ms: view.ttl_ms,
+                    slot: keyspace::slot(key.as_bytes()),
+                    len: view.len,
+                    bytes: view.bytes,
+                    value: view.value.as_deref().map(text),
+                }))
+            }
+            CacheRequest::Set { key, value, ttl_ms } => {
+                let ttl = ttl_ms.map(|ttl| ttl.to_string());
+                let mut args = OwnedArguments::default();
+                args.push(b"set");
+                args.push(key.as_bytes());
+                args.push(&value);
+                if let Some(ttl) = &ttl {
+                    args.push(b"px");
+                    args.push(ttl.as_bytes());
+                }
+                CacheReply::Set(self.run_for_operator(&args))
+            }
+            CacheRequest::HotKeys { limit } => {
+                let (samples, keys) = store.hot_keys(limit);
+                let keys = keys.into_iter().map(|hot| HotCacheKey {
+                    key: text(&hot.key),
+                    slot: keyspace::slot(&hot.key),
+                    samples: hot.samples,
+                });
+                CacheReply::HotKeys(samples, keys.collect())
+            }
+            CacheRequest::Slots { limit } => {
+                let largest = store.largest_slots(limit);
+                CacheReply::Slots(Box::new(self.store_state()), largest)
+            }
+            CacheRequest::Explain(subject) => CacheReply::Slot(Box::new(self.slot_state(&subject))),
+        }
+    }
+
+    /// Runs a command whose reply is `OK` or an error.
+    fn run_for_operator(&mut self, args: &OwnedArguments) -> Result<(), String> {
+        let args = args.borrow();
+        let Some(command) = command::find(&args[0]) else {
+            return Err("there is no such command".to_owned());
+        };
+        self.server.check_state(command, true).map_err(|error| error.to_string())?;
+        if self.server.pause.is_some() {
+            return Err("writes are paused by `CLIENT PAUSE`, `MIGRATE` or a failover".to_owned());
+        }
+        if !self.has_write_lease(self.server.now.instant) {
+            return Err(
+                "the store has no write lease: most primaries have not answered it".to_owned()
+            );
+        }
+        let store = &mut self.server.store;
+        let (rights, at) = (Rights::all(), store.locate(&args[1]));
+        let caller = Caller::new(OPERATOR, rights);
+        let mut output = Vec::new();
+        store.run(command, args, at, &caller, &mut output);
+        store.serve_waiting();
+        self.deliver();
+        match output.strip_prefix(b"-") {
+            Some(error) => Err(text(error).trim_end().to_owned()),
+            None => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Facts;
+    use base::{Now, Rng};
+
+    /// `MIGRATE` copies a key and then deletes it, so a write in between would be lost. It therefore pauses all writes,
+    /// including those of operators.
+    #[test]
+    fn operator_cannot_write_during_pause() {
+        let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
+        let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+        let set = CacheRequest::Set { key: "a".into(), value: "1".into(), ttl_ms: None };
+        clients.receive(client, b"client pause 1000 write\r\n");
+        assert!(matches!(clients.answer(set.clone()), CacheReply::Set(Err(_))));
+        clients.receive(client, b"client unpause\r\n");
+        assert!(matches!(clients.answer(set), CacheReply::Set(Ok(()))));
+    }
+}

@@ -1,0 +1,101 @@
+//! A pause delays either all commands of clients or only their writes. `CLIENT PAUSE`, `MIGRATE` and failovers start pauses.
+
+use crate::{
+    commands,
+    server::Server,
+    session::{Session, Waits},
+};
+use base::Instant;
+use keyspace::{Arguments, command::Command};
+
+/// Commands that lack the flag `write`, but may still be replicated. As in Redis, they count as
+/// writes: a write pause delays them, and read-only scripts may not call them.
+pub(crate) const REPLICATED: [&str; 3] = ["pfcount", "publish", "spublish"];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Pause {
+    pub until: Instant,
+    /// Whether commands that only read may continue.
+    pub only_writes: bool,
+}
+
+impl Pause {
+    /// Combines two pauses: the later end and the stricter mode apply.
+    pub fn merge(self, other: Self) -> Self {
+        Self {
+            until: self.until.max(other.until),
+            only_writes: self.only_writes && other.only_writes,
+        }
+    }
+}
+
+/// Reason for a pause.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum PauseSource {
+    /// `CLIENT PAUSE`.
+    Client,
+    /// A manual failover in the cluster, during which the primary pauses writes.
+    Failover,
+    /// A running `MIGRATE`, which pauses writes until the target store has the keys.
+    Migration,
+}
+
+impl Server {
+    /// Sets the pause of `source`, or ends it if `pause` is `None`. If several sources have a pause, the strictest mode applies.
+    pub fn set_pause(&mut self, source: PauseSource, pause: Option<Pause>) {
+        match pause {
+            Some(pause) => self.pauses.insert(source, pause),
+            None => self.pauses.remove(&source),
+        };
+        self.combine_pauses();
+    }
+
+    /// Ends the pauses whose time is over.
+    pub fn end_overdue_pauses(&mut self, now: Instant) {
+        if self.pause.is_some() && self.pauses.values().any(|pause| pause.until <= now) {
+            self.pauses.retain(|_, pause| pause.until > now);
+            self.combine_pauses();
+        }
+    }
+
+    fn combine_pauses(&mut self) {
+        let combined = self.pauses.values().copied().reduce(Pause::merge);
+        let before = std::mem::replace(&mut self.pause, combined);
+        // Any change of the pause wakes the waiting clients. If the new pause still applies to a client, that client waits again.
+        self.has_pause_ended |= before.is_some() && before != combined;
+    }
+}
+
+impl Session {
+    /// If a pause applies to the request, marks the client as waiting and returns true.
+    pub fn begins_pause(&mut self, args: Arguments<'_>, server: &Server) -> bool {
+        let is_paused = server.pause.is_some_and(|pause| self.is_paused(args, pause, server))
+            || server.scripts.gives_way && self.starts_script(args);
+        if is_paused {
+            self.waits = Some(Waits::Pause);
+        }
+        is_paused
+    }
+
+    fn starts_script(&self, args: Arguments<'_>) -> bool {
+        let is_script = |command: &Command| command.name.starts_with("eval");
+        commands::resolve(args).is_ok_and(|command| {
+            is_script(command)
+                || command.name == "exec" && self.queued().any(|(queued, _)| is_script(queued))
+        })
+    }
+
+    fn is_paused(&self, args: Arguments<'_>, pause: Pause, server: &Server) -> bool {
+        let Ok(command) = commands::resolve(args) else { return false };
+        let writes = |command: &Command, args: Arguments<'_>| {
+            let is_script = command.name.starts_with("eval") && !command.name.ends_with("_ro");
+            command.is_write
+                || REPLICATED.contains(&command.name)
+                || is_script && !server.scripts.only_reads(args)
+        };
+        !pause.only_writes
+            || writes(command, args)
+            || command.name == "exec"
+                && self.queued().any(|(command, args)| writes(command, args.borrow()))
+    }
+}

@@ -1,0 +1,420 @@
+//! Replication. A store can be the primary or the replica of another store, or of a Redis or Valkey server.
+//!
+//! A primary sends its replicas one stream of bytes. The stream contains the *log*: the changes
+//! that commands have made (their *effects*), encoded as commands. An offset is a position in this
+//! stream, in bytes.
+//!
+//! A replica that reconnects sends `PSYNC` with the id of the stream and its own offset. If the id
+//! matches and the offset is still in the primary's backlog, the stream continues there (partial
+//! synchronisation). Otherwise, the replica first receives an RDB file with a snapshot of all keys,
+//! and then the stream from the moment of that snapshot (full synchronisation).
+//!
+//! A replica passes the received stream on unchanged, so its own replicas have the same offsets. When a replica is
+//! promoted, it gives the stream a new id. The old id stays valid up to the offset of the promotion, so other replicas of
+//! the old primary can continue without a full synchronisation.
+
+mod backlog;
+mod guards;
+mod link;
+mod replicas;
+mod transfer;
+
+pub use link::LinkRequest;
+pub use replicas::FullSync;
+pub(crate) use replicas::{Replica, ReplicaState, ReplicaWait};
+
+use crate::{Clients, pause::PauseSource, server::Server, session::Waits};
+use backlog::Backlog;
+use base::{Duration, Instant, Rng};
+use guards::Guards;
+use keyspace::ClientId;
+use link::Link;
+use std::{
+    collections::{BTreeMap, VecDeque},
+    fmt::Write as _,
+    mem,
+};
+
+/// Default of `repl-ping-replica-period`, as in Redis.
+const PING_INTERVAL: Duration = Duration::from_secs(10);
+
+/// State of the replication, for the cluster bus.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ReplicationStatus {
+    /// Offset up to which a primary has written the replication stream, or a replica has applied it.
+    pub offset: u64,
+    /// Whether this store follows a primary.
+    pub is_replica: bool,
+    /// Time at which the store last received a part of its primary's stream. `None` until the store has all keys of the primary.
+    pub primary_contact: Option<Instant>,
+    /// Whether the store has the keys of its primary. True for a primary.
+    pub has_synced: bool,
+}
+
+/// Replication event, to be written to the server's diagnostic log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ReplicationEvent {
+    /// A replica has all keys and receives the stream.
+    ReplicaOnline(String),
+    /// The connection of a replica has ended.
+    ReplicaLost(String),
+    /// A replica was disconnected, because it reads the stream too slowly or has been silent for too long.
+    ReplicaTooSlow(String),
+    /// A full synchronisation has ended: the store has received all keys of its primary.
+    Synced {
+        /// Host and port of the primary.
+        primary: String,
+        /// Number of keys.
+        keys: usize,
+    },
+    /// The store has resumed the stream of its primary by a partial synchronisation.
+    Continued(String),
+    /// The connection to the primary has ended. The store connects again.
+    Lost {
+        /// Host and port of the primary.
+        primary: String,
+        /// Reason why the connection has ended.
+        reason: String,
+    },
+    /// The store has refused a command of its primary. It keeps its keys, and does not connect again by itself.
+    Stopped {
+        /// Host and port of the primary.
+        primary: String,
+        /// The command and the error.
+        reason: String,
+    },
+}
+
+/// Numbers of synchronisations since the start, for `INFO`.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct SyncCounts {
+    pub full: u64,
+    pub partial: u64,
+    /// Requests for a partial synchronisation that were answered with a full synchronisation.
+    pub refused: u64,
+    /// Replicas that were disconnected because they read too slowly or were silent for too long.
+    pub too_slow: u64,
+}
+
+#[derive(Debug)]
+pub(crate) struct Replication {
+    rng: Rng,
+    /// Id of the stream, with 40 hexadecimal digits.
+    pub id: String,
+    /// Previous id of the stream, and the offset up to which that id is still valid.
+    pub former: Option<(String, u64)>,
+    pub backlog: Backlog,
+    /// Newest bytes of the stream, which are not passed to replicas yet.
+    unsent: Vec<u8>,
+    /// Encoded changes that `flush_log` has already taken from the store. `Clients::take_log`
+    /// passes them to its caller, which writes them to the append-only file.
+    taken: Vec<u8>,
+    /// Pub/Sub messages that clients have published and that are not in the stream yet.
+    messages: Vec<u8>,
+    pub replicas: BTreeMap<ClientId, Replica>,
+    /// Connections of replicas that must be closed at once, without sending their remaining output.
+    dropped: Vec<ClientId>,
+    next_ping: Instant,
+    /// Interval at which the primary writes a `PING` to the stream, so that replicas know that it is alive.
+    pub ping_interval: Duration,
+    /// Whether `SELECT 0` must precede the next command in the stream. Replicas expect a `SELECT` after the RDB file.
+    needs_select: bool,
+    pub guards: Guards,
+    /// Role change that a `REPLICAOF` in the running transaction has requested. It takes effect when the transaction ends. The
+    /// inner value is the new primary, or `None` for `REPLICAOF NO ONE`.
+    pub role_after_exec: Option<Option<(String, u16)>>,
+    /// Whether the replicas must be asked for their offsets, because a client is blocked in `WAIT`.
+    wants_offsets: bool,
+    pub waits: Vec<ReplicaWait>,
+    /// Whether replicas have sent offsets that are not handled yet.
+    pub has_offsets: bool,
+    /// Connection to the primary. `None` if this store is a primary.
+    pub link: Option<Link>,
+    link_requests: VecDeque<LinkRequest>,
+    /// User and password with which this store logs in to its primary.
+    login: Option<(String, String)>,
+    /// Whether a full synchronisation has begun and the store's files on disk still contain the old keys.
+    replaces_files: bool,
+    pub counts: SyncCounts,
+    events: VecDeque<ReplicationEvent>,
+}
+
+impl Replication {
+    pub fn new(seed: u64) -> Self {
+        let mut bytes = [0; 32];
+        bytes[..8].copy_from_slice(&seed.to_le_bytes());
+        let mut rng = Rng::from_seed(bytes);
+        Self {
+            id: new_id(&mut rng),
+            rng,
+            former: None,
+            backlog: Backlog::default(),
+            unsent: Vec::new(),
+            taken: Vec::new(),
+            messages: Vec::new(),
+            replicas: BTreeMap::new(),
+            dropped: Vec::new(),
+            next_ping: Instant::default(),
+            ping_interval: PING_INTERVAL,
+            needs_select: false,
+            guards: Guards::default(),
+            role_after_exec: None,
+            wants_offsets: false,
+            waits: Vec::new(),
+            has_offsets: false,
+            link: None,
+            link_requests: VecDeque::new(),
+            login: None,
+            replaces_files: false,
+            counts: SyncCounts::default(),
+            events: VecDeque::new(),
+        }
+    }
+
+    /// Whether the effects of commands must be recorded for replicas.
+    fn writes_stream(&self) -> bool {
+        self.backlog.is_active && self.link.is_none()
+    }
+
+    /// Disconnects a replica that reads too slowly or has been silent for too long.
+    fn drop_replica(&mut self, client: ClientId) {
+        if let Some(replica) = self.replicas.remove(&client) {
+            self.counts.too_slow += 1;
+            self.events.push_back(ReplicationEvent::ReplicaTooSlow(replica.address));
+            self.dropped.push(client);
+        }
+    }
+
+    /// Appends bytes to the stream.
+    fn feed(&mut self, bytes: &[u8]) {
+        self.backlog.push(bytes);
+        self.unsent.extend_from_slice(bytes);
+    }
+
+    /// Appends `log` to the stream, followed by the Pub/Sub messages in `self.messages`.
+    fn feed_log(&mut self, log: &[u8]) {
+        let messages = mem::take(&mut self.messages);
+        if (!log.is_empty() || !messages.is_empty()) && mem::take(&mut self.needs_select) {
+            self.feed(b"*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n");
+        }
+        self.feed(log);
+        self.feed(&messages);
+    }
+
+    /// Sends no `PING` to replicas until this time.
+    pub fn delay_ping(&mut self, until: Instant) {
+        self.next_ping = until;
+    }
+
+    /// Returns the bytes after `offset` for a replica that reconnects. The bytes in `self.unsent` are not included; the
+    /// replica receives them at the end of this turn. Returns `None` if `id` is unknown, or if `offset` is no longer in the
+    /// backlog.
+    pub fn stream_after(&self, id: &[u8], offset: u64) -> Option<Vec<u8>> {
+        let is_former = |(former, end): &(String, u64)| id == former.as_bytes() && offset <= *end;
+        if id != self.id.as_bytes() && !self.former.as_ref().is_some_and(is_former) {
+            return None;
+        }
+        let mut stream = Vec::new();
+        let is_known = self.backlog.copy_from(offset, &mut stream);
+        let length = stream.len().checked_sub(self.unsent.len()).filter(|_| is_known)?;
+        stream.truncate(length);
+        Some(stream)
+    }
+
+    /// Gives the stream a new id when this store becomes a primary. The former id stays valid up to the current offset.
+    fn change_id(&mut self) {
+        let id = new_id(&mut self.rng);
+        self.former = Some((mem::replace(&mut self.id, id), self.backlog.end));
+    }
+}
+
+fn new_id(rng: &mut Rng) -> String {
+    let mut bytes = [0; 20];
+    rng.fill(&mut bytes);
+    bytes.iter().fold(String::new(), |mut text, byte| {
+        let _ = write!(text, "{byte:02x}");
+        text
+    })
+}
+
+impl Server {
+    /// Moves the recorded changes of all completed commands from the store to `Replication::taken`. If this store is a primary
+    /// and its backlog is active, also appends the changes to the replication stream.
+    pub(crate) fn flush_log(&mut self) {
+        let Self { replication, store, .. } = self;
+        let start = replication.taken.len();
+        store.take_log(&mut replication.taken);
+        if replication.writes_stream() {
+            let log = replication.taken.split_off(start);
+            replication.feed_log(&log);
+            replication.taken.extend_from_slice(&log);
+        }
+    }
+
+    /// Changes the interval of `PING` in the stream.
+    pub(crate) fn set_ping_interval(&mut self, interval: Duration) {
+        self.replication.ping_interval = interval;
+        // Leaves `next_ping` unchanged during a manual failover. A `PING` would raise the
+        // replication offset while the replica is catching up to that offset.
+        if !self.pauses.contains_key(&PauseSource::Failover) {
+            self.replication.next_ping = self.now.instant.after(interval);
+        }
+    }
+
+    /// Switches the store's recording of changes on or off. Recording is on only if the append-only file or the replication
+    /// stream needs the changes.
+    fn update_recording(&mut self) {
+        let is_needed = self.persistence.sync.is_some() || self.replication.writes_stream();
+        self.store.record_log(is_needed);
+    }
+
+    /// Sends a published message to replicas.
+    pub(crate) fn replicate_message(&mut self, args: keyspace::Arguments<'_>) {
+        if self.replication.writes_stream() {
+            write_command(&mut self.replication.messages, args.iter_from(0));
+        }
+    }
+
+    /// Changes the role of the store, see [`Clients::follow`].
+    pub(crate) fn follow(&mut self, primary: Option<(String, u16)>) {
+        let link = self.replication.link.as_ref();
+        let present = link.map(|link| (&link.host, link.port));
+        let has_stopped = link.is_some_and(Link::has_stopped);
+        if present == primary.as_ref().map(|(host, port)| (host, *port)) && !has_stopped {
+            return;
+        }
+        self.flush_log();
+        self.replication.link_requests.push_back(LinkRequest::Close);
+        // Disconnects this store's replicas, so that they reconnect and learn the new id of the stream.
+        self.killed.extend(self.replication.replicas.keys());
+        let now = self.now.instant;
+        let has_partial_keys = self.replication.replaces_files && self.store.is_loading;
+        // Whether the store's keys match a known offset of the stream, as a partial synchronisation
+        // requires. False before the first synchronisation, after an incomplete RDB file, and after
+        // damaged or unsupported data.
+        let fits_stream = !has_partial_keys
+            && self.replication.link.as_ref().is_none_or(|link| link.can_continue);
+        match primary {
+            Some((host, port)) => {
+                let can_continue = self.replication.backlog.is_active && fits_stream;
+                self.replication.link = Some(Link::new(host, port, now, can_continue));
+                self.store.is_replica = true;
+                self.end_blocking();
+            }
+            None => {
+                self.replication.link = None;
+                self.replication.change_id();
+                self.store.is_replica = false;
+                if !fits_stream {
+                    self.replication.former = None;
+                }
+                if has_partial_keys {
+                    self.store.clear();
+                    self.store.is_loading = false;
+                    self.persistence.loading = None;
+                }
+            }
+        }
+        self.update_recording();
+    }
+
+    /// Unblocks the clients that wait for a key (as in `BLPOP`) or for replicas (`WAIT`), because a replica cannot
+    /// complete these commands.
+    fn end_blocking(&mut self) {
+        let waits = |session: &&crate::session::Session| session.waits == Some(Waits::Key);
+        let sessions = self.sessions.values().flatten().map(|session| &**session);
+        let blocked: Vec<ClientId> =
+            sessions.filter(waits).map(|session| session.caller.client).collect();
+        for client in blocked {
+            self.store.end_waiting(client, true);
+        }
+        self.replication.waits.iter_mut().for_each(|wait| wait.until = Some(Instant::default()));
+    }
+}
+
+/// Encodes a command as clients send it.
+fn write_command<'a>(output: &mut Vec<u8>, args: impl ExactSizeIterator<Item = &'a [u8]>) {
+    let mut command = keyspace::Reply::new(output, keyspace::Protocol::V2);
+    command.array(args.len());
+    args.for_each(|arg| command.bulk(arg));
+}
+
+impl Clients {
+    /// Makes the store a replica of the server at this host and port. If `primary` is `None`, makes the store a primary.
+    pub fn follow(&mut self, primary: Option<(String, u16)>) {
+        self.server.follow(primary);
+        self.deliver();
+    }
+
+    /// Copies the replication role and the login from `former`. Used when this store replaces `former` after a panic.
+    pub(crate) fn continue_replication(&mut self, former: &Self) {
+        let Server { replication, cluster, .. } = &former.server;
+        self.server.replication.login = replication.login.clone();
+        let present = replication.link.as_ref().map(|link| (link.host.clone(), link.port));
+        let next = cluster.as_ref().and_then(|member| member.next_role.clone());
+        self.server.follow(next.unwrap_or(present));
+    }
+
+    /// Sets the user and password with which the store logs in to its primary.
+    pub fn set_primary_login(&mut self, login: Option<(String, String)>) {
+        self.server.replication.login = login;
+    }
+
+    /// Returns the state of the replication.
+    #[must_use]
+    pub fn replication(&self) -> ReplicationStatus {
+        let replication = &self.server.replication;
+        let link = replication.link.as_ref();
+        ReplicationStatus {
+            offset: replication.backlog.end,
+            is_replica: link.is_some(),
+            primary_contact: link.and_then(|link| link.contact),
+            has_synced: link.is_none_or(|link| link.has_synced),
+        }
+    }
+
+    /// Takes the next replication event, to be written to the server's diagnostic log.
+    pub fn take_replication_event(&mut self) -> Option<ReplicationEvent> {
+        self.server.replication.events.pop_front()
+    }
+
+    /// Whether a full synchronisation has begun, while the store's files on disk still contain the
+    /// old keys. The caller must not append changes to these files. Becomes false when
+    /// [`Self::begin_replacement`] returns true.
+    #[must_use]
+    pub fn replaces_files(&self) -> bool {
+        self.server.replication.replaces_files
+    }
+
+    /// Returns true exactly once per full synchronisation, after all keys have arrived. The caller must then rewrite the
+    /// store's files from the new keys.
+    pub fn begin_replacement(&mut self) -> bool {
+        let is_complete = self.replaces_files() && !self.server.store.is_loading;
+        self.server.replication.replaces_files &= !is_complete;
+        is_complete
+    }
+
+    /// Does the periodic work of the replication. Called at the beginning of each turn.
+    pub(crate) fn begin_replication_turn(&mut self, now: Instant) {
+        if self.server.replication.link.is_some() {
+            self.check_link(now);
+        }
+        if !self.server.replication.replicas.is_empty() {
+            self.check_replicas(now);
+        }
+        if !self.server.replication.waits.is_empty() {
+            self.end_waits(now);
+        }
+    }
+
+    /// Time at which replication next has work to do. The store must begin a turn by then.
+    pub(crate) fn replication_deadline(&self) -> Option<Instant> {
+        let replication = &self.server.replication;
+        let has_listeners = replication.writes_stream() && !replication.replicas.is_empty();
+        let ping = has_listeners.then_some(replication.next_ping);
+        let wait = replication.waits.iter().filter_map(|wait| wait.until).min();
+        let link = replication.link.as_ref().and_then(Link::deadline);
+        let offsets = replication.has_offsets.then_some(self.server.now.instant);
+        [ping, wait, link, offsets].into_iter().flatten().min()
+    }
+}

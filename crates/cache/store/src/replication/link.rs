@@ -1,0 +1,494 @@
+//! The connection from a replica to its primary. Here, "the file" is the RDB file with all keys that the primary sends
+//! in a full synchronisation.
+
+use super::{ReplicationEvent, transfer::Transfer, write_command};
+use crate::{Clients, SaveRequest, server::Server};
+use base::{Duration, Instant};
+use keyspace::{ClientId, LogError, LogReader};
+use slots::StoreId;
+use std::mem;
+
+/// Delay before the next attempt to connect.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// Delay before the next attempt to connect, if the primary has sent damaged or unsupported data. The delay is long,
+/// because the next attempt will probably fail, too.
+const RETRY_UNSUPPORTED: Duration = Duration::from_secs(60);
+/// If the primary sends nothing for this long, the replica reconnects. As in Redis.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// Interval at which a replica reports its offset to the primary. As in Redis.
+const OFFSET_INTERVAL: Duration = Duration::from_secs(1);
+/// Maximum length of a reply during the handshake with the primary.
+const LINE_BYTES_MAX: usize = 64 * 1024;
+/// Version that the replica announces in `REPLCONF version`. A Valkey 9 primary sends hashes with expiring fields only
+/// to replicas that announce at least this version.
+const VALKEY_VERSION: &[u8] = b"9.0.0";
+
+/// Instruction for the caller, which owns the socket to the primary.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LinkRequest {
+    /// Close the connection to the primary, if there is one.
+    Close,
+    /// Connect to this host and port. Then call [`Clients::open_link`] on success, or [`Clients::end_link`] on failure.
+    Connect(String, u16),
+}
+
+/// A handshake command that the replica has sent to the primary, and whose reply has not arrived yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Question {
+    Login,
+    Ping,
+    /// An option of `REPLCONF`. An error reply is ignored, because old servers do not know all options.
+    Option,
+    /// `CLUSTER MYID`, which checks that the peer is still the expected primary. A primary that has lost its disk can restart
+    /// empty, at the same address but with a new id. Synchronising with it would delete this replica's keys, which may be
+    /// the last copy.
+    Id(StoreId),
+    Sync,
+}
+
+#[derive(Debug)]
+enum State {
+    /// Connects again at this time.
+    Waiting(Instant),
+    /// The store has refused a command from the primary, and stays disconnected until
+    /// [`Clients::follow`] is called. Reconnecting would start a full synchronisation, which
+    /// deletes the store's keys and would probably fail, too.
+    Stopped,
+    Connecting,
+    /// Waits for the replies to these handshake commands. The list is in reverse order: the next reply is for the last element.
+    Greeting(Vec<Question>),
+    /// Receives the RDB file of a full synchronisation.
+    Receiving(Box<Transfer>),
+    Streaming(Box<Stream>),
+}
+
+/// Progress in applying the replication stream that arrives on the current connection.
+struct Stream {
+    reader: LogReader,
+    /// Number of bytes at the start of `Link::input` that belong to an incomplete transaction. They are parsed, but not
+    /// applied yet.
+    read: usize,
+    /// Number of bytes that were applied on this connection and removed from `Link::input`.
+    applied: u64,
+}
+
+impl std::fmt::Debug for Stream {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Stream").field("applied", &self.applied).finish_non_exhaustive()
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Link {
+    pub host: String,
+    pub port: u16,
+    state: State,
+    /// Received bytes that are not handled yet.
+    input: Vec<u8>,
+    output: Vec<u8>,
+    /// Time at which data last arrived from the primary, or at which the last attempt to connect began.
+    active_at: Instant,
+    offset_sent_at: Instant,
+    /// Time at which the store last received a part of the replication stream. `None` until the store has all keys of
+    /// the primary.
+    pub contact: Option<Instant>,
+    /// Time at which the replication stream was last interrupted, or at which this link was created.
+    pub down_since: Instant,
+    /// Whether the store has received all keys of this primary.
+    pub has_synced: bool,
+    /// Whether the store can request a partial synchronisation, because its keys match a known offset of the stream.
+    pub can_continue: bool,
+    /// Reason why the connection last ended. It is kept so that a repeated failure is reported only once.
+    last_failure: String,
+}
+
+impl Link {
+    pub fn new(host: String, port: u16, now: Instant, can_continue: bool) -> Self {
+        Self {
+            host,
+            port,
+            state: State::Waiting(now),
+            input: Vec::new(),
+            output: Vec::new(),
+            active_at: now,
+            offset_sent_at: now,
+            contact: None,
+            down_since: now,
+            has_synced: false,
+            can_continue,
+            last_failure: String::new(),
+        }
+    }
+
+    pub fn deadline(&self) -> Option<Instant> {
+        match self.state {
+            State::Stopped => None,
+            State::Waiting(until) => Some(until),
+            State::Streaming(_) => Some(self.offset_sent_at.after(OFFSET_INTERVAL)),
+            _ => Some(self.active_at.after(TIMEOUT)),
+        }
+    }
+
+    /// State as `ROLE` shows it.
+    pub fn state_name(&self) -> &'static str {
+        match self.state {
+            State::Waiting(_) | State::Stopped => "connect",
+            State::Connecting => "connecting",
+            State::Greeting(_) => "handshake",
+            State::Receiving(_) => "sync",
+            State::Streaming(_) => "connected",
+        }
+    }
+
+    pub fn is_online(&self) -> bool {
+        matches!(self.state, State::Streaming(_))
+    }
+
+    pub fn has_stopped(&self) -> bool {
+        matches!(self.state, State::Stopped)
+    }
+
+    pub fn is_receiving_keys(&self) -> bool {
+        matches!(self.state, State::Receiving(_))
+    }
+
+    fn endpoint(&self) -> String {
+        format!("{}:{}", self.host, self.port)
+    }
+
+    fn ask(&mut self, command: &[&[u8]]) {
+        write_command(&mut self.output, command.iter().copied());
+    }
+
+    fn send_offset(&mut self, offset: u64, now: Instant) {
+        self.offset_sent_at = now;
+        self.ask(&[b"REPLCONF", b"ACK", offset.to_string().as_bytes()]);
+    }
+}
+
+/// Removes the next line from the input and returns it. Skips empty lines, which a primary sends while it prepares the RDB file.
+fn take_line(input: &mut Vec<u8>) -> Result<Option<String>, Failure> {
+    let blanks = input.iter().take_while(|byte| **byte == b'\n').count();
+    input.drain(..blanks);
+    let Some(length) = memchr::memchr(b'\n', input) else {
+        let is_too_long = input.len() > LINE_BYTES_MAX;
+        return if is_too_long { Err("its reply is too long".into()) } else { Ok(None) };
+    };
+    let line = String::from_utf8_lossy(&input[..length]).trim_end().to_owned();
+    input.drain(..=length);
+    Ok(Some(line))
+}
+
+/// Reason for the end of a connection.
+pub(super) struct Failure {
+    pub reason: String,
+    /// Whether the primary has sent damaged or unsupported data.
+    pub is_unsupported: bool,
+    /// Whether this store has refused a command from the primary's replication stream.
+    is_refusal: bool,
+}
+
+impl<T: Into<String>> From<T> for Failure {
+    fn from(reason: T) -> Self {
+        Self { reason: reason.into(), is_unsupported: false, is_refusal: false }
+    }
+}
+
+impl Failure {
+    pub fn unsupported(error: &dyn std::fmt::Display) -> Self {
+        Self { reason: error.to_string(), is_unsupported: true, is_refusal: false }
+    }
+}
+
+/// Functions for the caller, which owns the socket to the primary.
+impl Clients {
+    /// Next instruction for the connection to the primary.
+    pub fn take_link_request(&mut self) -> Option<LinkRequest> {
+        self.server.replication.link_requests.pop_front()
+    }
+
+    /// Moves the new output for the primary to the end of `output`.
+    pub fn take_link_output(&mut self, output: &mut Vec<u8>) {
+        if let Some(link) = &mut self.server.replication.link {
+            output.append(&mut link.output);
+        }
+    }
+
+    /// Starts the replication handshake. Called after the connection to the primary was opened.
+    pub fn open_link(&mut self) {
+        let Server { replication, facts, now, cluster, .. } = &mut self.server;
+        let Some(link) = &mut replication.link else { return };
+        link.input.clear();
+        let mut questions =
+            vec![Question::Ping, Question::Option, Question::Option, Question::Option];
+        if let Some((user, password)) = &replication.login {
+            questions.insert(0, Question::Login);
+            link.ask(&[b"AUTH", user.as_bytes(), password.as_bytes()]);
+        }
+        link.ask(&[b"PING"]);
+        link.ask(&[b"REPLCONF", b"listening-port", facts.port.to_string().as_bytes()]);
+        link.ask(&[b"REPLCONF", b"capa", b"eof", b"capa", b"psync2"]);
+        link.ask(&[b"REPLCONF", b"version", VALKEY_VERSION]);
+        if let Some(member) = cluster {
+            questions.push(Question::Option);
+            let id = member.view.map.me.to_string();
+            link.ask(&[b"REPLCONF", b"set-cluster-node-id", id.as_bytes()]);
+        }
+        if let Some(primary) = cluster.as_ref().and_then(|member| member.primary) {
+            questions.push(Question::Id(primary));
+            link.ask(&[b"CLUSTER", b"MYID"]);
+        }
+        questions.reverse();
+        link.state = State::Greeting(questions);
+        link.active_at = now.instant;
+    }
+
+    /// Handles the end of the connection, or of an attempt to connect.
+    pub fn end_link(&mut self, reason: &str) {
+        self.fail_link(reason.into());
+    }
+
+    /// Whether the caller should stop reading from the socket to the primary, because the running script must end first.
+    #[must_use]
+    pub fn must_not_receive_stream(&self) -> bool {
+        self.is_running_script()
+    }
+
+    /// Handles bytes from the primary.
+    pub fn receive_from_primary(&mut self, bytes: &[u8]) {
+        let now = self.server.now.instant;
+        let Some(link) = &mut self.server.replication.link else { return };
+        link.input.extend_from_slice(bytes);
+        link.active_at = now;
+        let result = self.server.handle_link_input();
+        if let Some(link) = self.server.replication.link.as_mut().filter(|link| link.is_online()) {
+            link.contact = Some(now);
+        }
+        if let Err(failure) = result {
+            self.fail_link(failure);
+        }
+        self.server.store.serve_waiting();
+        self.server.report_changes(ClientId::default());
+        self.deliver();
+    }
+
+    fn fail_link(&mut self, failure: Failure) {
+        let now = self.server.now.instant;
+        let replication = &mut self.server.replication;
+        let Some(link) = &mut replication.link else { return };
+        let pause = if failure.is_unsupported { RETRY_UNSUPPORTED } else { RETRY_INTERVAL };
+        if link.is_online() {
+            link.down_since = now;
+        }
+        // After unsupported data or an incomplete RDB file, the keys do not match any offset of the stream. The next
+        // connection then needs a full synchronisation.
+        link.can_continue &= !failure.is_unsupported && !link.is_receiving_keys();
+        link.state =
+            if failure.is_refusal { State::Stopped } else { State::Waiting(now.after(pause)) };
+        link.input.clear();
+        link.output.clear();
+        replication.link_requests.push_back(LinkRequest::Close);
+        if link.last_failure != failure.reason {
+            link.last_failure.clone_from(&failure.reason);
+            let (primary, reason) = (link.endpoint(), failure.reason);
+            replication.events.push_back(if failure.is_refusal {
+                ReplicationEvent::Stopped { primary, reason }
+            } else {
+                ReplicationEvent::Lost { primary, reason }
+            });
+        }
+    }
+
+    /// Does the timed work of the link: reconnects, reports the offset to the primary, or closes the connection after
+    /// `TIMEOUT` without data.
+    pub(super) fn check_link(&mut self, now: Instant) {
+        let replication = &mut self.server.replication;
+        let reads_disk = self.server.store.is_loading && !replication.replaces_files;
+        let Some(link) = &mut replication.link else { return };
+        match link.state {
+            State::Waiting(until) if until <= now && !reads_disk => {
+                link.state = State::Connecting;
+                link.active_at = now;
+                let request = LinkRequest::Connect(link.host.clone(), link.port);
+                replication.link_requests.push_back(request);
+            }
+            State::Waiting(_) | State::Stopped => {}
+            _ if now.since(link.active_at) >= TIMEOUT => {
+                let seconds = TIMEOUT.as_secs();
+                self.fail_link(format!("it has sent nothing for {seconds} s").into());
+            }
+            State::Streaming(_) if now.since(link.offset_sent_at) >= OFFSET_INTERVAL => {
+                link.send_offset(replication.backlog.end, now);
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Server {
+    /// Handles the received bytes as far as possible.
+    fn handle_link_input(&mut self) -> Result<(), Failure> {
+        loop {
+            let Some(link) = &mut self.replication.link else { return Ok(()) };
+            match &mut link.state {
+                State::Waiting(_) | State::Stopped | State::Connecting => return Ok(()),
+                State::Greeting(questions) => {
+                    let Some(question) = questions.last().copied() else { return Ok(()) };
+                    let Some(line) = take_line(&mut link.input)? else { return Ok(()) };
+                    self.accept_reply(question, &line)?;
+                }
+                State::Receiving(_) => {
+                    if !self.receive_file()? {
+                        return Ok(());
+                    }
+                }
+                State::Streaming(_) => return self.apply_stream(),
+            }
+        }
+    }
+
+    /// Handles a reply during the handshake. After the last reply, requests the stream.
+    fn accept_reply(&mut self, question: Question, line: &str) -> Result<(), Failure> {
+        let Some(link) = &mut self.replication.link else { return Ok(()) };
+        match question {
+            Question::Sync => return self.begin_sync(line),
+            Question::Option => {}
+            // The reply has two lines. Skips the first line, which contains only the length of the id.
+            Question::Id(_) if line.starts_with('$') => return Ok(()),
+            // `NOPERM` is accepted, because the replication user may lack the permission for `CLUSTER MYID`.
+            Question::Id(id) if line == id.to_string() || line.starts_with("-NOPERM") => {}
+            Question::Id(id) => return Err(format!("it is not the store {id}, but {line}").into()),
+            Question::Login if line.starts_with('+') => {}
+            Question::Login => return Err(format!("it refuses the login: {line}").into()),
+            Question::Ping if line.starts_with("-NOAUTH") => {
+                return Err("it needs a login: set `primary_user` and `primary_password_file` in the section `cache`".into());
+            }
+            // `NOPERM` is accepted, because the replication user may lack the permission for `PING`.
+            Question::Ping if line.starts_with('+') || line.starts_with("-NOPERM") => {}
+            Question::Ping => return Err(format!("it is not ready: {line}").into()),
+        }
+        let State::Greeting(questions) = &mut link.state else { return Ok(()) };
+        questions.pop();
+        if questions.is_empty() {
+            questions.push(Question::Sync);
+            let next = (self.replication.backlog.end + 1).to_string();
+            let known = (self.replication.id.as_bytes(), next.as_bytes());
+            let (id, next) = if link.can_continue { known } else { (&b"?"[..], &b"-1"[..]) };
+            link.ask(&[b"PSYNC", id, next]);
+        }
+        Ok(())
+    }
+
+    fn begin_sync(&mut self, line: &str) -> Result<(), Failure> {
+        let mut words = line.split(' ');
+        let Some(link) = &mut self.replication.link else { return Ok(()) };
+        match (words.next(), words.next(), words.next()) {
+            (Some("+FULLRESYNC"), Some(id), Some(offset)) if id.len() == 40 => {
+                let offset = offset.parse().map_err(|_| "it has sent a malformed offset")?;
+                link.state = State::Receiving(Box::new(Transfer::new(id, offset)));
+                // A full sync starts a new replication stream. Disconnects this store's replicas, so that they sync again.
+                self.killed.extend(mem::take(&mut self.replication.replicas).into_keys());
+            }
+            (Some("+CONTINUE"), id, None) if link.can_continue => {
+                let event = ReplicationEvent::Continued(link.endpoint());
+                link.state = State::Streaming(Box::new(Stream::new()));
+                link.has_synced = true;
+                link.last_failure.clear();
+                if let Some(id) = id.filter(|id| *id != self.replication.id) {
+                    let former = mem::replace(&mut self.replication.id, id.to_owned());
+                    self.replication.former = Some((former, self.replication.backlog.end));
+                    self.killed.extend(self.replication.replicas.keys());
+                }
+                self.replication.events.push_back(event);
+            }
+            _ => return Err(format!("it cannot send its keys now: {line}").into()),
+        }
+        Ok(())
+    }
+
+    /// Loads the next part of the primary's RDB file. Returns true if the file is complete.
+    fn receive_file(&mut self) -> Result<bool, Failure> {
+        let Self { replication, store, persistence, .. } = self;
+        let Some(link) = &mut replication.link else { return Ok(false) };
+        let State::Receiving(transfer) = &mut link.state else { return Ok(false) };
+        if !transfer.has_begun() {
+            let Some(line) = take_line(&mut link.input)? else { return Ok(false) };
+            transfer.begin(&line)?;
+            store.clear();
+            // The old keys are deleted, so most commands must be refused until a complete RDB file is loaded. The flag is set
+            // before parsing, so that it also applies if the file is invalid.
+            store.is_loading = true;
+            persistence.loading = Some(transfer.progress());
+            replication.replaces_files = true;
+            // Drops a pending `BGREWRITEAOF`, because the store's files are rewritten anyway after the full synchronisation.
+            persistence.requests.retain(|request| *request != SaveRequest::Base);
+            // Marks the store as not synchronised, because a failover must not promote it while it
+            // has only a part of the keys.
+            (link.has_synced, link.contact) = (false, None);
+        }
+        let is_complete = transfer.receive(store, &mut link.input)?;
+        persistence.loading = Some(transfer.progress());
+        if is_complete {
+            let (id, offset) = (mem::take(&mut transfer.id), transfer.offset);
+            self.end_transfer(id, offset);
+        }
+        Ok(is_complete)
+    }
+
+    fn end_transfer(&mut self, id: String, offset: u64) {
+        let now = self.now.instant;
+        self.store.is_loading = false;
+        self.persistence.loading = None;
+        let replication = &mut self.replication;
+        (replication.id, replication.former) = (id, None);
+        replication.backlog.restart(offset);
+        if let Some(link) = &mut replication.link {
+            (link.has_synced, link.can_continue) = (true, true);
+            link.last_failure.clear();
+            link.state = State::Streaming(Box::new(Stream::new()));
+            link.send_offset(offset, now);
+            let (primary, keys) = (link.endpoint(), self.store.len());
+            replication.events.push_back(ReplicationEvent::Synced { primary, keys });
+        }
+        self.update_recording();
+    }
+
+    /// Runs the received commands, and passes them on to the replicas of this store.
+    fn apply_stream(&mut self) -> Result<(), Failure> {
+        let Self { replication, store, .. } = self;
+        let Some(link) = &mut replication.link else { return Ok(()) };
+        let State::Streaming(stream) = &mut link.state else { return Ok(()) };
+        let result = stream.reader.apply(store, &link.input[stream.read..]);
+        let applied = (stream.reader.offset() - stream.applied) as usize;
+        if let Ok(read) = result {
+            stream.read += read;
+            stream.read -= applied;
+        }
+        stream.applied = stream.reader.offset();
+        let wants_offset = stream.reader.take_offset_request();
+        let rest = stream.read;
+        replication.backlog.push(&link.input[..applied]);
+        replication.unsent.extend_from_slice(&link.input[..applied]);
+        link.input.drain(..applied);
+        // The log reader stops at a comment line (`#`). Only append-only files may contain
+        // comments, so a comment in the replication stream is an error.
+        let has_comment = link.input.get(rest) == Some(&b'#');
+        if wants_offset {
+            link.send_offset(replication.backlog.end, store.now().instant);
+        }
+        result.map_err(|error| Failure {
+            is_refusal: matches!(error, LogError::Refused { .. }),
+            ..Failure::unsupported(&error)
+        })?;
+        if has_comment {
+            return Err(Failure::unsupported(&"it has sent a comment instead of a command"));
+        }
+        Ok(())
+    }
+}
+
+impl Stream {
+    fn new() -> Self {
+        Self { reader: LogReader::of_primary(), read: 0, applied: 0 }
+    }
+}

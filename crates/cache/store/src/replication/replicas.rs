@@ -1,0 +1,333 @@
+//! The replicas of this store. Here, "the file" is the RDB file with all keys that a replica receives in a full synchronisation.
+
+use super::{ReplicationEvent, new_id, write_command};
+use crate::{Clients, pause::PauseSource, server::Server};
+use base::{Duration, Instant};
+use keyspace::{ClientId, Dialect, Reply, SnapshotWriter};
+use std::mem;
+
+/// A replica is disconnected after it has been inactive for this long, as in Redis.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// Maximum number of stream bytes that are buffered for a replica during its full synchronisation.
+const PENDING_BYTES_MAX: usize = 256 << 20;
+/// Assumed maximum growth of a replication stream, in bytes per millisecond. In a cluster, a new
+/// stream starts at the offset `unix_ms * STREAM_BYTES_PER_MS`. No earlier stream has grown faster,
+/// so offsets after a restart are higher than all offsets before it.
+const STREAM_BYTES_PER_MS: u64 = 1 << 20;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ReplicaState {
+    /// The replica has not requested the stream yet.
+    Greeting,
+    /// The replica needs a full synchronisation, which begins at the end of this turn.
+    Requested,
+    /// The replica receives the file.
+    Receiving,
+    /// The replica is loading the RDB file. The stream is held back until the replica sends `REPLCONF ACK`, because Redis
+    /// finds the file's end mark only if no data follows the mark.
+    Loading,
+    /// The replica is ready for the stream. `accept_offsets` will send it the buffered part of the
+    /// stream, and mark it `Online`.
+    Loaded,
+    /// The replica receives the stream.
+    Online,
+}
+
+#[derive(Debug)]
+pub(crate) struct Replica {
+    pub state: ReplicaState,
+    pub address: String,
+    pub port: u16,
+    /// Id of the replica in a Redis Cluster, if it has sent one.
+    pub id: Option<slots::StoreId>,
+    pub dialect: Dialect,
+    /// Whether the replica has sent `SYNC` instead of `PSYNC`, as tools like `redis-cli --rdb` do. If so, the file is
+    /// sent without a preceding `FULLRESYNC` reply.
+    pub is_tool: bool,
+    /// Whether the replica has sent `REPLCONF capa eof`. If so, the primary does not announce the file's length. Instead, it
+    /// sends a random string, the *mark*, before and after the file.
+    pub accepts_mark: bool,
+    /// Offset up to which the replica has applied the stream.
+    pub offset: u64,
+    pub last_message: Instant,
+    /// Stream bytes written since the snapshot was taken. They are sent after the replica has loaded the file.
+    pending: Vec<u8>,
+}
+
+impl Replica {
+    pub fn new(address: &str, now: Instant) -> Self {
+        Self {
+            state: ReplicaState::Greeting,
+            address: address.to_owned(),
+            port: 0,
+            id: None,
+            dialect: Dialect::default(),
+            is_tool: false,
+            accepts_mark: false,
+            offset: 0,
+            last_message: now,
+            pending: Vec::new(),
+        }
+    }
+
+    /// Host and port that clients use to connect to the replica.
+    pub fn endpoint(&self) -> (&str, u16) {
+        let host = self.address.rsplit_once(':').map_or(&*self.address, |(host, _)| host);
+        (host.trim_matches(['[', ']']), self.port)
+    }
+}
+
+/// A client that waits until replicas have received its changes, see `WAIT`.
+#[derive(Debug)]
+pub(crate) struct ReplicaWait {
+    pub client: ClientId,
+    pub replicas: usize,
+    pub offset: u64,
+    pub until: Option<Instant>,
+}
+
+/// RDB file that the caller must send to a replica in a full synchronisation.
+pub struct FullSync {
+    /// Connection of the replica.
+    pub client: ClientId,
+    /// Produces the bytes of the RDB file.
+    pub snapshot: SnapshotWriter,
+    /// Random string that must be sent after the file to mark its end. Empty if the file's length is announced instead.
+    pub mark: String,
+}
+
+impl Server {
+    /// Forgets a replica after the end of its connection.
+    pub(crate) fn forget_replica(&mut self, client: ClientId) {
+        let replica = self.replication.replicas.remove(&client);
+        if let Some(replica) = replica.filter(|replica| replica.state == ReplicaState::Online) {
+            let event = ReplicationEvent::ReplicaLost(replica.address);
+            self.replication.events.push_back(event);
+        }
+    }
+
+    /// Number of replicas that have applied the stream up to an offset.
+    pub(crate) fn replicas_at(&self, offset: u64) -> usize {
+        let replicas = self.replication.replicas.values();
+        replicas.filter(|it| it.state == ReplicaState::Online && it.offset >= offset).count()
+    }
+
+    /// Registers a client that is blocked in `WAIT`. The replicas are asked for their offsets at the end of this turn.
+    pub(crate) fn wait_for_replicas(&mut self, wait: ReplicaWait) {
+        self.replication.wants_offsets = true;
+        self.replication.waits.push(wait);
+    }
+
+    /// Starts recording the replication stream, unless it is already being recorded.
+    pub(crate) fn begin_stream(&mut self) {
+        self.flush_log();
+        if !self.replication.backlog.is_active {
+            // In a cluster, the first offset is derived from the clock, so offsets keep growing across restarts. A failover
+            // promotes the replica with the highest offset, and this must be the replica with the newest data.
+            let is_member = self.cluster.is_some();
+            let start = if is_member { self.now.unix_ms * STREAM_BYTES_PER_MS } else { 0 };
+            self.replication.backlog.restart(start);
+            self.update_recording();
+        }
+    }
+}
+
+impl Clients {
+    /// Appends the new log records to `log`, which the caller writes to disk. Also sends these records to the replicas.
+    /// Must be called at the end of each turn, before the output of the turn is sent.
+    pub fn take_log(&mut self, log: &mut Vec<u8>) {
+        let Self { server, .. } = self;
+        log.append(&mut server.replication.taken);
+        let start = log.len();
+        server.store.take_log(log);
+        // Sends no `REPLCONF GETACK` during a manual failover. The command is part of the stream,
+        // so it would raise the offset while the replica is catching up to that offset.
+        let may_ask = !server.pauses.contains_key(&PauseSource::Failover);
+        let replication = &mut server.replication;
+        if replication.writes_stream() {
+            replication.feed_log(&log[start..]);
+            // Uses the store's clock, which does not advance during a script. So, as in Redis, no
+            // `PING` becomes due while a script runs.
+            let now = server.store.now().instant;
+            if !replication.replicas.is_empty() && now >= replication.next_ping {
+                replication.next_ping = now.after(replication.ping_interval);
+                replication.feed(b"*1\r\n$4\r\nPING\r\n");
+            }
+            if may_ask && mem::take(&mut replication.wants_offsets) {
+                let mut request = Vec::new();
+                write_command(&mut request, [&b"REPLCONF"[..], b"GETACK", b"*"].into_iter());
+                replication.feed(&request);
+            }
+        }
+        self.send_stream();
+    }
+
+    /// Sends the new part of the stream to the online replicas. Buffers that part for replicas that still receive or
+    /// load the file.
+    fn send_stream(&mut self) {
+        let replication = &mut self.server.replication;
+        if replication.unsent.is_empty() {
+            return;
+        }
+        let stream = mem::take(&mut replication.unsent);
+        let (mut online, mut slow) = (Vec::new(), Vec::new());
+        for (client, replica) in &mut replication.replicas {
+            match replica.state {
+                ReplicaState::Greeting | ReplicaState::Requested => {}
+                ReplicaState::Online => online.push(*client),
+                _ => {
+                    replica.pending.extend_from_slice(&stream);
+                    if replica.pending.len() > PENDING_BYTES_MAX {
+                        slow.push(*client);
+                    }
+                }
+            }
+        }
+        slow.into_iter().for_each(|client| replication.drop_replica(client));
+        self.broadcast(&online, &stream);
+    }
+
+    /// Starts the full synchronisation of the next replica that needs one. Must be called after [`Self::take_log`], so
+    /// that the snapshot matches the current offset of the stream. Returns `None` while a script runs, because the
+    /// snapshot would contain only a part of the script's changes.
+    pub fn begin_full_sync(&mut self) -> Option<FullSync> {
+        let server = &mut self.server;
+        if server.replication.replicas.is_empty() || server.scripts.running.is_some() {
+            return None;
+        }
+        let mut replicas = server.replication.replicas.iter_mut();
+        let (client, replica) = replicas.find(|(_, it)| it.state == ReplicaState::Requested)?;
+        let Replica { is_tool, accepts_mark, dialect, .. } = *replica;
+        let client = *client;
+        replica.state = ReplicaState::Receiving;
+        replica.last_message = server.now.instant;
+        let mut snapshot = server.snapshot(dialect, &[]);
+        server.replication.needs_select = true;
+        server.replication.counts.full += 1;
+        let (id, offset) = (&server.replication.id, server.replication.backlog.end);
+        let mut header =
+            if is_tool { String::new() } else { format!("+FULLRESYNC {id} {offset}\r\n") };
+        let mut mark = String::new();
+        if accepts_mark {
+            mark = new_id(&mut server.replication.rng);
+            header += &format!("$EOF:{mark}\r\n");
+        } else {
+            snapshot.announce_length();
+        }
+        self.broadcast(&[client], header.as_bytes());
+        Some(FullSync { client, snapshot, mark })
+    }
+
+    /// Records that a replica has read a part of its file, which restarts the replica's timeout.
+    pub fn continue_full_sync(&mut self, client: ClientId) {
+        if let Some(replica) = self.server.replication.replicas.get_mut(&client) {
+            replica.last_message = self.server.now.instant;
+        }
+    }
+
+    /// Records that the caller has sent the whole file to a replica, including the end mark if there is one.
+    pub fn end_full_sync(&mut self, client: ClientId) {
+        if let Some(replica) = self.server.replication.replicas.get_mut(&client) {
+            // After a file with an end mark, the stream must wait until the replica has loaded the file. After a file with an
+            // announced length, the stream can follow at once.
+            replica.state =
+                if replica.accepts_mark { ReplicaState::Loading } else { ReplicaState::Loaded };
+            self.server.replication.has_offsets |= !replica.accepts_mark;
+            replica.last_message = self.server.now.instant;
+        }
+    }
+
+    /// Reports that a connection is being closed because its client has not read its output. If the client is a
+    /// replica, it is removed and counted as too slow. Other clients are ignored.
+    pub fn report_slow_client(&mut self, client: ClientId) {
+        self.server.replication.drop_replica(client);
+    }
+
+    /// Takes the next replica that was dropped. The caller must close its connection at once.
+    pub fn take_dropped_replica(&mut self) -> Option<ClientId> {
+        self.server.replication.dropped.pop()
+    }
+
+    /// Whether a connection belongs to a replica.
+    #[must_use]
+    pub fn is_replica(&self, client: ClientId) -> bool {
+        self.server.replication.replicas.contains_key(&client)
+    }
+
+    /// Disconnects replicas that have been inactive for longer than `TIMEOUT`. A replica is active when it sends data or reads
+    /// a part of the file.
+    pub(super) fn check_replicas(&mut self, now: Instant) {
+        let Server { replication, sessions, .. } = &mut self.server;
+        let is_silent = |client: &ClientId, replica: &Replica| {
+            // While a Redis replica loads the file, it sends only empty lines. So all received bytes count as activity, not
+            // just commands.
+            let session = sessions.get(client).and_then(Option::as_ref);
+            let received = session.map_or(now, |session| session.last_active.instant);
+            // A client that uses `SYNC` may stay silent, because the old `SYNC` protocol has no offset reports.
+            let may_be_silent = replica.is_tool && replica.state == ReplicaState::Online;
+            !matches!(replica.state, ReplicaState::Greeting | ReplicaState::Requested)
+                && !may_be_silent
+                && now.since(replica.last_message.max(received)) > TIMEOUT
+        };
+        let replicas = replication.replicas.iter();
+        let silent = replicas.filter(|(client, replica)| is_silent(client, replica));
+        let silent: Vec<ClientId> = silent.map(|(client, _)| *client).collect();
+        silent.into_iter().for_each(|client| replication.drop_replica(client));
+    }
+
+    /// Answers the clients in `WAIT` whose changes have reached enough replicas, or whose timeout has expired.
+    pub(super) fn end_waits(&mut self, now: Instant) {
+        let waits = mem::take(&mut self.server.replication.waits);
+        for wait in waits {
+            let count = self.server.replicas_at(wait.offset);
+            if count < wait.replicas && wait.until.is_none_or(|until| until > now) {
+                self.server.replication.waits.push(wait);
+                continue;
+            }
+            self.step(wait.client, |session, server, scratch, output| {
+                let protocol = session.protocol();
+                session
+                    .end_wait(output, |output| Reply::new(output, protocol).integer(count as i64));
+                session.receive(&[], server, scratch, output);
+            });
+        }
+    }
+
+    /// Handles the offsets that replicas have reported. Sends the buffered stream to replicas that have loaded their
+    /// file, and answers clients that are blocked in `WAIT`.
+    pub(crate) fn accept_offsets(&mut self) {
+        if !mem::take(&mut self.server.replication.has_offsets) {
+            return;
+        }
+        let now = self.server.now.instant;
+        let mut streams = Vec::new();
+        for (client, replica) in &mut self.server.replication.replicas {
+            if replica.state == ReplicaState::Loaded {
+                replica.state = ReplicaState::Online;
+                streams.push((*client, mem::take(&mut replica.pending)));
+                let event = ReplicationEvent::ReplicaOnline(replica.address.clone());
+                self.server.replication.events.push_back(event);
+            }
+        }
+        for (client, stream) in streams {
+            self.broadcast(&[client], &stream);
+        }
+        self.end_waits(now);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Clients, Facts};
+    use base::{Now, Rng};
+
+    #[test]
+    fn disconnected_client_waits_no_longer() {
+        let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
+        let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+        clients.receive(client, b"wait 1 0\r\n");
+        assert_eq!(clients.server.replication.waits.len(), 1);
+        clients.disconnect(client);
+        assert!(clients.server.replication.waits.is_empty());
+    }
+}

@@ -1,0 +1,269 @@
+//! Lua scripts of a store: the cache of compiled scripts, and the state of the running script.
+
+mod calls;
+mod flags;
+mod shares;
+
+pub(crate) use calls::continue_script;
+pub(crate) use flags::{ScriptFlags, split_shebang};
+
+use base::{Duration, Instant};
+use keyspace::{Arguments, ClientId, CommandError, OwnedArguments, command::Command};
+use lua::{Clock, Input, Interpreter, Output, ScriptId};
+use shares::{Compiled, Shares};
+use std::{rc::Rc, sync::Arc};
+
+/// Default of `busy-reply-threshold`. If a script runs for this long, other clients receive `BUSY` errors.
+const BUSY_AFTER: Duration = Duration::from_secs(5);
+
+/// Error after a crash of the interpreter.
+const FAILED: &str = "ERR the interpreter for scripts has failed, and all scripts are forgotten: send the script again with EVAL or SCRIPT LOAD";
+
+/// Settings for the scripts of a store. Clients cannot change them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ScriptSettings {
+    /// Whether clients may send scripts.
+    pub are_enabled: bool,
+    /// A script ends with an error after this time. Zero means never.
+    pub time_limit: Duration,
+}
+
+impl Default for ScriptSettings {
+    fn default() -> Self {
+        Self { are_enabled: true, time_limit: Duration::from_secs(10) }
+    }
+}
+
+impl ScriptSettings {
+    pub(crate) fn is_over(&self, started: Instant, now: Instant) -> bool {
+        !self.time_limit.is_zero() && now.since(started) >= self.time_limit
+    }
+}
+
+/// State of the running script.
+#[derive(Debug)]
+pub(crate) struct Running {
+    pub client: ClientId,
+    pub user: Arc<str>,
+    /// Start of the script, or of the transaction that contains it.
+    started: Instant,
+    /// Whether the script has run for at least `busy_after`, so that other clients receive `BUSY` errors instead of waiting.
+    pub is_overdue: bool,
+    /// Whether the script has called a command that writes. Such a script cannot be killed.
+    pub has_written: bool,
+    pub is_killed: bool,
+    pub is_read_only: bool,
+    pub ignores_memory_limit: bool,
+    /// Slot of the first key that the script has used. Only set in a cluster.
+    pub slot: Option<u16>,
+    /// Whether the script may use keys of several slots.
+    pub allows_slots: bool,
+    /// Next input for the interpreter: the reply to the script's last command.
+    pub next: Option<Input>,
+    /// The command that started the script, such as `EVAL`, with its arguments and start time.
+    /// Only set if the script runs for more than one turn.
+    pub command: Option<(&'static Command, OwnedArguments, Instant)>,
+}
+
+/// The interpreter and its scripts.
+pub(crate) struct Scripts {
+    /// Seed for `math.random`. It is incremented for each new interpreter.
+    seed: u64,
+    /// The Lua interpreter. `None` until a script needs it.
+    interpreter: Option<Interpreter>,
+    pub clock: Clock,
+    pub settings: ScriptSettings,
+    shares: Shares,
+    /// Start of the running transaction. Its scripts share one time limit.
+    pub transaction_start: Option<Instant>,
+    /// Client of the last script that has taken several turns.
+    pub last_slow_client: ClientId,
+    /// Whether such a script has ended in this turn. New scripts then wait for the next turn, so that a series of scripts
+    /// cannot keep the store from other commands.
+    pub gives_way: bool,
+    pub running: Option<Running>,
+    /// Whether the last script has called a command that reads keys.
+    pub has_read: bool,
+    /// If a script runs for this long, other clients receive `BUSY` errors. Zero means that other clients always wait.
+    pub busy_after: Duration,
+}
+
+impl Scripts {
+    pub fn new(seed: u64) -> Self {
+        Self {
+            seed,
+            interpreter: None,
+            clock: Rc::new(Instant::default),
+            settings: ScriptSettings::default(),
+            shares: Shares::default(),
+            transaction_start: None,
+            last_slow_client: ClientId::default(),
+            gives_way: false,
+            running: None,
+            has_read: false,
+            busy_after: BUSY_AFTER,
+        }
+    }
+
+    pub fn len(&self) -> usize {
+        self.shares.len()
+    }
+
+    pub fn contains(&self, id: ScriptId) -> bool {
+        self.shares.get(id).is_some()
+    }
+
+    /// Whether the script has the flag `no-writes`. `args` are the arguments of its `EVAL` or `EVALSHA`.
+    pub fn only_reads(&self, args: Arguments<'_>) -> bool {
+        let text = args.get(1).unwrap_or_default();
+        let known = ScriptId::parse(text).and_then(|id| self.flags(id));
+        let flags = known.or_else(|| split_shebang(text).ok().map(|(flags, _)| flags));
+        flags.is_some_and(|flags| flags.is_read_only)
+    }
+
+    pub fn flags(&self, id: ScriptId) -> Option<ScriptFlags> {
+        self.shares.get(id).map(|script| script.flags)
+    }
+
+    /// Passes `input` to the interpreter, and runs it until its next output. Creates the interpreter if there is none.
+    pub fn resume(&mut self, input: Input) -> Output {
+        let interpreter = self.interpreter.get_or_insert_with(|| {
+            self.seed = self.seed.wrapping_add(1);
+            Interpreter::new(self.seed, self.clock.clone())
+        });
+        interpreter.resume(input)
+    }
+
+    /// Counts memory that a command of the running script has left behind.
+    pub fn count_effects(&self, bytes: usize) {
+        self.interpreter.iter().for_each(|interpreter| interpreter.count_effects(bytes));
+    }
+
+    /// # Errors
+    /// If scripts are off, or the running transaction has used up their time.
+    pub fn admit(&self, now: Instant) -> Result<(), CommandError> {
+        if !self.settings.are_enabled {
+            return Err("ERR scripts are turned off by the setting cache.scripts".into());
+        }
+        let is_late = |start| self.settings.is_over(start, now.max((self.clock)()));
+        if self.transaction_start.is_some_and(is_late) {
+            return Err("ERR the transaction has reached the time limit for scripts (cache.script_time_limit)".into());
+        }
+        Ok(())
+    }
+
+    /// Returns the id of a script, and compiles the script if it is not cached yet. `is_loaded` is true for `SCRIPT LOAD`.
+    pub fn define(
+        &mut self,
+        user: &Arc<str>,
+        text: &[u8],
+        is_loaded: bool,
+    ) -> Result<ScriptId, CommandError> {
+        shares::check_size(text.len())?;
+        let id = ScriptId::of(text);
+        let script = match self.shares.get(id) {
+            Some(script) => script,
+            None => self.compile(id, text)?,
+        };
+        match self.shares.add(user, (id, script), is_loaded) {
+            Ok(unused) => self.forget(unused),
+            Err(error) => {
+                self.forget(Vec::from_iter((!self.contains(id)).then_some(id)));
+                return Err(error);
+            }
+        }
+        if self.contains(id) { Ok(id) } else { Err(FAILED.into()) }
+    }
+
+    fn compile(&mut self, id: ScriptId, text: &[u8]) -> Result<Compiled, CommandError> {
+        let (flags, code) = split_shebang(text)?;
+        let (started, mut input) = ((self.clock)(), Input::Define(id, code.to_vec()));
+        loop {
+            input = match self.resume(input) {
+                Output::Defined(bytes) => return Ok(Compiled { flags, bytes }),
+                Output::Pause if self.settings.is_over(started, (self.clock)()) => {
+                    Input::TimeOut(self.settings.time_limit)
+                }
+                Output::Pause => Input::Continue,
+                Output::Invalid(reason) => {
+                    return Err(CommandError::Other(
+                        format!("ERR Error compiling script (new function): {reason}").into(),
+                    ));
+                }
+                _ => {
+                    self.clear();
+                    return Err(FAILED.into());
+                }
+            };
+        }
+    }
+
+    fn forget(&mut self, ids: Vec<ScriptId>) {
+        if ids.into_iter().any(|id| matches!(self.resume(Input::Forget(id)), Output::Failed)) {
+            self.clear();
+        }
+    }
+
+    /// Removes the scripts that only this user has sent.
+    pub fn clear_share(&mut self, user: &str) {
+        let unused = self.shares.remove(user);
+        self.forget(unused);
+    }
+
+    /// Removes all scripts and the interpreter with its memory.
+    pub fn clear(&mut self) {
+        self.interpreter = None;
+        self.shares = Shares::default();
+    }
+
+    /// Input with which the running script continues in a new turn.
+    pub fn next_input(&mut self, now: Instant) -> Option<Input> {
+        let running = self.running.as_mut()?;
+        Some(if running.is_killed {
+            Input::Kill
+        } else if self.settings.is_over(running.started, now) {
+            Input::TimeOut(self.settings.time_limit)
+        } else {
+            running.next.take().unwrap_or(Input::Continue)
+        })
+    }
+
+    pub fn begin(&mut self, client: ClientId, user: Arc<str>, now: Instant, flags: ScriptFlags) {
+        self.has_read = false;
+        let started = self.transaction_start.unwrap_or(now);
+        self.running = Some(Running {
+            client,
+            user,
+            started,
+            is_overdue: false,
+            has_written: false,
+            is_killed: false,
+            is_read_only: flags.is_read_only,
+            ignores_memory_limit: flags.ignores_memory_limit,
+            slot: None,
+            allows_slots: flags.allows_slots || !flags.are_declared,
+            next: None,
+            command: None,
+        });
+    }
+
+    /// The client whose script runs.
+    pub fn client(&self) -> Option<ClientId> {
+        self.running.as_ref().map(|running| running.client)
+    }
+
+    /// Sets `is_overdue` once the script has run for `busy_after`. Returns true if this call has set the flag.
+    pub fn check_time(&mut self, now: Instant) -> bool {
+        let Some(running) = self.running.as_mut().filter(|running| !running.is_overdue) else {
+            return false;
+        };
+        let limit = self.busy_after;
+        running.is_overdue = limit != Duration::ZERO && now.since(running.started) >= limit;
+        running.is_overdue
+    }
+
+    /// Whether a script is running and has not reached `busy_after` yet. Other clients then wait and get no `BUSY` error.
+    pub fn blocks_silently(&self) -> bool {
+        self.running.as_ref().is_some_and(|running| !running.is_overdue)
+    }
+}

@@ -1,0 +1,175 @@
+//! Runs the commands that a script calls.
+
+use super::FAILED;
+use crate::{
+    cluster::Redirect,
+    commands,
+    pause::REPLICATED,
+    server::{READ_ONLY, Server},
+    session::{Session, Waits},
+};
+use keyspace::{Arguments, CommandError, OwnedArguments, Protocol, Reply, command::Command};
+use lua::{Input, Output};
+
+/// Maximum number of commands that a script runs in one turn. The limit lets the store read the requests of other clients, such
+/// as `SCRIPT KILL`, while the script runs.
+const CALLS_PER_TURN: usize = 200;
+
+/// Continues the running script of this session until it ends or pauses.
+pub(crate) fn continue_script(
+    session: &mut Session,
+    server: &mut Server,
+    mut input: Input,
+    output: &mut Vec<u8>,
+) {
+    let mut calls = 0;
+    loop {
+        input = match server.scripts.resume(input) {
+            Output::Call { command, protocol, is_replicated } => {
+                server.store.suppress_effects(!is_replicated);
+                let reply = call(session, server, &command, protocol);
+                server.store.suppress_effects(false);
+                calls += 1;
+                if calls == CALLS_PER_TURN
+                    && let Some(running) = &mut server.scripts.running
+                {
+                    running.next = Some(Input::Reply(reply));
+                    return session.waits = Some(Waits::Script);
+                }
+                Input::Reply(reply)
+            }
+            Output::CheckRights(command) => Input::Reply(check_rights(session, command.borrow())),
+            Output::Log(level, line) => {
+                server.log_line(level, line);
+                Input::Continue
+            }
+            Output::Pause => return session.waits = Some(Waits::Script),
+            Output::Result(reply) => {
+                output.extend_from_slice(&reply);
+                server.errors.end_script(&reply);
+                server.scripts.running = None;
+                return;
+            }
+            Output::Failed => {
+                server.errors.end_script(&[]);
+                server.scripts.clear();
+                server.scripts.running = None;
+                return Reply::new(output, session.protocol()).error(&FAILED);
+            }
+            Output::Defined(_) | Output::Done | Output::Invalid(_) => {
+                panic!("the interpreter has not run the script")
+            }
+        }
+    }
+}
+
+/// Runs a command with the rights of the client, and returns its reply.
+fn call(
+    session: &mut Session,
+    server: &mut Server,
+    command: &OwnedArguments,
+    protocol: Protocol,
+) -> Vec<u8> {
+    let mut output = Vec::new();
+    let args = command.borrow();
+    let caller = session.caller.clone();
+    session.caller.protocol = protocol;
+    (session.caller.may_wait, session.caller.is_script) = (false, true);
+    match admit(session, server, args) {
+        Ok(command) => {
+            let at = server.store.locate_first(command, args);
+            let before = (server.store.log_len(), server.store.excess_bytes());
+            session.execute(command, args, at, server, &mut output);
+            count_effects(server, command, args, before);
+        }
+        Err(error) => {
+            commands::resolve(args).into_iter().for_each(|it| server.timing.count_rejection(it));
+            Reply::new(&mut output, protocol).error(&error);
+        }
+    }
+    session.caller = caller;
+    server.errors.observe_script_call(&output);
+    output
+}
+
+/// Counts what a command has left in memory: its effects in the log, a published message, and keys beyond the memory limit,
+/// which does not stop a script that has written.
+fn count_effects(
+    server: &Server,
+    command: &Command,
+    args: Arguments<'_>,
+    (log_len, excess_bytes): (usize, usize),
+) {
+    let logged = server.store.log_len().saturating_sub(log_len);
+    let published = if command.name.ends_with("publish") { args.size() } else { 0 };
+    let stored = server.store.excess_bytes().saturating_sub(excess_bytes);
+    server.scripts.count_effects(logged.max(published) + stored);
+}
+
+/// Checks whether the running script may call a command.
+fn admit(
+    session: &mut Session,
+    server: &mut Server,
+    args: Arguments<'_>,
+) -> Result<&'static Command, CommandError> {
+    let command = commands::resolve(args)
+        .map_err(|_| CommandError::from("ERR Unknown Redis command called from script"))?;
+    if !command.accepts(args.len()) {
+        return Err("ERR Wrong number of args calling Redis command from script".into());
+    }
+    if command.flags.contains(&"noscript") {
+        return Err("ERR This Redis command is not allowed from script".into());
+    }
+    commands::check_built(command)?;
+    check_slot(session, server, command, args)?;
+    if command.is_write && server.replication.link.is_some() {
+        return Err(READ_ONLY.into());
+    }
+    if !command.flags.contains(&"stale") && server.replication.check_freshness().is_err() {
+        return Err("ERR Can not execute the command on a stale replica".into());
+    }
+    let Some(running) = &mut server.scripts.running else { return Ok(command) };
+    if running.is_read_only && (command.is_write || REPLICATED.contains(&command.name)) {
+        return Err("ERR Write commands are not allowed from read-only scripts.".into());
+    }
+    // Checks `min-replicas-to-write` and the memory limit only up to the script's first write.
+    // After that, the script must be able to finish, or its changes would be half done.
+    if command.is_write && !running.has_written {
+        server.replication.check_replicas_min(server.store.now().instant)?;
+    }
+    session.caller.ignores_memory_limit = running.has_written || running.ignores_memory_limit;
+    running.has_written |= command.is_write;
+    server.scripts.has_read |= command.flags.contains(&"readonly");
+    Ok(command)
+}
+
+/// Checks that this store serves the keys of one command of the running script. All commands of the script must use the same
+/// slot, unless `allows_slots` is set.
+fn check_slot(
+    session: &Session,
+    server: &mut Server,
+    command: &Command,
+    args: Arguments<'_>,
+) -> Result<(), CommandError> {
+    let slot = session.check_slot(command, args, server).map_err(|redirect| match redirect {
+        Redirect::ClusterDown => {
+            "ERR Script attempted to execute a command while the cluster is down"
+        }
+        _ => "ERR Script attempted to access a non local key in a cluster node",
+    })?;
+    let Some(running) = &mut server.scripts.running else { return Ok(()) };
+    let first = slot.map(|slot| *running.slot.get_or_insert(slot));
+    if slot != first && !running.allows_slots {
+        return Err("ERR Script attempted to access keys that do not hash to the same slot".into());
+    }
+    Ok(())
+}
+
+/// Answers `redis.acl_check_cmd`: 1 if the user may run the command with these keys.
+fn check_rights(session: &Session, args: Arguments<'_>) -> Vec<u8> {
+    match commands::resolve(args) {
+        Err(_) => b"-ERR unknown command\r\n".to_vec(),
+        Ok(command) if session.caller.rights.check(command, args).is_ok() => b":1\r\n".to_vec(),
+        Ok(_) => b":0\r\n".to_vec(),
+    }
+}

@@ -1,0 +1,247 @@
+//! State that all connections of one store share.
+
+use crate::{
+    accounts::AccountRequest,
+    cluster::Member,
+    commands::Overrides,
+    error_counts::ErrorCounts,
+    migration::{Migration, MigrationRequest, MigrationResult},
+    pause::{Pause, PauseSource},
+    persistence::Persistence,
+    replication::Replication,
+    scripts::Scripts,
+    session::Session,
+    timing::Timing,
+    tracking::Tracking,
+};
+use base::{Budget, Duration, Instant, Now};
+use keyspace::{ClientId, CommandError, Dialect, Rights, SnapshotWriter, Store, command::Command};
+use lua::LogLevel;
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::Arc,
+};
+
+/// Maximum number of lines that scripts can log with `redis.log` in one turn. Further lines are dropped.
+const LOG_LINES_MAX: usize = 100;
+/// A client must log in within this time. The timeout restarts if it expires while the password is being checked.
+pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Size of the output budget until [`crate::Clients::limit_output`] replaces it.
+const OUTPUT_BYTES_DEFAULT: usize = 256 << 20;
+/// Maximum size of the waiting input of all connections without a login.
+const ANONYMOUS_MEMORY_MAX: usize = 16 << 20;
+/// Maximum size of the waiting input, transactions, subscriptions and watched keys of all other connections.
+const CONNECTION_MEMORY_MAX: usize = 1 << 30;
+
+/// Answer to a write on a replica.
+pub const READ_ONLY: &str = "READONLY You can't write against a read only replica.";
+
+/// Facts and settings of a store that clients can see.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Facts {
+    /// Port for clients.
+    pub port: u16,
+    /// Identifies this run of the store, with 40 hexadecimal digits.
+    pub run_id: String,
+    /// Version of Redis with which the store is compatible.
+    pub redis_version: &'static str,
+    /// Version of Trine.
+    pub version: &'static str,
+    /// Process id.
+    pub process_id: u32,
+    /// Whether clients must log in.
+    pub login: bool,
+}
+
+/// Resources that `INFO` shows.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ResourceUsage {
+    /// CPU time of the store's thread in the kernel.
+    pub system_time: Duration,
+    /// CPU time of the store's thread outside of the kernel.
+    pub user_time: Duration,
+    /// Resident memory of the whole process.
+    pub resident_bytes: u64,
+    /// Maximum number of connections to all ports of the node.
+    pub connections_max: usize,
+}
+
+/// Counters since the start, or since `CONFIG RESETSTAT`.
+#[derive(Debug, Default)]
+pub(crate) struct ClientTraffic {
+    pub connections_accepted: u64,
+    pub connections_rejected: u64,
+    pub commands: u64,
+    pub input_bytes: u64,
+    pub output_bytes: u64,
+}
+
+pub(crate) struct Server {
+    pub store: Store,
+    pub facts: Facts,
+    /// Membership in a Redis Cluster. `None` if the store is not in a cluster; it then serves all slots.
+    pub cluster: Option<Member>,
+    /// Users and permissions, once they are known.
+    pub access: Option<Arc<access::View>>,
+    /// All connections. An entry is `None` while the connection runs a command.
+    pub sessions: BTreeMap<ClientId, Option<Box<Session>>>,
+    /// Logins and changes of users that have not been sent to the node yet.
+    pub account_requests: VecDeque<AccountRequest>,
+    /// Login deadlines of connections, the earliest first. A connection is closed if it has not logged in by its
+    /// deadline. An entry stays in the queue until its deadline, even if the client logs in earlier.
+    pub logins_due: VecDeque<(Instant, ClientId)>,
+    /// Connections that must be closed, for example because of `CLIENT KILL`.
+    pub killed: Vec<ClientId>,
+    pub started: Now,
+    pub traffic: ClientTraffic,
+    /// Asks the operating system for the usage of resources. In simulations, it returns zeros.
+    pub read_usage: Box<dyn Fn() -> ResourceUsage>,
+    pub errors: ErrorCounts,
+    /// Values from `CONFIG SET` for the Redis settings that Trine accepts but ignores.
+    pub overrides: Overrides,
+    pub persistence: Persistence,
+    pub replication: Replication,
+    pub scripts: Scripts,
+    /// Start of the current turn. Timeouts use this time, because it advances even while a script
+    /// runs. In contrast, `store.now()` does not advance during a script, so that no key expires
+    /// and no write is refused in the middle of the script.
+    pub now: Now,
+    /// Whether a script has been running for so long that other clients receive errors.
+    pub is_busy: bool,
+    /// The pause in effect: all entries of `pauses`, merged into one.
+    pub pause: Option<Pause>,
+    pub pauses: BTreeMap<PauseSource, Pause>,
+    /// Whether `pause` has ended or changed. If so, `Clients::deliver` must wake the paused clients.
+    pub has_pause_ended: bool,
+    /// The running `MIGRATE`.
+    pub migration: Option<Migration>,
+    /// Keys that the running `MIGRATE` must send to its target. `Clients::take_migration` takes the request from here.
+    pub migration_request: Option<MigrationRequest>,
+    /// Result of a `MIGRATE` that finished while a script was running. The result is handled after the script ends.
+    pub migration_result: Option<MigrationResult>,
+    pub tracking: Tracking,
+    pub timing: Timing,
+    /// The node's budget for output that clients have not read.
+    pub output_budget: Budget,
+    /// Budgets for the memory of the connections without a login, and of the others.
+    pub anonymous_memory: Budget,
+    pub connection_memory: Budget,
+    /// Log lines that scripts have written.
+    pub log: VecDeque<(LogLevel, String)>,
+    /// Address of the last client that was closed because of `SELECT`, and the database that it has named.
+    pub refused_database: Option<(Arc<str>, i64)>,
+}
+
+impl Server {
+    pub fn new(store: Store, facts: Facts, now: Now, seed: u64) -> Self {
+        Self {
+            store,
+            facts,
+            cluster: None,
+            access: None,
+            sessions: BTreeMap::new(),
+            account_requests: VecDeque::new(),
+            logins_due: VecDeque::new(),
+            killed: Vec::new(),
+            started: now,
+            traffic: ClientTraffic::default(),
+            read_usage: Box::new(ResourceUsage::default),
+            errors: ErrorCounts::default(),
+            overrides: Overrides::new(),
+            persistence: Persistence::default(),
+            replication: Replication::new(seed),
+            scripts: Scripts::new(seed),
+            now,
+            is_busy: false,
+            pause: None,
+            pauses: BTreeMap::new(),
+            migration: None,
+            migration_request: None,
+            migration_result: None,
+            has_pause_ended: false,
+            tracking: Tracking::default(),
+            timing: Timing::default(),
+            output_budget: Budget::new(OUTPUT_BYTES_DEFAULT),
+            anonymous_memory: Budget::new(ANONYMOUS_MEMORY_MAX),
+            connection_memory: Budget::new(CONNECTION_MEMORY_MAX),
+            log: VecDeque::new(),
+            refused_database: None,
+        }
+    }
+
+    pub fn usage(&self) -> ResourceUsage {
+        (self.read_usage)()
+    }
+
+    /// Whether the store is in a state in which it refuses some commands. This cheap check runs for
+    /// every command; only if it returns true does the full check in `check_state` follow.
+    pub fn refuses_commands(&self) -> bool {
+        self.persistence.refuses_commands()
+            || self.replication.link.is_some()
+            || self.replication.guards.replicas_min > 0
+    }
+
+    /// Checks whether a command can run in the current state of the store. If `writes` is true, the command counts as a write.
+    /// An example is an `EXEC` whose transaction contains a write.
+    pub fn check_state(&self, command: &Command, writes: bool) -> Result<(), CommandError> {
+        let changes_role = ["replicaof", "slaveof"].contains(&command.name);
+        if self.replication.link.is_some() {
+            if changes_role {
+                return Ok(());
+            }
+            if !writes && !command.is_write && !command.flags.contains(&"stale") {
+                self.replication.check_freshness()?;
+            }
+        }
+        if writes || command.is_write {
+            self.check_write()?;
+        }
+        self.persistence.check(command, writes)
+    }
+
+    /// Checks whether the state of the replication allows a write.
+    pub fn check_write(&self) -> Result<(), CommandError> {
+        if self.replication.link.is_some() {
+            return Err(READ_ONLY.into());
+        }
+        self.replication.check_replicas_min(self.now.instant)
+    }
+
+    /// Takes a snapshot of all keys, to be written as an RDB file. `about` contains additional auxiliary fields for the file.
+    pub fn snapshot(&mut self, dialect: Dialect, about: &[(&str, &str)]) -> SnapshotWriter {
+        let started = self.timing.time();
+        let server = [("redis-ver", self.facts.redis_version), ("redis-bits", "64")];
+        let snapshot = self.store.snapshot(dialect, &[&server, about].concat());
+        self.timing.latest_snapshot = self.timing.time().since(started);
+        snapshot
+    }
+
+    /// Stores a log line of a script, unless there are already `LOG_LINES_MAX` lines.
+    pub fn log_line(&mut self, level: LogLevel, line: String) {
+        if self.log.len() < LOG_LINES_MAX {
+            self.log.push_back((level, line));
+        }
+    }
+
+    /// Creates `CLIENT TRACKING` invalidations for the keys that have changed since the last call.
+    /// `client` is the client that ran the commands.
+    pub fn report_changes(&mut self, client: ClientId) {
+        if !self.tracking.is_idle() {
+            let changes = std::iter::from_fn(|| self.store.take_change());
+            self.tracking.invalidate(changes, client);
+        }
+    }
+
+    /// Starts the login timeout of a client. Returns the deadline.
+    pub fn expect_login(&mut self, client: ClientId) -> Instant {
+        let due = self.now.instant.after(LOGIN_TIMEOUT);
+        self.logins_due.push_back((due, client));
+        due
+    }
+
+    /// Rights of a user. `None` if the user does not exist or is disabled.
+    pub fn rights(&self, user: &str) -> Option<Arc<Rights>> {
+        edge::cache_rights(self.access.as_ref()?, user)
+    }
+}

@@ -1,0 +1,592 @@
+//! State of one connection.
+
+use crate::{
+    accounts::DEFAULT_USER,
+    commands::{self, Context, NO_DATABASE},
+    input::Unhandled,
+    scripts::continue_script,
+    server::Server,
+    subscriptions::Subscriptions,
+    tracking::TrackingOptions,
+};
+use base::{Instant, Now, Reservation};
+use keyspace::{
+    Arguments, Caller, ClientId, CommandError, KeyLocation, OwnedArguments, Protocol, Reply,
+    ReplyRoom, Rights, Subscription,
+    command::Command,
+    request::{REQUEST_BYTES_MAX, RequestLimits},
+};
+use lua::Input;
+use std::{collections::VecDeque, fmt, mem, sync::Arc};
+
+/// Commands between `MULTI` and `EXEC`.
+#[derive(Debug, Default)]
+pub(crate) struct Transaction {
+    pub commands: Vec<(&'static Command, OwnedArguments)>,
+    /// Memory that the queued commands use, in bytes.
+    pub bytes: usize,
+    /// Whether a command was refused, so that `EXEC` must fail.
+    pub is_broken: bool,
+}
+
+impl Transaction {
+    fn queue(
+        &mut self,
+        command: &'static Command,
+        args: OwnedArguments,
+    ) -> Result<(), CommandError> {
+        self.bytes += args.heap_size() + size_of::<(&Command, OwnedArguments)>();
+        if self.bytes > REQUEST_BYTES_MAX {
+            *self = Self { is_broken: true, ..Self::default() };
+            return Err(CommandError::from("ERR the transaction is longer than 1 GiB"));
+        }
+        self.commands.push((command, args));
+        Ok(())
+    }
+}
+
+/// Event that a blocked connection waits for before it runs its next command.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Waits {
+    /// A change of a key, for a blocking command such as `BLPOP`.
+    Key,
+    /// The end of a pause, which `CLIENT PAUSE`, `MIGRATE` or a failover has started.
+    Pause,
+    /// The end of the script that this connection runs.
+    Script,
+    /// The check of a password by `AUTH`.
+    Auth,
+    /// The check of a password by `HELLO`. Unlike for `AUTH`, the reply is a description of the server.
+    Hello,
+    /// The commit of an `ACL SETUSER`.
+    SetUser,
+    /// The commit of an `ACL DELUSER`.
+    RemoveUsers,
+    /// The end of a `SAVE`.
+    Save,
+    /// The end of a `MIGRATE`.
+    Migration,
+    /// Acknowledgements from enough replicas for the writes of this connection (`WAIT`).
+    Replicas,
+    /// The transmission of earlier replies to the client.
+    Output,
+}
+
+/// State of a client's `ASKING`, which allows one command to use a slot that this store is importing.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Asking {
+    #[default]
+    No,
+    Next,
+    /// `ASKING` applies to the current command. If that command runs a script, it also applies to the script's commands.
+    Present,
+}
+
+/// Replies that the client wants, see `CLIENT REPLY`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Replies {
+    #[default]
+    On,
+    Off,
+    /// No reply to the next command.
+    SkipNext,
+    /// No reply to the current command.
+    Skip,
+}
+
+#[derive(Debug)]
+pub(crate) struct Session {
+    pub caller: Caller,
+    /// `None` until the client has logged in.
+    pub user: Option<Arc<str>>,
+    /// Time at which the connection is closed if the client has not logged in.
+    pub login_due: Instant,
+    pub address: Arc<str>,
+    pub local_address: Arc<str>,
+    pub name: Box<[u8]>,
+    pub library: (Box<[u8]>, Box<[u8]>),
+    pub connected: Now,
+    pub last_active: Now,
+    pub last_command: &'static str,
+    pub unhandled: Option<Box<Unhandled>>,
+    pub waits: Option<Waits>,
+    pub transaction: Option<Box<Transaction>>,
+    /// Commands of an `EXEC` that have not run yet.
+    pub executing: VecDeque<(&'static Command, OwnedArguments)>,
+    /// Size of its writes in the log from which that `EXEC` refuses its remaining commands.
+    pub log_bytes_max: usize,
+    /// Memory for the keys of `WATCH`; 0 if there are none.
+    pub watched_bytes: usize,
+    pub subscriptions: Subscriptions,
+    /// Memory of the connection in a budget of the store, if it is more than usual; see `Session::count_memory`.
+    pub memory: Option<Reservation>,
+    pub replies: Replies,
+    /// Options of `CLIENT TRACKING`. `None` if tracking is off.
+    pub tracking: Option<Box<TrackingOptions>>,
+    /// Whether the client is a replica that has requested the replication stream.
+    pub is_replica: bool,
+    /// Whether the connection has ended while its script was running.
+    pub is_disconnected: bool,
+    closing: bool,
+    pub asking: Asking,
+    /// Whether the client accepts reads from a replica, see `READONLY`.
+    pub reads_replica: bool,
+}
+
+impl Session {
+    pub fn new(client: ClientId, address: &str, local_address: &str, server: &Server) -> Self {
+        let (facts, now) = (&server.facts, server.now);
+        Self {
+            caller: first_caller(client, server),
+            user: (!facts.login).then(|| DEFAULT_USER.into()),
+            login_due: now.instant,
+            address: address.into(),
+            local_address: local_address.into(),
+            name: Box::default(),
+            library: Default::default(),
+            connected: now,
+            last_active: now,
+            last_command: "NULL",
+            unhandled: None,
+            waits: None,
+            transaction: None,
+            executing: VecDeque::new(),
+            log_bytes_max: 0,
+            watched_bytes: 0,
+            subscriptions: Subscriptions::default(),
+            memory: None,
+            replies: Replies::On,
+            tracking: None,
+            is_replica: false,
+            is_disconnected: false,
+            closing: false,
+            asking: Asking::default(),
+            reads_replica: false,
+        }
+    }
+
+    /// Commands of a transaction that have not run yet.
+    pub fn queued(&self) -> impl Iterator<Item = &(&'static Command, OwnedArguments)> {
+        let transaction = self.transaction.iter().flat_map(|transaction| &transaction.commands);
+        transaction.chain(&self.executing)
+    }
+
+    /// Whether the connection ends after its output is sent.
+    pub fn is_closing(&self) -> bool {
+        self.closing
+    }
+
+    pub fn close(&mut self) {
+        self.closing = true;
+    }
+
+    pub fn is_waiting(&self) -> bool {
+        self.waits.is_some()
+    }
+
+    pub fn protocol(&self) -> Protocol {
+        self.caller.protocol
+    }
+
+    pub fn request_limits(&self) -> RequestLimits {
+        if self.user.is_some() { RequestLimits::USER } else { RequestLimits::ANONYMOUS }
+    }
+
+    /// Sends an error and then closes the connection.
+    pub fn fail(&mut self, error: &dyn fmt::Display, output: &mut Vec<u8>) {
+        self.close();
+        Reply::new(output, self.protocol()).error(error);
+    }
+
+    /// Runs a request or queues it in the transaction.
+    pub fn run(
+        &mut self,
+        args: Arguments<'_>,
+        command: Option<&'static Command>,
+        at: KeyLocation,
+        server: &mut Server,
+        output: &mut Vec<u8>,
+    ) {
+        if args.is_empty() {
+            return;
+        }
+        server.traffic.commands += 1;
+        let start = output.len();
+        if let Some(command) = command
+            && command.is_built()
+            && self.is_plain()
+            && !server.is_busy
+            && !server.refuses_commands()
+            && (server.cluster.is_none() || self.is_served(command, at, server))
+        {
+            self.last_command = command.name;
+            let started = server.timing.begin(command, args.len());
+            if server.store.run(command, args, at, &self.caller, output) {
+                self.waits = Some(Waits::Key);
+            }
+            if let Some(started) = started {
+                self.end_timing(command, args, started, server);
+            }
+            server.timing.observe(command, args.len(), &output[start..]);
+            server.errors.observe(&output[start..]);
+            return server.store.serve_waiting();
+        }
+        if let Err(error) = self.dispatch(args, at, server, output) {
+            commands::resolve(args).into_iter().for_each(|it| server.timing.count_rejection(it));
+            Reply::new(output, self.protocol()).error(&error);
+        }
+        server.errors.observe(&output[start..]);
+        if server.scripts.running.is_none() {
+            // A blocked command has no reply yet. `CLIENT REPLY` is applied later, when that reply
+            // is written.
+            if !self.is_waiting() {
+                self.suppress(start, output);
+            }
+            server.store.serve_waiting();
+        }
+    }
+
+    /// Whether the connection can use the fast path: it is logged in, wants replies, and uses no transaction,
+    /// subscription or tracking. True for almost all connections.
+    fn is_plain(&self) -> bool {
+        self.user.is_some()
+            && self.transaction.is_none()
+            && self.subscriptions.is_empty()
+            && self.replies == Replies::On
+            && self.tracking.is_none()
+    }
+
+    /// Whether a command can use the fast path in a cluster: it has one key, and this store serves the slot of that
+    /// key. A write also needs the write lease.
+    fn is_served(&self, command: &Command, at: KeyLocation, server: &mut Server) -> bool {
+        let now = server.store.now().instant;
+        let client = self.caller.client;
+        self.asking != Asking::Next
+            && server.cluster.as_mut().is_some_and(|member| member.serves(client, command, at, now))
+    }
+
+    /// Runs or queues a request with all checks. Returns an error only if the request is refused before it runs.
+    fn dispatch(
+        &mut self,
+        args: Arguments<'_>,
+        at: KeyLocation,
+        server: &mut Server,
+        output: &mut Vec<u8>,
+    ) -> Result<(), CommandError> {
+        if is_http(args) {
+            self.close();
+            return Ok(());
+        }
+        if let Some(database) = other_database(args)
+            && self.user.is_some()
+            && server.cluster.is_none()
+        {
+            // Some clients ignore any error of `SELECT`, and would go on in database 0. For example, Laravel then flushes its job
+            // queue. So this precedes all other checks, and the queue of a transaction.
+            server.refused_database = Some((self.address.clone(), database));
+            self.close();
+            return Err(NO_DATABASE.into());
+        }
+        self.asking = if self.asking == Asking::Next { Asking::Present } else { Asking::No };
+        let command = self.admit(args).map_err(|error| self.reject(args, error, server))?;
+        if let Err(redirect) = self.check_slot(command, args, server) {
+            self.fail_transaction(args, server);
+            return Err(redirect.into());
+        }
+        self.check_state(command, server).map_err(|error| self.reject(args, error, server))?;
+        self.last_command = command.name;
+        if let Some(transaction) = &mut self.transaction
+            && !commands::runs_in_transaction(command.name)
+        {
+            transaction.queue(command, args.into())?;
+            Reply::new(output, self.protocol()).status("QUEUED");
+            return Ok(());
+        }
+        self.execute(command, args, at, server, output);
+        if let Some(tracking) = &mut self.tracking
+            && !command.name.starts_with("client|")
+            && self.transaction.is_none()
+        {
+            tracking.has_exception = false;
+        }
+        Ok(())
+    }
+
+    /// Handles a refused command: marks the open transaction as failed, if there is one, and returns the error for the client.
+    fn reject(
+        &mut self,
+        args: Arguments<'_>,
+        error: CommandError,
+        server: &mut Server,
+    ) -> CommandError {
+        self.fail_transaction(args, server);
+        if !args[0].eq_ignore_ascii_case(b"exec") {
+            return error;
+        }
+        let error = error.to_string();
+        let reason = error.strip_prefix("ERR ").unwrap_or(&error);
+        CommandError::Other(format!("EXECABORT Transaction discarded because of: {reason}").into())
+    }
+
+    /// Marks the transaction as failed because of a refused command. A refused `EXEC` ends the transaction.
+    fn fail_transaction(&mut self, args: Arguments<'_>, server: &mut Server) {
+        let Some(transaction) = &mut self.transaction else { return };
+        if !args[0].eq_ignore_ascii_case(b"exec") {
+            transaction.is_broken = true;
+            return;
+        }
+        self.transaction = None;
+        if mem::take(&mut self.watched_bytes) > 0 {
+            server.store.unwatch(self.caller.client);
+        }
+    }
+
+    /// Runs a command, whether this crate or the store implements it. Measures its duration, and appends its reply or error
+    /// to `output`.
+    pub fn execute(
+        &mut self,
+        command: &'static Command,
+        args: Arguments<'_>,
+        at: KeyLocation,
+        server: &mut Server,
+        output: &mut Vec<u8>,
+    ) {
+        let (start, started) = (output.len(), server.timing.begin(command, args.len()));
+        if let Err(error) = self.execute_unmeasured(command, args, at, server, output) {
+            output.truncate(start);
+            Reply::new(output, self.protocol()).error(&error);
+        }
+        if self.waits == Some(Waits::Script)
+            && let Some(running) = &mut server.scripts.running
+        {
+            let started = started.unwrap_or_else(|| server.timing.time());
+            running.command.get_or_insert_with(|| (command, args.into(), started));
+            return;
+        }
+        if let Some(started) = started {
+            self.end_timing(command, args, started, server);
+        }
+        server.timing.observe(command, args.len(), &output[start..]);
+        self.remember_keys(command, args, server);
+    }
+
+    fn end_timing(
+        &self,
+        command: &'static Command,
+        args: Arguments<'_>,
+        started: Instant,
+        server: &mut Server,
+    ) {
+        let now = server.now;
+        if let Some(duration) = server.timing.end(command, started, now) {
+            let client = (self.address.clone(), self.name.clone());
+            server.timing.log_slow(args, duration, now, client);
+        }
+    }
+
+    /// Adds the keys that a command has read to the table of `CLIENT TRACKING`. If a script has called a read-only command,
+    /// all keys in the arguments of its `EVAL` are added.
+    fn remember_keys(&self, command: &Command, args: Arguments<'_>, server: &mut Server) {
+        if !self.tracking.as_ref().is_some_and(|tracking| tracking.remembers_reads())
+            || server.scripts.running.is_some()
+        {
+            return;
+        }
+        let client = self.caller.client;
+        let is_script = command.name.starts_with("eval");
+        if if is_script { server.scripts.has_read } else { command.flags.contains(&"readonly") } {
+            server.report_changes(client);
+            let keys = command.keys_in(args);
+            keys.iter().for_each(|(number, _)| server.tracking.remember(client, &args[*number]));
+        }
+    }
+
+    fn execute_unmeasured(
+        &mut self,
+        command: &'static Command,
+        args: Arguments<'_>,
+        at: KeyLocation,
+        server: &mut Server,
+        output: &mut Vec<u8>,
+    ) -> Result<(), CommandError> {
+        if let Some(handler) = commands::handler(command) {
+            self.caller.rights.check(command, args)?;
+            commands::check_size(command, args)?;
+            // Most of these commands have effects, so their room is that of a write.
+            let budget = server.output_budget.clone();
+            let reply =
+                Reply::new(output, self.protocol()).within(Some(ReplyRoom::new(&budget, true)));
+            let mut context = Context { session: self, server, args, reply };
+            return handler(&mut context).and(context.reply.finish());
+        }
+        if server.store.run(command, args, at, &self.caller, output) {
+            self.waits = Some(Waits::Key);
+        }
+        Ok(())
+    }
+
+    /// Checks whether the connection may send this command now.
+    fn admit(&self, args: Arguments<'_>) -> Result<&'static Command, CommandError> {
+        let command = commands::resolve(args)?;
+        if self.transaction.is_some() && command.flags.contains(&"no_multi") {
+            return Err("ERR Command not allowed inside a transaction".into());
+        }
+        commands::check_built(command)?;
+        if self.user.is_none() && !command.flags.contains(&"no_auth") {
+            return Err(CommandError::from("NOAUTH Authentication required."));
+        }
+        if !command.accepts(args.len()) {
+            return Err(CommandError::Arity(command.name));
+        }
+        // Checks the rights when a command is queued, because a missing right must fail the whole
+        // transaction, as in Redis. They are checked again when the command runs.
+        if self.transaction.is_some() {
+            self.caller.rights.check(command, args)?;
+        }
+        if self.protocol() == Protocol::V2
+            && !self.subscriptions.is_empty()
+            && !commands::allowed_with_subscriptions(command.name)
+        {
+            return Err(CommandError::Other(
+                format!("ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", command.name).into(),
+            ));
+        }
+        Ok(command)
+    }
+
+    /// Checks whether the store can run a command in its present state.
+    fn check_state(&self, command: &Command, server: &mut Server) -> Result<(), CommandError> {
+        if server.is_busy && !command.flags.contains(&"allow_busy") {
+            return Err(CommandError::from(
+                "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.",
+            ));
+        }
+        if server.refuses_commands() {
+            let writes = command.name == "exec" && self.queued().any(|(queued, _)| queued.is_write);
+            server.check_state(command, writes)?;
+            let needs_keys = |(queued, _): &(&Command, _)| !queued.flags.contains(&"stale");
+            if command.name == "exec" && self.queued().any(needs_keys) {
+                server.replication.check_freshness()?;
+            }
+        }
+        // Checks the memory limit for the commands of a transaction. Outside a transaction, the
+        // store checks it when the command runs.
+        if let Some(transaction) = &self.transaction {
+            let queued = transaction.commands.iter().map(|(command, _)| *command);
+            let is_exec = command.name == "exec";
+            let mut needed = queued.filter(|_| is_exec).chain([command]);
+            if needed.any(|command| command.denies_oom) {
+                server.store.check_memory()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes the reply that begins at `start`, if the client has switched replies off with `CLIENT REPLY`.
+    pub fn suppress(&mut self, start: usize, output: &mut Vec<u8>) {
+        match self.replies {
+            Replies::On => return,
+            Replies::SkipNext => return self.replies = Replies::Skip,
+            Replies::Skip => self.replies = Replies::On,
+            Replies::Off => {}
+        }
+        // Confirmations of `SUBSCRIBE` and similar commands are always sent, because they are push messages and not replies.
+        if !self.last_command.ends_with("subscribe") {
+            output.truncate(start);
+        }
+    }
+
+    /// Unblocks the connection. `write` appends the reply to the command that has waited, which `CLIENT REPLY` may suppress.
+    pub fn end_wait(&mut self, output: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
+        let start = output.len();
+        write(output);
+        self.suppress(start, output);
+        self.waits = None;
+    }
+
+    /// Whether the connection is no longer blocked and still has buffered requests to run.
+    pub fn holds_input(&self) -> bool {
+        !self.is_waiting() && matches!(self.unhandled.as_deref(), Some(Unhandled::Held { .. }))
+    }
+
+    /// Continues the script of this connection. If the script ends and is part of a transaction, runs the rest of the
+    /// transaction.
+    pub fn continue_script(&mut self, input: Input, server: &mut Server, output: &mut Vec<u8>) {
+        let start = output.len();
+        self.waits = None;
+        let command = server.scripts.running.as_mut().and_then(|running| running.command.take());
+        continue_script(self, server, input, output);
+        server.errors.observe(&output[start..]);
+        if let Some((command, args, started)) = command {
+            if let Some(running) = &mut server.scripts.running {
+                running.command = Some((command, args, started));
+            } else {
+                self.end_timing(command, args.borrow(), started, server);
+                server.timing.observe(command, args.borrow().len(), &output[start..]);
+                self.remember_keys(command, args.borrow(), server);
+            }
+        }
+        commands::transaction::resume_exec(self, server, output);
+        if !self.is_waiting() {
+            self.suppress(start, output);
+        }
+    }
+
+    /// Ends `CLIENT TRACKING`.
+    pub fn end_tracking(&mut self, server: &mut Server) {
+        if let Some(options) = self.tracking.take() {
+            server.tracking.disable(self.caller.client, &options);
+            server.store.record_changes(!server.tracking.is_idle());
+        }
+    }
+
+    /// Removes everything that the store knows about the connection.
+    pub fn end(&mut self, server: &mut Server) {
+        let client = self.caller.client;
+        self.end_tracking(server);
+        server.store.forget_client(client);
+        server.forget_replica(client);
+        server.replication.waits.retain(|wait| wait.client != client);
+        for kind in [Subscription::Channel, Subscription::Pattern, Subscription::Shard] {
+            for name in self.subscriptions.of(kind) {
+                server.store.pubsub.unsubscribe(client, kind, name);
+            }
+        }
+    }
+}
+
+/// Returns the initial `Caller` of a connection. If a login is required, the connection starts without rights.
+pub(crate) fn first_caller(client: ClientId, server: &Server) -> Caller {
+    let output_budget = Some(server.output_budget.clone());
+    let rights = if server.facts.login { Arc::default() } else { Rights::all() };
+    Caller { may_wait: true, output_budget, ..Caller::new(client, rights) }
+}
+
+/// The database that a `SELECT` names, unless it is 0.
+fn other_database(args: Arguments<'_>) -> Option<i64> {
+    let number = args.get(1).filter(|_| args.len() == 2 && args[0].eq_ignore_ascii_case(b"select"));
+    std::str::from_utf8(number?).ok()?.parse().ok().filter(|number| *number != 0)
+}
+
+/// Whether a line belongs to an HTTP request. As in Redis, such a connection is closed before the HTTP body is read,
+/// because a malicious web page can make a browser send Redis commands in that body.
+fn is_http(args: Arguments<'_>) -> bool {
+    let first = &args[0];
+    first.eq_ignore_ascii_case(b"post") || first.eq_ignore_ascii_case(b"host:")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use keyspace::command;
+
+    #[test]
+    fn transaction_beyond_limit_is_dropped() {
+        let get = command::find(b"get").expect("a command");
+        let mut transaction = Transaction::default();
+        assert!(transaction.queue(get, OwnedArguments::default()).is_ok());
+        transaction.bytes = REQUEST_BYTES_MAX;
+        assert!(transaction.queue(get, OwnedArguments::default()).is_err());
+        assert!(transaction.is_broken && transaction.commands.is_empty());
+    }
+}

@@ -1,0 +1,447 @@
+//! HTTP client for Trine's own API. Each request uses a new connection.
+
+mod download;
+mod events;
+#[cfg(test)]
+mod exchange_tests;
+mod failover;
+mod server;
+mod tls;
+mod token;
+
+pub(crate) use download::Download;
+pub(crate) use events::{Event, EventStream};
+pub(crate) use server::Server;
+pub(crate) use tls::TlsOptions;
+pub(crate) use token::{Login, remove as remove_login, store as store_login};
+
+use crate::{
+    options::GlobalOptions,
+    output,
+    problem::{Exit, Failure},
+};
+use ::tls::TlsClient;
+use api_types::Problem;
+use bytes::Bytes;
+use edge::FRESHNESS_HEADERS;
+use failover::Accept;
+use http::{HeaderMap, Method, Request, Response, header};
+use http_body_util::{BodyExt, Full};
+use hyper::{
+    body::Incoming,
+    client::conn::http1::{self, SendRequest},
+};
+use hyper_util::rt::TokioIo;
+use serde::de::DeserializeOwned;
+use std::{
+    error::Error,
+    io,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
+};
+use tokio::{
+    io::{AsyncRead, AsyncWrite},
+    net::TcpStream,
+    time::timeout,
+};
+
+/// Maximum size of a reply. Without a limit, a faulty server could exhaust the memory.
+const REPLY_BYTES_MAX: usize = 64 << 20;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Call {
+    method: Method,
+    path: String,
+    query: Vec<(&'static str, String)>,
+    headers: Vec<(header::HeaderName, String)>,
+    body: Bytes,
+    login: bool,
+}
+
+impl Call {
+    /// Creates a call. `segments` are the unencoded parts of the path.
+    pub(crate) fn new(method: Method, segments: &[&str]) -> Self {
+        let path: String = segments.iter().map(|segment| format!("/{}", encode(segment))).collect();
+        let (query, headers) = (Vec::new(), Vec::new());
+        Self { method, path, query, headers, body: Bytes::new(), login: true }
+    }
+
+    pub(crate) fn get(segments: &[&str]) -> Self {
+        Self::new(Method::GET, segments)
+    }
+
+    pub(crate) fn query(mut self, query: Vec<(&'static str, String)>) -> Self {
+        self.query.extend(query);
+        self
+    }
+
+    /// Adds a query parameter, if it has a value.
+    pub(crate) fn with(mut self, name: &'static str, value: Option<impl ToString>) -> Self {
+        self.query.extend(value.map(|value| (name, value.to_string())));
+        self
+    }
+
+    pub(crate) fn header(mut self, name: header::HeaderName, value: String) -> Self {
+        self.headers.push((name, value));
+        self
+    }
+
+    pub(crate) fn body(mut self, body: impl Into<Bytes>) -> Self {
+        self.body = body.into();
+        self
+    }
+
+    pub(crate) fn json(self, body: &impl serde::Serialize) -> Self {
+        let body = serde_json::to_vec(body).expect("API types have text keys");
+        self.header(header::CONTENT_TYPE, "application/json".to_owned()).body(body)
+    }
+
+    pub(crate) fn anonymous(mut self) -> Self {
+        self.login = false;
+        self
+    }
+
+    /// Describes the request for an error.
+    fn location(&self, server: &Server) -> String {
+        format!("{} {} at {server}", self.method, self.path)
+    }
+
+    fn target(&self) -> String {
+        if self.query.is_empty() {
+            return self.path.clone();
+        }
+        let mut query = form_urlencoded::Serializer::new(String::new());
+        query.extend_pairs(&self.query);
+        format!("{}?{}", self.path, query.finish())
+    }
+}
+
+/// Encodes a path segment (RFC 3986: all but unreserved characters).
+fn encode(segment: &str) -> String {
+    let mut text = String::with_capacity(segment.len());
+    for byte in segment.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+            text.push(char::from(byte));
+        } else {
+            text += &format!("%{byte:02X}");
+        }
+    }
+    text
+}
+
+#[derive(Clone)]
+pub(crate) struct Client {
+    /// Nodes of one cluster; at least one.
+    servers: Vec<Server>,
+    /// Position of the server that is tried first. It is shared by clones, so a dead server costs time only once.
+    current: Arc<AtomicUsize>,
+    token: Option<String>,
+    tls_options: TlsOptions,
+    /// `None` for connections without TLS.
+    tls: Option<TlsClient>,
+    timeout: Duration,
+}
+
+impl Client {
+    pub(crate) fn new(global: &GlobalOptions) -> Result<Self, Failure> {
+        let login = token::load(&global.server)?;
+        let token = match &global.token_file {
+            Some(path) => Some(token::read_token(path)?),
+            None => login.as_ref().map(|login| login.token.token.clone()),
+        };
+        Self::with_login(global, login, token)
+    }
+
+    /// A client without a token.
+    pub(crate) fn anonymous(global: &GlobalOptions) -> Result<Self, Failure> {
+        Self::with_login(global, token::load(&global.server)?, None)
+    }
+
+    fn with_login(
+        global: &GlobalOptions,
+        stored: Option<Login>,
+        token: Option<String>,
+    ) -> Result<Self, Failure> {
+        let stored = stored.map(|login| login.tls).unwrap_or_default();
+        let tls_options = global.tls.clone().or(stored);
+        let servers = global.server.clone();
+        let uses_tls = servers.iter().any(|server| server.uses_tls);
+        let tls = uses_tls.then(|| tls_options.client()).transpose()?;
+        Ok(Self {
+            servers,
+            current: Arc::default(),
+            token,
+            tls_options,
+            tls,
+            timeout: global.timeout,
+        })
+    }
+
+    /// The server that has received the last request, or receives the first.
+    fn server(&self) -> &Server {
+        &self.servers[self.current.load(Ordering::Relaxed)]
+    }
+
+    /// The same client with a longer timeout.
+    pub(crate) fn with_more_time(&self, additional: Duration) -> Self {
+        Self { timeout: self.timeout.saturating_add(additional), ..self.clone() }
+    }
+
+    /// Paths of the TLS files that this client uses.
+    pub(crate) fn tls_options(&self) -> TlsOptions {
+        self.tls_options.clone()
+    }
+
+    /// Sends a request and parses the reply. Prints a note if the data is older than requested.
+    pub(crate) async fn call<T: DeserializeOwned>(&self, call: Call) -> Result<T, Failure> {
+        let request = format!("{} {}", call.method, call.path);
+        let body = self.download(call).await?;
+        serde_json::from_slice(&body).map_err(|error| {
+            unexpected_reply(&error.to_string()).at(format!("{request} at {}", self.server()))
+        })
+    }
+
+    /// Sends a request and returns the body of the reply. Prints a note if the data is older than requested.
+    pub(crate) async fn download(&self, call: Call) -> Result<Bytes, Failure> {
+        let (head, body) = self.exchange(&call, Accept::Success).await?.into_parts();
+        let requested = call.query.iter().find(|(name, _)| *name == "consistency");
+        if let Some(note) = staleness(&head.headers, requested.map(|(_, level)| level.as_str())) {
+            output::message(&format!("note: {} {note}", self.server()));
+        }
+        Ok(body)
+    }
+
+    /// Sends a request and returns status and body, without checking them.
+    pub(crate) async fn probe(&self, call: Call) -> Result<(u16, Bytes), Failure> {
+        let response = self.exchange(&call, Accept::AnyStatus).await?;
+        Ok((response.status().as_u16(), response.into_body()))
+    }
+
+    pub(crate) async fn events(&self, call: Call) -> Result<EventStream, Failure> {
+        let (body, _) = self.stream(call).await?;
+        Ok(EventStream::new(body))
+    }
+
+    /// Sends a request, and returns the reply chunk by chunk.
+    pub(crate) async fn download_parts(&self, call: Call) -> Result<Download, Failure> {
+        let (body, location) = self.stream(call).await?;
+        Ok(Download::new(body, location))
+    }
+
+    /// Sends a request. Returns the body of the reply as a stream, and the location for error messages.
+    async fn stream(&self, call: Call) -> Result<(Incoming, String), Failure> {
+        let response = self.send_to_any(&call, Accept::Success).await?;
+        Ok((response.into_body(), call.location(self.server())))
+    }
+
+    async fn exchange(&self, call: &Call, accept: Accept) -> Result<Response<Bytes>, Failure> {
+        let (head, body) = self.send_to_any(call, accept).await?.into_parts();
+        let location = call.location(self.server());
+        let body = self.within_timeout(&location, read(body, &location)).await?;
+        Ok(Response::from_parts(head, body))
+    }
+
+    async fn within_timeout<T>(
+        &self,
+        location: &str,
+        work: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<T, Failure> {
+        timeout(self.timeout, work).await.unwrap_or_else(|_| {
+            Err(Failure::new(
+                Exit::TimedOut,
+                "timeout",
+                "the server did not reply in time",
+                format!("no reply within {:?}; a write may have taken effect", self.timeout),
+                self.with_server("check `trine status`, or set a longer --timeout"),
+            )
+            .at(location))
+        })
+    }
+
+    async fn send(
+        &self,
+        mut sender: SendRequest<Full<Bytes>>,
+        server: &Server,
+        call: &Call,
+    ) -> Result<Response<Incoming>, Failure> {
+        let location = &call.location(server);
+        let mut request = Request::builder()
+            .method(call.method.clone())
+            .uri(call.target())
+            .header(header::HOST, server.authority())
+            .header(header::USER_AGENT, concat!("trine/", env!("CARGO_PKG_VERSION")));
+        if let Some(token) = self.token.as_deref().filter(|_| call.login) {
+            request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));
+        }
+        for (name, value) in &call.headers {
+            request = request.header(name, value);
+        }
+        let request = request.body(Full::new(call.body.clone())).map_err(|error| {
+            Failure::usage(
+                "the request cannot be sent",
+                error.to_string(),
+                "check the token and the names: they must be plain text",
+            )
+            .at(location)
+        })?;
+        sender.send_request(request).await.map_err(|error| Self::lost(&error).at(location))
+    }
+
+    async fn connect(&self, server: &Server) -> Result<SendRequest<Full<Bytes>>, Failure> {
+        let (host, port) = server.address();
+        let stream = TcpStream::connect((host, port)).await.map_err(|error| unreachable(&error))?;
+        match self.tls.as_ref().filter(|_| server.uses_tls) {
+            None => open(stream).await,
+            Some(tls) => {
+                open(tls.connect(stream, host).await.map_err(|error| refused_tls(&error))?).await
+            }
+        }
+    }
+
+    /// Converts the error of a connection that broke after it was opened. With TLS 1.3, a missing
+    /// client certificate also causes such an error.
+    fn lost(error: &hyper::Error) -> Failure {
+        let mut cause: &(dyn Error + 'static) = error;
+        while let Some(source) = cause.source() {
+            cause = source;
+        }
+        // The TLS library reports its errors as invalid data.
+        let is_tls = |error: &io::Error| error.kind() == io::ErrorKind::InvalidData;
+        if cause.downcast_ref().is_some_and(is_tls) {
+            refused_tls(cause)
+        } else {
+            unreachable(error)
+        }
+    }
+
+    /// Adds `--server` to each `trine` command in an error's advice, unless this server is the
+    /// default.
+    fn with_server(&self, advice: &str) -> String {
+        if self.servers == [Server::default()] {
+            return advice.to_owned();
+        }
+        advice.replace("`trine ", &format!("`trine --server {} ", self.server()))
+    }
+
+    fn server_error(&self, status: u16, body: &[u8], location: &str) -> Failure {
+        match serde_json::from_slice::<Problem>(body) {
+            Ok(mut problem) => {
+                problem.location = format!("{} ({})", problem.location, self.server());
+                if problem.code == "unauthenticated" {
+                    // Replaces the server's advice, which also mentions `POST /v1/login`. Users of
+                    // the command line need only `trine login`.
+                    problem.next = "log in with `trine login`".to_owned();
+                }
+                problem.next = self.with_server(&problem.next);
+                Failure::of(problem)
+            }
+            Err(_) => {
+                unexpected_reply(&format!("status {status} without a problem report")).at(location)
+            }
+        }
+    }
+}
+
+/// Starts HTTP on a new connection.
+async fn open(
+    stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
+) -> Result<SendRequest<Full<Bytes>>, Failure> {
+    let (sender, connection) =
+        http1::handshake(TokioIo::new(stream)).await.map_err(|error| unreachable(&error))?;
+    // The task ends with the response body. Its result is not needed, because the request or the body reports the same
+    // errors.
+    tokio::spawn(connection);
+    Ok(sender)
+}
+
+async fn read(body: Incoming, location: &str) -> Result<Bytes, Failure> {
+    let limited = http_body_util::Limited::new(body, REPLY_BYTES_MAX);
+    let read = limited.collect().await.map_err(|error| unreachable(&error).at(location))?;
+    Ok(read.to_bytes())
+}
+
+fn unreachable(error: &dyn std::fmt::Display) -> Failure {
+    Failure::new(
+        Exit::Unavailable,
+        "unreachable",
+        "the server cannot be reached",
+        error.to_string(),
+        "start one with `trine dev`, or name another with --server or TRINE_SERVER",
+    )
+}
+
+fn refused_tls(error: &dyn std::fmt::Display) -> Failure {
+    let mut why = error.to_string();
+    let mut next = "name its authority with --ca-file, and your certificate with --client-cert if it requires one; \
+                    http:// connects without TLS";
+    if why.contains("CaUsedAsEndEntity") {
+        why = "the certificate of the server is one of an authority, which may only sign others"
+            .to_owned();
+        next = "create another one for the server, with `-addext basicConstraints=critical,CA:FALSE` if you use \
+                `openssl req -x509`";
+    }
+    Failure::new(Exit::Unavailable, "tls", "there is no secure connection to the server", why, next)
+}
+
+fn unexpected_reply(why: &str) -> Failure {
+    Failure::new(
+        Exit::Failed,
+        "strange-answer",
+        "the server's reply has an unknown format",
+        why,
+        "check that this is a Trine server of the same version",
+    )
+}
+
+/// Returns a note for the user if the reply is less fresh than requested. This can happen because a
+/// server without a leader replies with its local data.
+fn staleness(headers: &HeaderMap, requested: Option<&str>) -> Option<String> {
+    let [level, lag, ..] =
+        FRESHNESS_HEADERS.map(|name| headers.get(name).and_then(|value| value.to_str().ok()));
+    let (level, lag) = (level?, lag?);
+    let is_met = level != "stale" || requested.is_none_or(|requested| requested == "stale");
+    (!is_met).then(|| {
+        let lag = match lag.parse::<u64>() {
+            Ok(ms) => format!("up to {} s old", ms.div_ceil(1_000)),
+            Err(_) => "of unknown age".to_owned(),
+        };
+        format!("replied with {level} data, {lag}")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn call_target_is_percent_encoded() {
+        let call = Call::get(&["v1", "configs", "a/b c"])
+            .query(vec![("namespace", "a&b".to_owned())])
+            .with("limit", Some(5))
+            .with("before", None::<u64>);
+        assert_eq!(call.target(), "/v1/configs/a%2Fb%20c?namespace=a%26b&limit=5");
+    }
+
+    #[test]
+    fn reply_less_fresh_than_requested_adds_note() {
+        let headers = |level: &str, lag: &str| {
+            let mut headers = HeaderMap::new();
+            for (name, value) in FRESHNESS_HEADERS.into_iter().zip([level, lag, "9", "n3"]) {
+                headers.insert(name, value.parse().expect("plain"));
+            }
+            headers
+        };
+        let note = "replied with stale data, up to 2 s old";
+        assert_eq!(staleness(&headers("stale", "1500"), None), None);
+        assert_eq!(staleness(&headers("stale", "1500"), Some("session")).as_deref(), Some(note));
+        assert_eq!(staleness(&headers("stale", "1500"), Some("stale")), None);
+        let note = "replied with stale data, of unknown age";
+        let unknown_lag = staleness(&headers("stale", "unknown"), Some("linearizable"));
+        assert_eq!(unknown_lag.as_deref(), Some(note));
+        assert_eq!(staleness(&headers("linearizable", "0"), None), None);
+        assert_eq!(staleness(&HeaderMap::new(), None), None);
+    }
+}

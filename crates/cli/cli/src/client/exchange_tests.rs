@@ -1,0 +1,179 @@
+//! Tests of the client against a socket with prepared replies.
+
+use super::{Call, Client};
+use crate::{
+    options::GlobalOptions,
+    problem::{Exit, Failure},
+};
+use api_types::WriteResult;
+use clap::Parser;
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::TcpListener,
+    runtime,
+};
+
+#[derive(Parser)]
+struct Options {
+    #[command(flatten)]
+    global: GlobalOptions,
+}
+
+fn block_on<T>(work: impl Future<Output = T>) -> T {
+    runtime::Builder::new_current_thread().enable_all().build().expect("a runtime").block_on(work)
+}
+
+fn client(port: u16, token: Option<&str>) -> Client {
+    let server = format!("127.0.0.1:{port}");
+    let options = Options::try_parse_from(["trine", "--server", &server, "--timeout", "300ms"]);
+    let client = Client::anonymous(&options.expect("a right command line").global);
+    let mut client = client.expect("no files to read");
+    client.token = token.map(str::to_owned);
+    client
+}
+
+/// Sends a call to a socket that replies with `reply`. Returns the received request and the result
+/// of the call.
+fn exchange(reply: &'static str) -> (String, Result<WriteResult, Failure>) {
+    block_on(async {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let port = listener.local_addr().expect("bound").port();
+        let server = tokio::spawn(async move {
+            let (mut stream, _) = listener.accept().await.expect("the client comes");
+            let mut received = vec![0; 4096];
+            let length = stream.read(&mut received).await.expect("a request");
+            stream.write_all(reply.as_bytes()).await.expect("it listens");
+            received.truncate(length);
+            // Without a reply, the socket stays open until the client times out.
+            if reply.is_empty() {
+                std::future::pending::<()>().await;
+            }
+            String::from_utf8(received).expect("plain text")
+        });
+        let call =
+            Call::new(http::Method::PUT, &["v1", "services", "a b"]).with("group", Some("g"));
+        let result = client(port, Some("t0k")).call(call).await;
+        let received =
+            if reply.is_empty() { String::new() } else { server.await.expect("it ends") };
+        (received, result)
+    })
+}
+
+#[test]
+fn request_contains_token_and_reply_is_parsed() {
+    let (received, result) =
+        exchange("HTTP/1.1 200 OK\r\ncontent-length: 16\r\n\r\n{\"changed\":true}");
+    assert!(received.starts_with("PUT /v1/services/a%20b?group=g HTTP/1.1\r\n"), "{received}");
+    assert!(received.contains("authorization: Bearer t0k\r\n"), "{received}");
+    assert!(result.expect("it went well").changed);
+}
+
+#[test]
+fn problem_reply_sets_exit_code_and_message() {
+    let (_, result) = exchange(
+        "HTTP/1.1 409 Conflict\r\nconnection: close\r\n\r\n{\"type\":\"u\",\"title\":\"t\",\
+         \"status\":409,\"code\":\"conflict\",\"what\":\"w\",\"where\":\"PUT on n1\",\
+         \"why\":\"because\",\"next\":\"go on\"}",
+    );
+    let failure = result.expect_err("a conflict");
+    assert_eq!(failure.exit, Exit::Conflict);
+    let text = failure.to_string();
+    assert!(
+        text.starts_with("error[conflict]: w\n  where    PUT on n1 (http://127.0.0.1:"),
+        "{text}"
+    );
+}
+
+#[test]
+fn login_advice_repeats_server_option() {
+    let (_, result) = exchange(
+        "HTTP/1.1 401 Unauthorized\r\nconnection: close\r\n\r\n{\"type\":\"u\",\"title\":\"t\",\
+         \"status\":401,\"code\":\"unauthenticated\",\"what\":\"w\",\"where\":\"PUT on n1\",\
+         \"why\":\"because\",\"next\":\"`trine login`, or POST /v1/login\"}",
+    );
+    let text = result.expect_err("no login").to_string();
+    assert!(text.contains("  next     log in with `trine --server http://127.0.0.1:"), "{text}");
+    assert!(text.ends_with(" login`\n"), "{text}");
+}
+
+#[test]
+fn unknown_reply_format_is_an_error() {
+    for reply in [
+        "HTTP/1.1 404 Not Found\r\ncontent-length: 5\r\n\r\nnginx",
+        "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n[]",
+    ] {
+        let (_, result) = exchange(reply);
+        assert_eq!(result.expect_err("strange").exit, Exit::Failed);
+    }
+}
+
+#[test]
+fn timeout_and_refused_connection_have_own_exit_codes() {
+    let (_, result) = exchange("");
+    assert_eq!(result.expect_err("too late").exit, Exit::TimedOut);
+    let refused = block_on(async {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let port = listener.local_addr().expect("bound").port();
+        drop(listener);
+        client(port, None).call::<WriteResult>(Call::get(&["v1", "status"])).await
+    });
+    assert_eq!(refused.expect_err("nobody is there").exit, Exit::Unavailable);
+}
+
+#[test]
+fn event_stream_returns_events_until_its_end() {
+    let names = block_on(async {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let port = listener.local_addr().expect("bound").port();
+        tokio::spawn(async move {
+            let (mut stream, _) = listener.accept().await.expect("the client comes");
+            let mut received = [0; 4096];
+            let _ = stream.read(&mut received).await.expect("a request");
+            let text = "HTTP/1.1 200 OK\r\nconnection: close\r\n\r\nevent: service\ndata: 1\n\n\
+                        : beat\n\nevent: end\ndata: 2\n\n";
+            stream.write_all(text.as_bytes()).await.expect("it listens");
+        });
+        let call = Call::get(&["v1", "services", "web"]);
+        let mut events = client(port, None).events(call).await.expect("a stream");
+        let mut names = Vec::new();
+        while let Some(event) = events.next().await.expect("whole") {
+            names.push(event.name);
+        }
+        names
+    });
+    assert_eq!(names, ["service", "end"]);
+}
+
+#[test]
+fn watch_reconnects_and_ends_with_reason_of_server() {
+    let mut shown = Vec::new();
+    let ended = block_on(async {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let port = listener.local_addr().expect("bound").port();
+        let head = "HTTP/1.1 200 OK\r\nconnection: close\r\n\r\n";
+        let problem = "{\"type\":\"u\",\"title\":\"t\",\"status\":403,\"code\":\"forbidden\",\
+                       \"what\":\"w\",\"where\":\"p\",\"why\":\"y\",\"next\":\"n\"}";
+        let replies = [
+            format!("{head}event: service\ndata: 1\n\n"),
+            format!("{head}event: service\ndata: 1\n\nevent: service\ndata: 2\n\n"),
+            format!("{head}event: end\ndata: {problem}\n\n"),
+        ];
+        tokio::spawn(async move {
+            for reply in replies {
+                let (mut stream, _) = listener.accept().await.expect("the client comes");
+                let mut received = [0; 4096];
+                let _ = stream.read(&mut received).await.expect("a request");
+                stream.write_all(reply.as_bytes()).await.expect("it listens");
+            }
+        });
+        let client = client(port, None);
+        let call = || Call::get(&["v1", "services", "web"]);
+        crate::command::watch::watch(&client, call, |event| {
+            shown.push(event.data.clone());
+            Ok(())
+        })
+        .await
+    });
+    assert_eq!(ended.expect_err("the right is gone").exit, Exit::Denied);
+    assert_eq!(shown, ["1", "2"], "what was shown already is not shown again");
+}

@@ -1,0 +1,171 @@
+//! Client commands. Most send requests to a running server. `cluster recover`, `user reset`, `backup verify` and
+//! `backup restore` work on local files instead.
+
+mod agreement;
+mod backup;
+mod cache;
+mod cluster;
+mod completion;
+mod config;
+mod config_apply;
+mod config_archive;
+mod config_gray;
+mod config_listeners;
+mod config_plan;
+mod config_rollout;
+mod data_directory;
+mod drain;
+mod events;
+mod explain;
+mod follow;
+mod health;
+mod instance;
+mod load;
+mod lock;
+mod lock_run;
+mod login;
+mod man;
+mod migrate;
+mod ns;
+mod password;
+mod permission;
+mod perspectives;
+mod recover;
+mod reload;
+mod role;
+mod service;
+mod status;
+mod user;
+mod user_reset;
+pub(crate) mod watch;
+mod whoami;
+
+use crate::{
+    client::Client,
+    options::GlobalOptions,
+    output,
+    problem::{Exit, Failure},
+};
+use clap::Subcommand;
+use std::process::ExitCode;
+
+/// Commands for a server.
+#[derive(Debug, Subcommand)]
+#[expect(private_interfaces, reason = "only clap creates commands")]
+pub enum Command {
+    /// Show the status of a node
+    Status,
+    /// Check whether a node is ready: exit code 0 or 1, no login required
+    Health(health::Args),
+    /// Log in and store the token for this server
+    Login(login::LoginArgs),
+    /// Remove the stored token for this server
+    Logout,
+    /// Show who is logged in, and what this user may do
+    Whoami,
+    /// Show and change services
+    #[command(subcommand)]
+    Service(service::Verb),
+    /// Show, register, change and deregister instances
+    #[command(subcommand)]
+    Instance(instance::Verb),
+    /// Take an instance out of traffic, and wait until every subscriber has confirmed a list without it
+    Drain(drain::Args),
+    /// Show, publish and remove configs
+    #[command(subcommand)]
+    Config(config::Verb),
+    /// Show the cache and its keys
+    #[command(subcommand)]
+    Cache(cache::Verb),
+    /// Acquire and release locks with fencing tokens
+    #[command(subcommand)]
+    Lock(lock::Verb),
+    /// Show and change namespaces
+    #[command(subcommand)]
+    Ns(ns::Verb),
+    /// Show and change users and their passwords
+    #[command(subcommand)]
+    User(user::Verb),
+    /// Show roles, and give them to users
+    #[command(subcommand)]
+    Role(role::Verb),
+    /// Show and change the permissions of roles
+    #[command(subcommand)]
+    Permission(permission::Verb),
+    /// Show and change the cluster
+    #[command(subcommand)]
+    Cluster(cluster::Verb),
+    /// Copy the data of a Nacos server to this cluster
+    Migrate(migrate::Args),
+    /// Read the settings file and the certificates of a node again, without a restart
+    Reload,
+    /// Save the state of the cluster in a file, check such a file, and restore it
+    #[command(subcommand)]
+    Backup(backup::Verb),
+    /// Explain the state of an instance, config, lock, or a key or slot of the cache
+    #[command(subcommand)]
+    Explain(explain::Target),
+    /// Print events of a node as they happen: instances, configs, locks, connections
+    Events(follow::Args),
+    /// Print the OpenAPI document of the HTTP API
+    Openapi,
+    /// Print a completion script for a shell
+    Completion(completion::Args),
+    /// Write the manual pages
+    #[command(hide = true)]
+    Man(man::Args),
+}
+
+/// Runs a command. `program` defines the whole command line, for completion and manual pages. Returns the exit code of
+/// the command; for `lock run`, the exit code of the program that it ran.
+pub(crate) async fn run(
+    program: fn() -> clap::Command,
+    global: &GlobalOptions,
+    command: Command,
+) -> Result<ExitCode, Failure> {
+    let format = global.output;
+    let result = match command {
+        Command::Lock(verb) => return lock::run(&Client::new(global)?, format, verb).await,
+        // The commands from here to `Login` need no token, so an unreadable `--token-file` must not stop them.
+        Command::Completion(args) => completion::run(program(), &args),
+        Command::Man(args) => man::run(program(), &args),
+        Command::Openapi => {
+            output::text(api::OPENAPI);
+            Ok(())
+        }
+        Command::Logout => login::logout(global),
+        Command::Health(args) => health::run(global, args).await,
+        Command::Login(args) => login::login(global, args).await,
+        Command::Reload | Command::Cache(cache::Verb::Restart { .. })
+            if global.server.len() > 1 =>
+        {
+            Err(Failure::usage(
+                "nothing was done",
+                "--server names several nodes, and this command changes only the node that receives it",
+                "name one node",
+            ))
+        }
+        Command::Status => status::run(&Client::new(global)?, format).await,
+        Command::Service(verb) => service::run(&Client::new(global)?, format, verb).await,
+        Command::Instance(verb) => instance::run(&Client::new(global)?, format, verb).await,
+        Command::Drain(args) => drain::run(&Client::new(global)?, format, &args).await,
+        Command::Config(verb) => config::run(&Client::new(global)?, format, verb).await,
+        Command::Cache(verb) => cache::run(&Client::new(global)?, format, verb).await,
+        Command::Ns(verb) => ns::run(&Client::new(global)?, format, verb).await,
+        Command::Whoami => whoami::run(&Client::new(global)?, format).await,
+        // This command needs no server and no login.
+        Command::User(user::Verb::Reset(args)) => user_reset::run(&args).await,
+        Command::User(verb) => user::run(&Client::new(global)?, format, verb).await,
+        Command::Role(verb) => role::run(&Client::new(global)?, format, verb).await,
+        Command::Permission(verb) => permission::run(&Client::new(global)?, format, verb).await,
+        // This command works on a stopped node.
+        Command::Cluster(cluster::Verb::Recover(args)) => recover::run(format, &args),
+        Command::Cluster(verb) => cluster::run(&Client::new(global)?, format, verb).await,
+        Command::Migrate(args) => migrate::run(global, args).await,
+        Command::Reload => reload::run(&Client::new(global)?, format).await,
+        Command::Backup(verb) => backup::run(global, verb).await,
+        Command::Events(args) => follow::run(&Client::new(global)?, format, &args).await,
+        Command::Explain(target) => explain::run(&Client::new(global)?, format, target).await,
+    };
+    result.map(|()| Exit::Done.into())
+}

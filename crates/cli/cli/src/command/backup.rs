@@ -1,0 +1,326 @@
+//! `trine backup create|verify|restore`.
+
+use super::recover::random;
+use crate::{
+    client::{Call, Client},
+    options::{ConsistencyOption, GlobalOptions},
+    output::{self, Format, Rows},
+    problem::{Exit, Failure},
+};
+use base::{Now, Rng};
+use clap::Subcommand;
+use files::NewFile;
+use host::{BackupSummary, RestoreError};
+use serde::Serialize;
+use std::{
+    fs::File,
+    io::{self, Read, Write},
+    path::{Path, PathBuf},
+    time::{SystemTime, UNIX_EPOCH},
+};
+use storage::{BACKUP_VERSION, BackupDecoder, BackupHeader, BackupPart, Location};
+
+const OMITTED: [&str; 2] = ["keys of the cache", "ephemeral instances"];
+
+/// Commands for backups.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Verb {
+    /// Save the state of the cluster in a file, except the keys of the cache and registrations of ephemeral instances
+    Create(CreateArgs),
+    /// Check a backup completely, and show what it contains
+    Verify {
+        /// Backup to check; `-` for standard input
+        file: PathBuf,
+    },
+    /// Create the data directory of a new cluster from a backup
+    Restore(RestoreArgs),
+}
+
+/// Backup to write.
+#[derive(clap::Args, Debug)]
+pub(crate) struct CreateArgs {
+    /// File to write; an existing file is replaced only once the backup is complete; `-` for
+    /// standard output
+    file: PathBuf,
+    #[command(flatten)]
+    consistency: ConsistencyOption,
+}
+
+/// Backup to restore, and its destination.
+#[derive(clap::Args, Debug)]
+pub(crate) struct RestoreArgs {
+    /// Backup to restore; `-` for standard input
+    file: PathBuf,
+    /// New data directory; it must be empty or missing
+    #[arg(long, env = "TRINE_DATA", default_value = "trine-data", value_name = "DIR")]
+    data: PathBuf,
+}
+
+/// Origin and content of a backup.
+#[derive(Debug, Serialize)]
+struct Report {
+    file: String,
+    created_at: String,
+    cluster: String,
+    node: String,
+    /// Last log index that the backup contains.
+    index: u64,
+    /// Version of Trine that wrote the backup.
+    version: String,
+    format: u32,
+    bytes: u64,
+    /// Data that no backup contains.
+    omitted: [&'static str; 2],
+    #[serde(flatten)]
+    counts: Option<Counts>,
+    /// The new cluster, after a restore.
+    restored: Option<Restored>,
+}
+
+#[derive(Debug, Serialize)]
+struct Counts {
+    configs: usize,
+    gray_versions: usize,
+    config_changes: usize,
+    users: usize,
+    namespaces: usize,
+    services: usize,
+    persistent_instances: usize,
+    locks: usize,
+}
+
+#[derive(Debug, Serialize)]
+struct Restored {
+    data: String,
+    cluster: String,
+    node: String,
+    index: u64,
+}
+
+pub(crate) async fn run(global: &GlobalOptions, verb: Verb) -> Result<(), Failure> {
+    let format = global.output;
+    match verb {
+        Verb::Create(args) => create(&Client::new(global)?, format, &args).await,
+        Verb::Verify { file } => {
+            let summary = host::verify_backup(open(&file)?)
+                .map_err(|why| failure("the backup cannot be restored", &file, &why))?;
+            let report = Report::new(&file, &summary);
+            output::write(format, &report, || report.rows());
+            Ok(())
+        }
+        Verb::Restore(args) => restore(format, &args),
+    }
+}
+
+async fn create(client: &Client, format: Format, args: &CreateArgs) -> Result<(), Failure> {
+    let file = &args.file;
+    let call = Call::get(&["v1", "backup"]).with("consistency", args.consistency.or_linearizable());
+    let mut download = client.download_parts(call).await?;
+    if is_standard_stream(file) {
+        let (header, bytes) = copy(&mut download, &mut io::stdout().lock(), file).await?;
+        output::message(&written(&header, bytes, "standard output"));
+        return Ok(());
+    }
+    let write_error = |error: io::Error| write_error(file, &error);
+    let mut target = NewFile::create(file).map_err(write_error)?;
+    let (header, bytes) = copy(&mut download, &mut target, file).await?;
+    target.publish().map_err(write_error)?;
+    if format == Format::Json {
+        output::json(&Report::of_header(file, &header, bytes));
+    } else {
+        output::message(&written(&header, bytes, &file.display().to_string()));
+    }
+    Ok(())
+}
+
+fn written(header: &BackupHeader, bytes: u64, file: &str) -> String {
+    format!(
+        "{bytes} bytes written to {file}: the state of the cluster at log index {}\n\
+         note: not in the backup: {}. `redis-cli --rdb FILE` saves the keys of one store",
+        header.index,
+        OMITTED.join(", ")
+    )
+}
+
+/// Copies a backup from the server, and checks that it is complete and undamaged. Returns its header and size.
+async fn copy(
+    download: &mut crate::client::Download,
+    target: &mut impl Write,
+    file: &Path,
+) -> Result<(BackupHeader, u64), Failure> {
+    let mut decoder = BackupDecoder::default();
+    let (mut header, mut bytes) = (BackupHeader::default(), 0);
+    let invalid = |error: storage::BackupError| {
+        let next = "try again, or use another node";
+        Failure::new(
+            Exit::Unavailable,
+            "incomplete",
+            "no backup was written",
+            error.to_string(),
+            next,
+        )
+    };
+    while let Some(chunk) = download.next().await? {
+        target.write_all(&chunk).map_err(|error| write_error(file, &error))?;
+        bytes += chunk.len() as u64;
+        decoder.push(&chunk);
+        while let Some(part) = decoder.next_part().map_err(invalid)? {
+            if let BackupPart::Header(found) = part {
+                header = found;
+            }
+        }
+    }
+    decoder.finish().map_err(invalid)?;
+    target.flush().map_err(|error| write_error(file, &error))?;
+    Ok((header, bytes))
+}
+
+fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
+    let RestoreArgs { file, data } = args;
+    let place = Location::Directory(data.clone());
+    let mut rng = Rng::from_seed(random()?);
+    let (summary, node) =
+        host::restore_backup(open(file)?, place, now(), &mut rng).map_err(|why| {
+            let place = if matches!(why, RestoreError::Disk(_)) { data } else { file };
+            failure("the backup was not restored", place, &why)
+        })?;
+    let data = data.display().to_string();
+    let restored = Restored {
+        data: data.clone(),
+        cluster: node.cluster.to_string(),
+        node: node.node.to_string(),
+        index: node.index.0,
+    };
+    let report = Report { restored: Some(restored), ..Report::new(file, &summary) };
+    output::write(format, &report, || report.rows());
+    output::message(&format!(
+        "done: {} is the only member of the new cluster {}. Next: start it with `trine server --data {data}`. Then add other nodes with empty data directories, by a join token or with the settings of a cluster",
+        node.node, node.cluster
+    ));
+    Ok(())
+}
+
+impl Report {
+    fn new(file: &Path, summary: &BackupSummary) -> Self {
+        let counts = summary.counts;
+        let counts = Counts {
+            configs: counts.configs,
+            gray_versions: counts.gray_versions,
+            config_changes: counts.config_changes,
+            users: counts.users,
+            namespaces: counts.namespaces,
+            services: counts.services,
+            persistent_instances: counts.persistent_instances,
+            locks: counts.locks,
+        };
+        let report = Self::of_header(file, &summary.header, summary.bytes);
+        Self { counts: Some(counts), ..report }
+    }
+
+    fn of_header(file: &Path, header: &BackupHeader, bytes: u64) -> Self {
+        Self {
+            file: file.display().to_string(),
+            created_at: api_types::rfc3339(header.created_ms),
+            cluster: format!("{:016x}", header.cluster),
+            node: base::NodeId(header.node).to_string(),
+            index: header.index,
+            version: header.program.clone(),
+            format: BACKUP_VERSION,
+            bytes,
+            omitted: OMITTED,
+            counts: None,
+            restored: None,
+        }
+    }
+
+    fn rows(&self) -> Rows {
+        let mut rows = Rows::new(&["FIELD", "VALUE"]);
+        let mut row = |field: &str, value: String| rows.push([field.to_owned(), value]);
+        row("created", self.created_at.clone());
+        row("cluster", self.cluster.clone());
+        row("node", self.node.clone());
+        row("not included", self.omitted.join(", "));
+        row("log index", self.index.to_string());
+        row("written by", format!("Trine {}, format {}", self.version, self.format));
+        row("size", format!("{} bytes", self.bytes));
+        if let Some(counts) = &self.counts {
+            row("configs", counts.configs.to_string());
+            row("gray versions", counts.gray_versions.to_string());
+            row("changes of configs", counts.config_changes.to_string());
+            row("users", counts.users.to_string());
+            row("namespaces", counts.namespaces.to_string());
+            row("services", counts.services.to_string());
+            row("persistent instances", counts.persistent_instances.to_string());
+            row("locks", counts.locks.to_string());
+        }
+        rows
+    }
+}
+
+fn is_standard_stream(file: &Path) -> bool {
+    file == Path::new("-")
+}
+
+fn open(file: &Path) -> Result<Box<dyn Read>, Failure> {
+    if is_standard_stream(file) {
+        return Ok(Box::new(io::stdin()));
+    }
+    let opened = File::open(file).map_err(|error| {
+        let next = match error.kind() {
+            io::ErrorKind::PermissionDenied => {
+                "run the command with sudo: restored files belong to the owner of the data directory"
+            }
+            _ => "name another file",
+        };
+        let why = format!("{}: {error}", file.display());
+        Failure::usage("the backup cannot be read", why, next)
+    })?;
+    Ok(Box::new(opened))
+}
+
+fn write_error(file: &Path, error: &io::Error) -> Failure {
+    let (exit, next) = match error.kind() {
+        io::ErrorKind::StorageFull => (Exit::Unavailable, "free some space, then run it again"),
+        io::ErrorKind::InvalidInput => {
+            (Exit::Usage, "name a new file, or write to standard output with `-`")
+        }
+        _ => (Exit::Usage, "name a file in a directory that you may write"),
+    };
+    Failure::new(exit, "write", "no backup was written", error.to_string(), next)
+        .at(file.display().to_string())
+}
+
+#[expect(clippy::disallowed_methods, reason = "this command is not part of a simulation")]
+fn now() -> Now {
+    let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    Now { unix_ms: since_1970.as_millis() as u64, ..Now::START }
+}
+
+fn failure(what: &str, place: &Path, why: &RestoreError) -> Failure {
+    let (exit, code, next) = match why {
+        RestoreError::Disk(storage::Error::NotEmpty { .. }) => {
+            (Exit::Conflict, "not-empty", "use --data DIR with an empty or a new directory")
+        }
+        RestoreError::Disk(storage::Error::InUse { .. }) => {
+            (Exit::Conflict, "in-use", "stop the server or the restore that uses the directory")
+        }
+        RestoreError::Disk(storage::Error::Full { .. }) => {
+            (Exit::Unavailable, "disk-full", "free some space, then run it again")
+        }
+        RestoreError::Disk(_) => (
+            Exit::Failed,
+            "disk",
+            "check the disk, and whether you may write there, then run it again",
+        ),
+        RestoreError::Read(_) => (Exit::Failed, "disk", "check the disk, then run it again"),
+        RestoreError::Backup(storage::BackupError::Version { .. }) => (
+            Exit::Failed,
+            "newer-version",
+            "use the version of Trine that wrote it, or a newer one",
+        ),
+        RestoreError::Backup(_) | RestoreError::State(_) => {
+            (Exit::Failed, "damaged", "use another backup")
+        }
+    };
+    Failure::new(exit, code, what, why.to_string(), next).at(place.display().to_string())
+}

@@ -1,0 +1,293 @@
+//! `trine cache info|get|set|scan|hot|slots`.
+
+use super::lock::millis;
+use crate::{
+    client::{Call, Client},
+    options::duration,
+    output::{self, Format, Rows},
+    problem::Failure,
+};
+use api_types::{
+    CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheStore, CacheValue, HotKeys, StoreHealth,
+    StoreRole, WriteResult,
+};
+use clap::Subcommand;
+use http::Method;
+use std::{collections::BTreeSet, ops::Range, time::Duration};
+
+/// Number of hash slots.
+const SLOTS: u16 = 16384;
+
+/// Commands for the cache.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Verb {
+    /// Show memory, hit rate and clients of the cache, and its stores
+    Info,
+    /// Show a key with its type, lifetime, size and, for a string, its value
+    Get {
+        /// The key
+        key: String,
+    },
+    /// Store a string
+    Set {
+        /// The key
+        key: String,
+        /// The string
+        value: String,
+        /// Time until the key expires; default: never
+        #[arg(long, value_parser = duration, value_name = "DURATION")]
+        ttl: Option<Duration>,
+    },
+    /// Print the keys that match a pattern
+    Scan {
+        /// Pattern with * for any text, such as user:*
+        #[arg(default_value = "*")]
+        pattern: String,
+        /// Stop after about this many keys
+        #[arg(long, default_value_t = 1000, value_name = "COUNT")]
+        limit: usize,
+    },
+    /// Show the keys that clients use most, from a sample of the newest commands
+    Hot,
+    /// Show which store has which hash slots, and the slots with the most keys
+    Slots,
+    /// Restart a stuck store of the node that receives the command; it loses the keys that are not on disk
+    Restart {
+        /// Number of the store on its node, or its name, such as n1/2
+        store: String,
+    },
+}
+
+pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
+    match verb {
+        Verb::Info => {
+            let status: CacheStatus = client.call(Call::get(&["v1", "cache"])).await?;
+            output::write(format, &status, || status_rows(&status));
+            if format == Format::Table && is_redis_cluster(&status.stores) {
+                output::line("");
+                output::write(format, &status, || store_rows(&status.stores));
+            }
+            output::require_answers(&status.silent)?;
+        }
+        Verb::Get { key } => {
+            let found: CacheKey = client.call(Call::get(&["v1", "cache", "keys", &key])).await?;
+            output::write(format, &found, || key_rows(&found));
+        }
+        Verb::Set { key, value, ttl } => {
+            let call = Call::new(Method::PUT, &["v1", "cache", "keys", &key]);
+            let value = CacheValue { value, ttl_ms: ttl.map(millis) };
+            let written: WriteResult = client.call(call.json(&value)).await?;
+            super::service::print_write_result(format, &written, "stored", "nothing was stored");
+        }
+        Verb::Scan { pattern, limit } => {
+            let (keys, missing) = scan(client, &pattern, limit).await?;
+            output::write(format, &keys, || {
+                let mut rows = Rows::new(&["KEY"]);
+                keys.iter().for_each(|key| rows.push([key.clone()]));
+                rows
+            });
+            output::require_answers(&missing)?;
+        }
+        Verb::Hot => {
+            let hot: HotKeys = client.call(Call::get(&["v1", "cache", "hot"])).await?;
+            output::write(format, &hot, || {
+                let mut rows = Rows::new(&["KEY", "COMMANDS", "OF STORE"]);
+                for key in &hot.keys {
+                    let share = percent(key.samples as u64, key.store_samples as u64);
+                    rows.push([key.key.clone(), share, key.store.clone()]);
+                }
+                rows
+            });
+            output::require_answers(&hot.silent)?;
+        }
+        Verb::Slots => {
+            let slots: CacheSlots = client.call(Call::get(&["v1", "cache", "slots"])).await?;
+            output::write(format, &slots, || range_rows(&slots));
+            if format == Format::Table && !slots.largest.is_empty() {
+                output::line("");
+                output::write(format, &slots, || largest_rows(&slots));
+            }
+            output::require_answers(&slots.silent)?;
+        }
+        Verb::Restart { store } => restart(client, format, &store).await?,
+    }
+    Ok(())
+}
+
+async fn restart(client: &Client, format: Format, store: &str) -> Result<(), Failure> {
+    let call = Call::new(Method::POST, &["v1", "cache", "stores", store, "restart"]);
+    let written: WriteResult = client.call(call).await?;
+    super::service::print_write_result(format, &written, "restarted", "nothing was restarted");
+    Ok(())
+}
+
+/// Scans the keyspace until it has found `limit` keys or reached the end. Also returns the stores whose keys are
+/// missing.
+async fn scan(
+    client: &Client,
+    pattern: &str,
+    limit: usize,
+) -> Result<(Vec<String>, BTreeSet<String>), Failure> {
+    let (mut keys, mut cursor, mut store) = (Vec::new(), 0, None);
+    let mut missing = BTreeSet::new();
+    while keys.len() < limit {
+        let call = Call::get(&["v1", "cache", "keys"]);
+        let call = call.with("pattern", Some(pattern)).with("cursor", Some(cursor));
+        let part: CacheKeys = client.call(call.with("store", store)).await?;
+        keys.extend(part.keys);
+        missing.extend(part.missing);
+        let Some(next) = part.next else { break };
+        (cursor, store) = (next, part.next_store);
+    }
+    keys.truncate(limit);
+    Ok((keys, missing))
+}
+
+fn status_rows(status: &CacheStatus) -> Rows {
+    let mut rows = Rows::new(&["FIELD", "VALUE"]);
+    let mut row = |field: &str, value: String| rows.push([field.to_owned(), value]);
+    let limit = match status.memory_bytes_max {
+        0 => "no limit".to_owned(),
+        limit => format!("{} of {}", percent(status.memory_bytes, limit), mebibytes(limit)),
+    };
+    if !is_redis_cluster(&status.stores) {
+        row("node", status.node.clone());
+    }
+    row("keys", status.keys.to_string());
+    row("memory", format!("{}, {limit}", mebibytes(status.memory_bytes)));
+    row("eviction", format!("{}, {} keys evicted", status.eviction, status.evicted));
+    let disk = match status.disk.as_str() {
+        "off" => "keys are only in memory".to_owned(),
+        "failing" => "fails: no key can be changed".to_owned(),
+        state => format!("{state}, {}", mebibytes(status.disk_bytes)),
+    };
+    row("disk", disk);
+    row("expired", format!("{} keys", status.expired));
+    row("hit rate", percent(status.hits, status.hits + status.misses));
+    row("commands", status.commands.to_string());
+    row("clients", status.connections.to_string());
+    rows
+}
+
+fn key_rows(key: &CacheKey) -> Rows {
+    let mut rows = Rows::new(&["FIELD", "VALUE"]);
+    let mut row = |field: &str, value: String| rows.push([field.to_owned(), value]);
+    let unit = if key.kind == "string" { "B" } else { "elements" };
+    row("key", key.key.clone());
+    row("type", key.kind.clone());
+    row("length", format!("{} {unit}", key.length));
+    row("memory", format!("{} B", key.bytes));
+    row("slot", key.slot.to_string());
+    row("store", key.store.clone());
+    let expires = key.ttl_ms.map(|ttl| format!("in {}", output::duration(ttl / 1000)));
+    row("expires", expires.unwrap_or_else(|| "never".to_owned()));
+    if let Some(value) = &key.value {
+        row("value", value.clone());
+    }
+    rows
+}
+
+fn is_redis_cluster(stores: &[CacheStore]) -> bool {
+    stores.iter().any(|store| store.id.is_some())
+}
+
+fn store_rows(stores: &[CacheStore]) -> Rows {
+    let mut rows =
+        Rows::new(&["STORE", "ADDRESS", "ROLE", "EPOCH", "SLOTS", "KEYS", "OFFSET", "STATE"]);
+    for store in stores {
+        let primary = stores.iter().find(|other| other.id.is_some() && other.id == store.primary);
+        let role = match (store.role, primary) {
+            (StoreRole::Primary, _) => "primary".to_owned(),
+            (StoreRole::Replica, None) => "replica".to_owned(),
+            (StoreRole::Replica, Some(primary)) => format!("replica of {}", primary.name),
+        };
+        let numbers = store.numbers.as_ref();
+        rows.push([
+            store.name.clone(),
+            store.address.clone(),
+            role,
+            store.epoch.to_string(),
+            store.slots_len().to_string(),
+            numbers.map_or("-".to_owned(), |numbers| numbers.keys.to_string()),
+            numbers.map_or("-".to_owned(), |numbers| numbers.offset.to_string()),
+            state(store).to_owned(),
+        ]);
+    }
+    rows
+}
+
+/// The most serious problem of a store, or `ok`.
+fn state(store: &CacheStore) -> &'static str {
+    match (store.health, &store.numbers) {
+        (StoreHealth::Failed, _) => "failed",
+        (StoreHealth::Suspect, _) => "suspect",
+        (StoreHealth::Unknown, _) => "unknown",
+        (_, Some(numbers)) if numbers.cluster_down => "cluster down",
+        (_, Some(numbers)) if numbers.lease_ms == Some(0) => "no lease",
+        (_, Some(numbers)) if numbers.link_up == Some(false) => "link down",
+        (StoreHealth::Ok, _) => "ok",
+    }
+}
+
+fn name_with_problem(store: &CacheStore) -> String {
+    // Shows a broken link to the primary before any other problem, because a failover to this
+    // replica would lose writes.
+    let is_unlinked = store.numbers.as_ref().is_some_and(|it| it.link_up == Some(false));
+    match state(store) {
+        _ if is_unlinked => format!("{} (link down)", store.name),
+        "ok" => store.name.clone(),
+        problem => format!("{} ({problem})", store.name),
+    }
+}
+
+fn range_rows(slots: &CacheSlots) -> Rows {
+    let mut rows = Rows::new(&["SLOTS", "STORE", "EPOCH", "REPLICAS", "LEASE", "STATE"]);
+    let mut ranges: Vec<_> = slots
+        .stores
+        .iter()
+        .flat_map(|store| store.slots.iter().map(move |range| (*range, store)))
+        .collect();
+    ranges.sort_by_key(|(range, _)| *range);
+    let mut next = 0;
+    for ([first, last], store) in ranges {
+        push_unassigned(&mut rows, next..first);
+        next = last.saturating_add(1);
+        let replicas =
+            slots.stores.iter().filter(|it| it.primary.is_some() && it.primary == store.id);
+        let replicas: Vec<String> = replicas.map(name_with_problem).collect();
+        let lease = store.numbers.as_ref().and_then(|numbers| numbers.lease_ms);
+        rows.push([
+            format!("{first}-{last}"),
+            store.name.clone(),
+            store.epoch.to_string(),
+            if replicas.is_empty() { "-".to_owned() } else { replicas.join(",") },
+            lease.map_or("-".to_owned(), |lease| format!("{lease} ms")),
+            state(store).to_owned(),
+        ]);
+    }
+    push_unassigned(&mut rows, next..SLOTS);
+    rows
+}
+
+fn push_unassigned(rows: &mut Rows, slots: Range<u16>) {
+    if !slots.is_empty() {
+        let slots = format!("{}-{}", slots.start, slots.end - 1);
+        rows.push([&slots, "-", "-", "-", "-", "no owner"].map(str::to_owned));
+    }
+}
+
+fn largest_rows(slots: &CacheSlots) -> Rows {
+    let mut rows = Rows::new(&["SLOT", "KEYS", "STORE"]);
+    for slot in &slots.largest {
+        rows.push([slot.slot.to_string(), slot.keys.to_string(), slot.store.clone()]);
+    }
+    rows
+}
+
+fn percent(part: u64, whole: u64) -> String {
+    (100 * part).checked_div(whole).map_or("-".to_owned(), |percent| format!("{percent} %"))
+}
+
+fn mebibytes(bytes: u64) -> String {
+    format!("{:.1} MiB", bytes as f64 / f64::from(1 << 20))
+}

@@ -1,0 +1,420 @@
+//! `trine config`: commands for configs.
+
+use super::{
+    config_apply::{self, ApplyArgs},
+    config_archive::{self, ExportArgs, ImportArgs},
+    config_gray, config_listeners, config_plan, config_rollout, service, watch,
+};
+use crate::{
+    client::{Call, Client},
+    options::{ConsistencyOption, ListOptions, NamespaceOption, PastOption, ScopeOptions},
+    output::{self, Format, Rows},
+    problem::{Exit, Failure},
+};
+use api_types::{
+    Config, ConfigChange, ConfigHistory, ConfigSummary, List, RolloutChange, WriteResult,
+};
+use clap::Subcommand;
+use http::{Method, header};
+use std::{
+    fs,
+    io::{self, IsTerminal, Read},
+    path::{Path, PathBuf},
+};
+
+/// Commands for configs.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Verb {
+    /// Show the configs of a namespace
+    List {
+        #[command(flatten)]
+        namespace: NamespaceOption,
+        #[command(flatten)]
+        page: ListOptions,
+        /// Count the clients that listen to each config
+        #[arg(long)]
+        listeners: bool,
+        #[command(flatten)]
+        consistency: ConsistencyOption,
+    },
+    /// Print the content of a config; with -o json, all its fields
+    Get {
+        #[command(flatten)]
+        config: ConfigArgs,
+        #[command(flatten)]
+        past: PastOption,
+        #[command(flatten)]
+        consistency: ConsistencyOption,
+    },
+    /// Publish a config
+    Put {
+        #[command(flatten)]
+        config: ConfigArgs,
+        #[command(flatten)]
+        publish: PublishArgs,
+    },
+    /// Publish several files in one step: all of them or none
+    Apply(ApplyArgs),
+    /// Show what `apply` would change, and how many clients would receive it
+    Plan(ApplyArgs),
+    /// Write the configs of a namespace to a zip archive, which Nacos can read, too
+    Export(ExportArgs),
+    /// Publish the configs of a zip archive
+    Import(ImportArgs),
+    /// Show the clients that listen to a config, and which of them have its newest content
+    Listeners(ConfigArgs),
+    /// Show, publish and remove gray versions, which only some clients receive
+    #[command(subcommand)]
+    Gray(config_gray::Verb),
+    /// Publish new content to a growing share of the clients, and roll it back if instances become
+    /// unhealthy
+    #[command(subcommand)]
+    Rollout(config_rollout::Verb),
+    /// Remove a config
+    Delete(ConfigArgs),
+    /// Show each change of a config, until interrupted
+    Watch {
+        #[command(flatten)]
+        config: ConfigArgs,
+        /// Show the content as well
+        #[arg(long)]
+        content: bool,
+    },
+    /// Show the changes of a config, newest first
+    History {
+        #[command(flatten)]
+        config: ConfigArgs,
+        /// Maximum number of changes, up to 100
+        #[arg(long, default_value_t = 20, value_name = "COUNT")]
+        limit: usize,
+        /// Show only changes before this revision
+        #[arg(long, value_name = "REVISION")]
+        before: Option<u64>,
+        /// Show the content of this revision
+        #[arg(long, conflicts_with_all = ["limit", "before"])]
+        revision: Option<u64>,
+        #[command(flatten)]
+        consistency: ConsistencyOption,
+    },
+}
+
+/// Arguments that identify a config.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ConfigArgs {
+    /// Data id of the config
+    #[arg(value_name = "DATA_ID")]
+    name: String,
+    #[command(flatten)]
+    scope: ScopeOptions,
+}
+
+/// Content and metadata to publish.
+#[derive(clap::Args, Debug)]
+pub(crate) struct PublishArgs {
+    /// File with the content, or - for standard input, which is the default
+    file: Option<PathBuf>,
+    /// Content as text
+    #[arg(long, conflicts_with = "file", value_name = "TEXT")]
+    content: Option<String>,
+    /// Type: properties, xml, json, text, html, yaml or toml; default: by the extension of the data
+    /// id, otherwise unchanged
+    #[arg(long, value_name = "TYPE")]
+    r#type: Option<String>,
+    /// Publish only if the current content has this md5
+    #[arg(long, value_parser = md5, value_name = "MD5")]
+    if_md5: Option<String>,
+    /// Description; default: unchanged
+    #[arg(long, value_name = "TEXT")]
+    description: Option<String>,
+    /// Tags, separated by commas; default: unchanged
+    #[arg(long)]
+    tags: Option<String>,
+    /// Name of the application that owns the config; default: unchanged
+    #[arg(long)]
+    app: Option<String>,
+    /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an encrypted content
+    #[arg(long, value_name = "KEY")]
+    encrypted_data_key: Option<String>,
+}
+
+impl ConfigArgs {
+    /// Creates a call for this config. `subpath` is added to the path.
+    pub(super) fn call(&self, method: Method, subpath: &[&str]) -> Call {
+        let mut path = vec!["v1", "configs", &self.name];
+        path.extend(subpath);
+        Call::new(method, &path).query(self.scope.query())
+    }
+}
+
+pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
+    match verb {
+        Verb::List { namespace, page, listeners, consistency } => {
+            let call = Call::get(&["v1", "configs"])
+                .query(page.query(&namespace))
+                .with("listeners", listeners.then_some(true))
+                .with("consistency", consistency.or_linearizable());
+            let list: List<ConfigSummary> = client.call(call).await?;
+            output::write(format, &list, || config_rows(&list));
+            service::print_remaining(&list);
+            Ok(())
+        }
+        Verb::Get { config, past, consistency } => {
+            let call = config
+                .call(Method::GET, &[])
+                .with("at", past.at)
+                .with("consistency", consistency.or_linearizable());
+            let config: Config = client.call(call).await?;
+            match format {
+                Format::Json => output::json(&config),
+                Format::Table => print_content(&config.content),
+            }
+            Ok(())
+        }
+        Verb::Put { config, publish } => put(client, format, &config, publish).await,
+        Verb::Apply(apply) => config_apply::run(client, format, apply).await,
+        Verb::Plan(apply) => config_plan::run(client, format, apply).await,
+        Verb::Listeners(config) => {
+            config_listeners::run(client, format, config.call(Method::GET, &["listeners"])).await
+        }
+        Verb::Export(args) => config_archive::export(client, args).await,
+        Verb::Import(args) => config_archive::import(client, format, args).await,
+        Verb::Gray(verb) => config_gray::run(client, format, verb).await,
+        Verb::Rollout(verb) => config_rollout::run(client, format, verb).await,
+        Verb::Delete(config) => {
+            let written: WriteResult = client.call(config.call(Method::DELETE, &[])).await?;
+            service::print_write_result(format, &written, "removed", "there was nothing to remove");
+            Ok(())
+        }
+        Verb::Watch { config, content } => watch_config(client, format, &config, content).await,
+        Verb::History { config, limit, before, revision, consistency } => {
+            let call = config
+                .call(Method::GET, &["history"])
+                .with("consistency", consistency.or_linearizable());
+            match revision {
+                Some(revision) => print_revision(client, format, call, revision).await,
+                None => {
+                    let call = call.with("limit", Some(limit)).with("before", before);
+                    let history: ConfigHistory = client.call(call).await?;
+                    output::write(format, &history, || change_rows(&history));
+                    Ok(())
+                }
+            }
+        }
+    }
+}
+
+async fn put(
+    client: &Client,
+    format: Format,
+    config: &ConfigArgs,
+    publish: PublishArgs,
+) -> Result<(), Failure> {
+    let content = match publish.content {
+        Some(content) => content.into_bytes(),
+        None => content(publish.file.as_deref())?,
+    };
+    let type_by_name = config::type_by_ending(&config.name);
+    let mut call = config
+        .call(Method::PUT, &[])
+        .with("type", publish.r#type.as_deref().or(type_by_name))
+        .with("description", publish.description)
+        .with("tags", publish.tags)
+        .with("app", publish.app)
+        .with("encrypted_data_key", publish.encrypted_data_key)
+        .body(content);
+    if let Some(md5) = publish.if_md5 {
+        call = call.header(header::IF_MATCH, format!("\"{md5}\""));
+    }
+    let written: WriteResult = client.call(call).await?;
+    print_published(format, &written);
+    Ok(())
+}
+
+pub(super) fn print_published(format: Format, written: &WriteResult) {
+    match (format, written.revision) {
+        (Format::Json, _) => output::json(written),
+        (Format::Table, Some(revision)) => {
+            output::message(&format!("published, revision {revision}"))
+        }
+        (Format::Table, None) => output::message("published"),
+    }
+}
+
+/// Checks the form of an md5.
+fn md5(text: &str) -> Result<String, String> {
+    if text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        return Ok(text.to_owned());
+    }
+    Err("it must have 32 hexadecimal digits; `trine config list` shows the md5 of each config"
+        .to_owned())
+}
+
+/// Returns the content that was given as text, or reads it from a file or from standard input.
+pub(super) fn text_content(text: Option<String>, file: Option<&Path>) -> Result<String, Failure> {
+    if let Some(text) = text {
+        return Ok(text);
+    }
+    String::from_utf8(content(file)?).map_err(|error| {
+        let why = format!("the content is not UTF-8: {error}");
+        Failure::usage("nothing was published", why, "convert it")
+    })
+}
+
+/// Reads the content from a file or from standard input.
+fn content(file: Option<&Path>) -> Result<Vec<u8>, Failure> {
+    let file = file.filter(|path| *path != Path::new("-"));
+    let (source, read) = match file {
+        Some(path) => (path.display().to_string(), fs::read(path)),
+        None if io::stdin().is_terminal() => {
+            return Err(Failure::usage(
+                "the content is missing",
+                "no file is named, and standard input is a terminal",
+                "name a file, use --content TEXT, or pipe it in",
+            ));
+        }
+        None => {
+            let mut bytes = Vec::new();
+            ("standard input".to_owned(), io::stdin().read_to_end(&mut bytes).map(|_| bytes))
+        }
+    };
+    read.map_err(|error| {
+        Failure::usage(
+            "the content cannot be read",
+            format!("{source}: {error}"),
+            "name another file",
+        )
+    })
+}
+
+/// Prints one change of the history, with its content.
+async fn print_revision(
+    client: &Client,
+    format: Format,
+    call: Call,
+    revision: u64,
+) -> Result<(), Failure> {
+    let call = call
+        .with("content", Some(true))
+        .with("limit", Some(1))
+        .with("before", revision.checked_add(1));
+    let history: ConfigHistory = client.call(call).await?;
+    let change = history.changes.into_iter().next().filter(|change| change.revision == revision);
+    let change = change.ok_or_else(|| {
+        Failure::new(
+            Exit::NotFound,
+            "not-found",
+            format!("the history of this config has no revision {revision}"),
+            "the revision belongs to another config, or is older than the history",
+            "run `trine config history DATA_ID` to list its revisions",
+        )
+    })?;
+    match format {
+        Format::Json => output::json(&change),
+        Format::Table => print_content(change.content.as_deref().unwrap_or_default()),
+    }
+    Ok(())
+}
+
+/// Prints the content byte for byte, so that `trine config get x > file` is exact. On a terminal, a missing final line
+/// break is added.
+fn print_content(content: &str) {
+    output::text(content);
+    if io::stdout().is_terminal() && !content.ends_with('\n') {
+        output::text("\n");
+    }
+}
+
+async fn watch_config(
+    client: &Client,
+    format: Format,
+    config: &ConfigArgs,
+    content: bool,
+) -> Result<(), Failure> {
+    watch::watch(
+        client,
+        || config.call(Method::GET, &[]).with("watch", Some(true)),
+        |event| {
+            if format == Format::Json {
+                let value: serde_json::Value = watch::data(event)?;
+                output::json_line(&serde_json::json!({ "event": event.name, "data": value }));
+                return Ok(());
+            }
+            if event.name != "config" {
+                output::line("the config does not exist");
+                return Ok(());
+            }
+            let config: Config = watch::data(event)?;
+            output::line(&change_line(&config.summary));
+            if content {
+                output::line(&config.content);
+            }
+            Ok(())
+        },
+    )
+    .await
+}
+
+fn change_line(config: &ConfigSummary) -> String {
+    let by = if config.modified_by.is_empty() { "an unknown user" } else { &*config.modified_by };
+    format!(
+        "{}  revision {} by {by}, {} bytes, md5 {}",
+        config.modified_at, config.revision, config.bytes, config.md5
+    )
+}
+
+fn config_rows(list: &List<ConfigSummary>) -> Rows {
+    let mut rows = Rows::new(&[
+        "GROUP",
+        "DATA ID",
+        "TYPE",
+        "BYTES",
+        "REVISION",
+        "MODIFIED",
+        "USER",
+        "MD5",
+        "LISTENERS",
+        "BEHIND",
+    ]);
+    let count = |count: Option<usize>| count.map_or_else(|| "-".to_owned(), |n| n.to_string());
+    for line in &list.items {
+        rows.push([
+            line.group.to_string(),
+            line.data_id.to_string(),
+            line.content_type.to_string(),
+            line.bytes.to_string(),
+            line.revision.to_string(),
+            line.modified_at.clone(),
+            line.modified_by.to_string(),
+            line.md5.to_string(),
+            count(line.listeners),
+            count(line.behind),
+        ]);
+    }
+    rows
+}
+
+fn change_name(change: &ConfigChange) -> String {
+    match (change.rollout, &change.gray) {
+        (Some(RolloutChange::Started), _) => "rollout started".to_owned(),
+        (Some(RolloutChange::Published), _) => "rollout published to all".to_owned(),
+        (Some(RolloutChange::RolledBack), _) => "rollout rolled back".to_owned(),
+        (None, Some(version)) => format!("{} of gray version {version}", change.operation),
+        (None, None) => change.operation.clone(),
+    }
+}
+
+fn change_rows(history: &ConfigHistory) -> Rows {
+    let mut rows = Rows::new(&["REVISION", "CHANGE", "TIME", "USER", "ADDRESS", "BYTES", "MD5"]);
+    for change in &history.changes {
+        rows.push([
+            change.revision.to_string(),
+            change_name(change),
+            change.modified_at.clone(),
+            change.modified_by.to_string(),
+            change.address.to_string(),
+            change.bytes.to_string(),
+            change.md5.to_string(),
+        ]);
+    }
+    rows
+}

@@ -1,0 +1,98 @@
+//! `trine config apply FILE…`: changes several configs in one step, all of them or none.
+
+use crate::{
+    client::{Call, Client},
+    options::ScopeOptions,
+    output::{self, Format},
+    problem::Failure,
+};
+use api_types::{PlannedChange, WriteResult};
+use http::Method;
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+/// Configs to publish and to remove.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ApplyArgs {
+    /// Files to publish. Each file name becomes the data id, and its extension the type
+    #[arg(value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// Remove this config as well; can be repeated
+    #[arg(long, value_name = "DATA_ID")]
+    remove: Vec<Arc<str>>,
+    /// File with a JSON list of changes. Each has data_id, and content or "remove": true; optional:
+    /// namespace, group, cas_md5, type, description, tags, app
+    #[arg(long, value_name = "FILE")]
+    plan: Option<PathBuf>,
+    #[command(flatten)]
+    scope: ScopeOptions,
+}
+
+pub(crate) async fn run(client: &Client, format: Format, apply: ApplyArgs) -> Result<(), Failure> {
+    let changes = changes(&apply)?;
+    let call = Call::new(Method::POST, &["v1", "configs"]).json(&changes);
+    let written: WriteResult = client.call(call).await?;
+    match (format, written.revision) {
+        (Format::Json, _) => output::json(&written),
+        (Format::Table, revision) => {
+            let revision = revision.map_or(String::new(), |number| format!(", revision {number}"));
+            output::message(&format!("{} configs changed together{revision}", changes.len()));
+        }
+    }
+    Ok(())
+}
+
+/// Reads the changes from the arguments and their files.
+pub(super) fn changes(apply: &ApplyArgs) -> Result<Vec<PlannedChange>, Failure> {
+    let change_of = |data_id: Arc<str>| PlannedChange {
+        namespace: Some(apply.scope.namespace.namespace.as_str().into()),
+        group: Some(apply.scope.group.as_str().into()),
+        data_id,
+        ..PlannedChange::default()
+    };
+    let mut changes = Vec::new();
+    for path in &apply.files {
+        let name = path
+            .file_name()
+            .and_then(|name| name.to_str())
+            .ok_or_else(|| unreadable(path, "its name is not a valid data id"))?;
+        let content_type = config::type_by_ending(name).map(Arc::from);
+        let content = Some(text(path)?.into());
+        changes.push(PlannedChange { content, content_type, ..change_of(name.into()) });
+    }
+    for data_id in &apply.remove {
+        changes.push(PlannedChange { remove: true, ..change_of(Arc::clone(data_id)) });
+    }
+    if let Some(path) = &apply.plan {
+        let listed: Vec<PlannedChange> = serde_json::from_str(&text(path)?)
+            .map_err(|error| unreadable(path, &format!("it is not a list of changes: {error}")))?;
+        for mut change in listed {
+            // `--namespace` and `--group` are the defaults for changes in the file that do not name
+            // their own.
+            let PlannedChange { namespace, group, .. } = change_of("".into());
+            change.namespace = change.namespace.or(namespace);
+            change.group = change.group.or(group);
+            changes.push(change);
+        }
+    }
+    if changes.is_empty() {
+        return Err(Failure::usage(
+            "there is nothing to change",
+            "neither files nor --remove nor --plan are given",
+            "name the files to publish",
+        ));
+    }
+    Ok(changes)
+}
+
+fn text(path: &Path) -> Result<String, Failure> {
+    fs::read_to_string(path).map_err(|error| unreadable(path, &error.to_string()))
+}
+
+fn unreadable(path: &Path, why: &str) -> Failure {
+    let why = format!("{}: {why}", path.display());
+    Failure::usage("nothing was changed", why, "correct the file and run the command again")
+}

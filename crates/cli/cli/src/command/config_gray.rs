@@ -1,0 +1,112 @@
+//! `trine config gray list|put|delete|publish`.
+
+use super::{
+    config::{ConfigArgs, print_published, text_content},
+    service,
+};
+use crate::{
+    client::{Call, Client},
+    output::{self, Format, Rows},
+    problem::Failure,
+};
+use api_types::{GrayUpdate, GrayVersion, List, WriteResult};
+use clap::Subcommand;
+use http::Method;
+use std::{path::PathBuf, sync::Arc};
+
+/// Commands for gray versions of configs.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Verb {
+    /// Show the gray versions of a config
+    List(ConfigArgs),
+    /// Publish content that only some clients receive
+    Put {
+        #[command(flatten)]
+        version: VersionArgs,
+        /// File with the content, or - for standard input, which is the default
+        file: Option<PathBuf>,
+        /// Content as text
+        #[arg(long, conflicts_with = "file", value_name = "TEXT")]
+        content: Option<String>,
+        /// IP addresses of the clients, separated by commas; required for a new gray version without a tag; default:
+        /// unchanged
+        #[arg(long, value_delimiter = ',', conflicts_with = "tag", value_name = "ADDRESSES")]
+        ips: Option<Vec<Arc<str>>>,
+        /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an encrypted content
+        #[arg(long, value_name = "KEY")]
+        encrypted_data_key: Option<Arc<str>>,
+    },
+    /// Remove a gray version; its clients then get the same content as all others
+    Delete(VersionArgs),
+    /// Publish the content of a gray version to all clients
+    Publish(VersionArgs),
+}
+
+/// Arguments that identify a gray version.
+#[derive(clap::Args, Debug)]
+pub(crate) struct VersionArgs {
+    #[command(flatten)]
+    config: ConfigArgs,
+    /// Tag that selects the clients; default: the clients are selected by their addresses
+    #[arg(long)]
+    tag: Option<String>,
+    /// Name of an existing gray version that selects its clients by labels
+    #[arg(long = "name", id = "gray_name", conflicts_with = "tag", value_name = "NAME")]
+    name: Option<String>,
+}
+
+impl VersionArgs {
+    fn call(&self, method: Method, subpath: &[&str]) -> Call {
+        let of_tag = self.tag.as_ref().map(|tag| format!("tag_{tag}"));
+        let name = self.name.clone().or(of_tag).unwrap_or_else(|| "beta".to_owned());
+        self.config.call(method, &[&["gray", &name], subpath].concat())
+    }
+}
+
+pub(super) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
+    match verb {
+        Verb::List(config) => {
+            let list: List<GrayVersion> = client.call(config.call(Method::GET, &["gray"])).await?;
+            output::write(format, &list, || rows(&list));
+        }
+        Verb::Put { version, file, content: text, ips, encrypted_data_key } => {
+            let content = text_content(text, file.as_deref())?;
+            let update = GrayUpdate { content: content.into(), ips, encrypted_data_key };
+            let written: WriteResult =
+                client.call(version.call(Method::PUT, &[]).json(&update)).await?;
+            print_published(format, &written);
+        }
+        Verb::Delete(version) => {
+            let written: WriteResult = client.call(version.call(Method::DELETE, &[])).await?;
+            service::print_write_result(format, &written, "removed", "there was nothing to remove");
+        }
+        Verb::Publish(version) => {
+            let written: WriteResult =
+                client.call(version.call(Method::POST, &["publish"])).await?;
+            print_published(format, &written);
+        }
+    }
+    Ok(())
+}
+
+fn rows(list: &List<GrayVersion>) -> Rows {
+    let mut rows =
+        Rows::new(&["VERSION", "CLIENTS", "BYTES", "REVISION", "MODIFIED", "USER", "MD5"]);
+    for GrayVersion { name, ips, labels, config } in &list.items {
+        let clients = labels.as_ref().map_or_else(
+            || ips.join(","),
+            |labels| format!("{} (priority {})", labels.expression, labels.priority),
+        );
+        let summary = &config.summary;
+        rows.push([
+            name.clone(),
+            clients,
+            summary.bytes.to_string(),
+            summary.revision.to_string(),
+            summary.modified_at.clone(),
+            summary.modified_by.to_string(),
+            summary.md5.to_string(),
+        ]);
+    }
+    rows
+}

@@ -1,0 +1,133 @@
+//! `trine drain`: takes an instance out of traffic, and waits until every subscriber has confirmed a list without it.
+
+use super::{instance::InstanceArgs, watch::data};
+use crate::{
+    client::Client,
+    options::duration,
+    output::{self, Format},
+    problem::{Exit, Failure},
+};
+use api_types::{Drain, DrainEvent, DrainResult, DrainState, DrainingSubscriber, Problem};
+use http::Method;
+use std::{collections::BTreeMap, time::Duration};
+
+/// Maximum number of subscribers and nodes that an error lists.
+const NAMED_MAX: usize = 10;
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    instance: InstanceArgs,
+    /// Extra time to wait after the last subscriber has confirmed, because callers may cache the
+    /// instance list; Spring Cloud LoadBalancer caches it for 35s
+    #[arg(long, value_parser = duration, value_name = "DURATION")]
+    settle: Option<Duration>,
+    // Replaces the global option of this name.
+    /// Maximum time until every subscriber has confirmed a list without the instance
+    #[arg(long, default_value = "60s", value_parser = duration, value_name = "DURATION")]
+    timeout: Duration,
+    /// Drain the instance even if it is the last one that takes traffic. Its callers will keep
+    /// using it, because SDKs ignore an empty list
+    #[arg(long)]
+    last: bool,
+    /// Keep the instance disabled until `trine instance enable`; default: the drain also ends 60s
+    /// after the instance has gone
+    #[arg(long)]
+    keep: bool,
+}
+
+pub(crate) async fn run(client: &Client, format: Format, args: &Args) -> Result<(), Failure> {
+    let ms = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
+    let (settle_ms, timeout_ms) = (args.settle.map(ms), Some(ms(args.timeout)));
+    let options = Drain { settle_ms, timeout_ms, last: args.last, keep: args.keep };
+    let call = args.instance.call(Method::POST, &["drain"]).json(&options);
+    let mut stream = client.events(call).await?;
+    let mut callers = BTreeMap::new();
+    while let Some(event) = stream.next().await? {
+        if event.name == "end" {
+            return Err(Failure::of(data::<Problem>(&event)?));
+        }
+        let event: DrainEvent = data(&event)?;
+        if format == Format::Json {
+            output::json_line(&event);
+        }
+        match event {
+            DrainEvent::Subscriber(caller) => {
+                if format == Format::Table {
+                    output::line(&format!("{}  {}", state(caller.state), name(&caller)));
+                }
+                if caller.state == DrainState::Reconnected {
+                    callers.remove(&caller.connection);
+                } else {
+                    callers.insert(caller.connection.clone(), caller);
+                }
+            }
+            DrainEvent::Settling(settling) => {
+                output::message(&format!(
+                    "every caller has confirmed; waiting until {}",
+                    settling.until
+                ));
+            }
+            DrainEvent::Done(result) => return finish(&args.instance.address, &result, &callers),
+        }
+    }
+    Err(Failure::new(
+        Exit::Unavailable,
+        "interrupted",
+        format!("it is unknown whether all callers have dropped {}", args.instance.address),
+        "the server ended the stream: it is stopping",
+        "run the command again; the instance stays disabled",
+    ))
+}
+
+fn finish(
+    address: &str,
+    result: &DrainResult,
+    callers: &BTreeMap<String, DrainingSubscriber>,
+) -> Result<(), Failure> {
+    if result.drained {
+        let count = result.confirmed;
+        output::message(&format!(
+            "drained {address}: every caller has a list without it ({count})"
+        ));
+        return Ok(());
+    }
+    let open = callers.values().filter(|caller| caller.state != DrainState::Confirmed);
+    let mut open: Vec<String> =
+        open.map(|caller| format!("{}: {}", name(caller), state(caller.state))).collect();
+    let behind = result.behind.iter();
+    open.extend(behind.map(|node| format!("{node} does not answer, or still lists the instance")));
+    if result.unlisted > 0 {
+        open.push(format!("{} more that the nodes do not list", result.unlisted));
+    }
+    let more = open.len().saturating_sub(NAMED_MAX);
+    open.truncate(NAMED_MAX);
+    if more > 0 {
+        open.push(format!("{more} more"));
+    }
+    Err(Failure::new(
+        Exit::TimedOut,
+        "not-drained",
+        format!("not every caller has dropped {address}"),
+        open.join("; "),
+        "check these callers, then run the command again; `trine instance enable` undoes it",
+    ))
+}
+
+fn name(caller: &DrainingSubscriber) -> String {
+    let application = if caller.application.is_empty() { "unknown" } else { &caller.application };
+    output::replace_control_characters(&format!(
+        "{} ({application}, {}, at {})",
+        caller.address, caller.sdk, caller.node
+    ))
+}
+
+fn state(state: DrainState) -> &'static str {
+    match state {
+        DrainState::Confirmed => "confirmed",
+        DrainState::Pending => "not confirmed",
+        DrainState::Polls => "has not polled yet",
+        DrainState::Gone => "disconnected before it confirmed",
+        DrainState::Reconnected => "has connected again",
+    }
+}

@@ -1,0 +1,122 @@
+//! `trine explain instance|config|lock|key|slot`: explains the current state of one object.
+
+use super::events;
+use crate::{
+    client::{Call, Client},
+    options::{ConsistencyOption, PastOption, ScopeOptions},
+    output::{self, Format},
+    problem::Failure,
+};
+use api_types::{Cause, EventGap, Explanation, Finding};
+use clap::Subcommand;
+use std::io::IsTerminal;
+
+/// Objects that can be explained.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Target {
+    /// Explain why an instance is listed or missing
+    Instance {
+        /// Service of the instance
+        service: String,
+        /// Address of the instance (ip:port)
+        address: String,
+        /// Cluster name of the instance
+        #[arg(long, default_value = "DEFAULT")]
+        cluster: String,
+        #[command(flatten)]
+        scope: ScopeOptions,
+        #[command(flatten)]
+        past: PastOption,
+        #[command(flatten)]
+        consistency: ConsistencyOption,
+    },
+    /// Explain the state of a config
+    Config {
+        /// Data id of the config
+        data_id: String,
+        #[command(flatten)]
+        scope: ScopeOptions,
+        #[command(flatten)]
+        past: PastOption,
+        #[command(flatten)]
+        consistency: ConsistencyOption,
+    },
+    /// Show who holds a lock, its former holders, and who waits for it
+    Lock {
+        /// Name of the lock
+        name: String,
+        #[command(flatten)]
+        past: PastOption,
+        #[command(flatten)]
+        consistency: ConsistencyOption,
+    },
+    /// Explain which store of the cache owns a key, and why writes to it are refused
+    Key {
+        /// The key
+        key: String,
+    },
+    /// Explain which store of the cache owns a hash slot, and why writes to it are refused
+    Slot {
+        /// Number of the slot, from 0 to 16383
+        slot: u16,
+    },
+}
+
+pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Result<(), Failure> {
+    let call = match &target {
+        Target::Instance { service, address, cluster, scope, past, consistency } => {
+            Call::get(&["v1", "services", service, "instances", address, "explain"])
+                .query(scope.query())
+                .with("cluster", Some(cluster))
+                .with("at", past.at.as_ref())
+                .with("consistency", consistency.or_stale())
+        }
+        Target::Config { data_id, scope, past, consistency } => {
+            Call::get(&["v1", "configs", data_id, "explain"])
+                .query(scope.query())
+                .with("at", past.at.as_ref())
+                .with("consistency", consistency.or_linearizable())
+        }
+        Target::Lock { name, past, consistency } => Call::get(&["v1", "locks", name, "explain"])
+            .with("at", past.at.as_ref())
+            .with("consistency", consistency.or_linearizable()),
+        Target::Key { key } => Call::get(&["v1", "cache", "keys", key, "explain"]),
+        Target::Slot { slot } => Call::get(&["v1", "cache", "slots", &slot.to_string(), "explain"]),
+    };
+    let explanation: Explanation = client.call(call).await?;
+    match format {
+        Format::Json => output::json(&explanation),
+        Format::Table => {
+            if !explanation.history.events.is_empty() {
+                output::write(format, &explanation, || events::rows(&explanation.history.events));
+            }
+            let silent = &explanation.history.silent;
+            if !silent.is_empty() {
+                output::message(&format!("note: no reply from {}", silent.join(", ")));
+            }
+            events::print_dropped(&explanation.history);
+            output::line(&explanation.sentence);
+            // Prints the advice only on a terminal, because shell scripts expect the explanation on
+            // the last line.
+            if std::io::stdout().is_terminal() {
+                std::iter::once(&explanation.cause).chain(&explanation.also).for_each(print_advice);
+            }
+        }
+    }
+    // Silent nodes are a failure only if their events are needed for the explanation.
+    let mut findings = std::iter::once(&explanation.cause).chain(&explanation.also);
+    findings.try_for_each(|finding| match &finding.cause {
+        Cause::Unknown(EventGap::NodesSilent { silent }) => output::require_answers(silent),
+        // The silent node may be the one that owns the slot.
+        Cause::Slot(_) => output::require_answers(&explanation.history.silent),
+        _ => Ok(()),
+    })
+}
+
+fn print_advice(finding: &Finding) {
+    let Some(advice) = finding.advice else { return };
+    let commands: Vec<String> =
+        finding.commands.iter().map(|command| format!("`{command}`")).collect();
+    let separator = if commands.is_empty() { "" } else { ": " };
+    output::line(&format!("next: {}{separator}{}", advice.text(), commands.join(", ")));
+}

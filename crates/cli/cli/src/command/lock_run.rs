@@ -1,0 +1,268 @@
+//! `trine lock run KEY -- COMMAND`: runs a command while a lock is held.
+//!
+//! The client counts the lease from just before it sends each request, so the lease never ends
+//! earlier on the server than on the client. The lock is renewed after a third of its ttl.
+//!
+//! If renewals fail until only a sixth of the ttl is left, the command gets SIGTERM, and then
+//! SIGKILL at the end of the lease. If the server reports that the lock is lost, the command gets
+//! SIGTERM at once, and SIGKILL after 5 seconds.
+//!
+//! Only the command itself gets the signals, not its child processes. So writes can still happen
+//! after the lease has ended. The fencing token protects against such writes.
+
+use super::lock::{LockArgs, millis};
+use crate::{
+    client::{Call, Client},
+    output,
+    problem::{Exit, Failure},
+};
+use api_types::{Grant, Renewal, WriteResult};
+use http::Method;
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
+use std::{
+    ffi::OsString,
+    io::{self, IsTerminal},
+    os::unix::process::ExitStatusExt,
+    process::{Child, Command, ExitCode, ExitStatus},
+    sync::Arc,
+    time::Duration,
+};
+use tokio::{
+    signal::unix::{SignalKind, signal},
+    task::JoinHandle,
+    time::{Instant, sleep_until, timeout_at},
+};
+
+/// Maximum time that one request waits for the lock. A longer wait takes several requests.
+const WAIT_MAX: Duration = Duration::from_secs(240);
+/// Delay before the next attempt to reach a server.
+const RETRY: Duration = Duration::from_secs(1);
+/// Time for the command to exit after the server has reported that the lock is lost.
+const GRACE: Duration = Duration::from_secs(5);
+
+/// Lock that is currently held.
+#[derive(Debug)]
+struct Lease {
+    key: String,
+    token: u64,
+    ttl: Duration,
+    /// End of the lease. After the server has reported the lock as lost, the time at which the
+    /// command gets SIGKILL.
+    until: Instant,
+    renew_at: Instant,
+}
+
+/// Reason why the command ended.
+enum Outcome {
+    Exited,
+    /// The command was stopped because the lock was lost. The text explains the loss.
+    Stopped(String),
+}
+
+/// Acquires a lock, with several requests if necessary. Also returns the time of the last request.
+pub(crate) async fn acquire(
+    client: &Client,
+    args: &LockArgs,
+    owner: &Arc<str>,
+) -> Result<(Grant, Instant), Failure> {
+    let until = Instant::now() + args.wait.unwrap_or_default();
+    loop {
+        let requested_at = Instant::now();
+        let wait = until.saturating_duration_since(requested_at).min(WAIT_MAX);
+        let failure = match client.with_more_time(wait).call(args.call(owner, wait)).await {
+            Ok(grant) => return Ok((grant, requested_at)),
+            Err(failure) => failure,
+        };
+        let is_held = failure.code() == "held";
+        let is_retryable = is_held || matches!(failure.exit, Exit::Unavailable | Exit::TimedOut);
+        if !is_retryable || Instant::now() + RETRY >= until {
+            return Err(failure);
+        }
+        if !is_held {
+            sleep_until(Instant::now() + RETRY).await;
+        }
+    }
+}
+
+pub(crate) async fn run(
+    client: &Client,
+    args: &LockArgs,
+    command: &[OsString],
+) -> Result<ExitCode, Failure> {
+    let owner = args.owner()?;
+    let (grant, requested_at) = acquire(client, args, &owner).await?;
+    let mut lease = Lease::new(args, &grant, requested_at);
+    // The lease is measured from the start of the request, so little of it may be left after a long wait. Renew it
+    // before the command starts.
+    if requested_at.elapsed() > lease.ttl / 3
+        && let RenewalOutcome::Lost(why) = lease.renew(client).await
+    {
+        return Err(lost_error(&lease, &why));
+    }
+    let child = match spawn(command, &lease) {
+        Ok(child) => child,
+        Err(failure) => {
+            lease.release(client).await;
+            return Err(failure);
+        }
+    };
+    let (status, outcome) = supervise(client, &mut lease, child).await?;
+    match outcome {
+        Outcome::Exited => {
+            lease.release(client).await;
+            Ok(exit_code(status))
+        }
+        Outcome::Stopped(why) => Err(lost_error(&lease, &why)),
+    }
+}
+
+fn spawn(command: &[OsString], lease: &Lease) -> Result<Child, Failure> {
+    let (program, args) = command.split_first().expect("clap requires a command");
+    Command::new(program)
+        .args(args)
+        .env("TRINE_FENCING_TOKEN", lease.token.to_string())
+        .env("TRINE_LOCK_KEY", &lease.key)
+        .spawn()
+        .map_err(|error| {
+            Failure::usage(
+                "the command could not be started",
+                format!("{}: {error}", program.display()),
+                "check its name and permissions",
+            )
+        })
+}
+
+/// Renews the lock while the command runs, and forwards signals to the command.
+async fn supervise(
+    client: &Client,
+    lease: &mut Lease,
+    mut child: Child,
+) -> Result<(ExitStatus, Outcome), Failure> {
+    let pid = Pid::from_child(&child);
+    let mut exited = wait_for_exit(pid);
+    let mut terminate = signal(SignalKind::terminate()).map_err(|error| process_error(&error))?;
+    let mut interrupt = signal(SignalKind::interrupt()).map_err(|error| process_error(&error))?;
+    let outcome = loop {
+        tokio::select! {
+            biased;
+            _ = &mut exited => break Outcome::Exited,
+            _ = terminate.recv() => send(pid, Signal::TERM),
+            // Does not forward SIGINT on a terminal, because the terminal already sends it to the
+            // command.
+            _ = interrupt.recv() => if !io::stdin().is_terminal() { send(pid, Signal::INT) },
+            renewal = lease.renew_when_due(client) => match renewal {
+                RenewalOutcome::Renewed => {}
+                RenewalOutcome::Unreachable => {}
+                RenewalOutcome::Lost(why) => {
+                    output::message(&format!("the lock {} is lost: {why}; the command is stopped", lease.key));
+                    send(pid, Signal::TERM);
+                    if timeout_at(lease.until, &mut exited).await.is_err() {
+                        send(pid, Signal::KILL);
+                        let _ = (&mut exited).await;
+                    }
+                    break Outcome::Stopped(why);
+                }
+            },
+        }
+    };
+    // The command has exited, so this does not block.
+    let status = child.wait().map_err(|error| process_error(&error))?;
+    Ok((status, outcome))
+}
+
+/// Completes when the process has exited, but does not reap it. So its pid cannot be reused until
+/// `Child::wait` is called.
+fn wait_for_exit(pid: Pid) -> JoinHandle<()> {
+    tokio::task::spawn_blocking(move || {
+        let options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+        while let Err(rustix::io::Errno::INTR) = waitid(WaitId::Pid(pid), options) {}
+    })
+}
+
+fn send(pid: Pid, signal: Signal) {
+    // Fails only if the command has already exited.
+    let _ = kill_process(pid, signal);
+}
+
+/// Exit code as a shell reports it.
+fn exit_code(status: ExitStatus) -> ExitCode {
+    let code = status.code().or_else(|| status.signal().map(|signal| 128 + signal));
+    ExitCode::from(code.and_then(|code| u8::try_from(code).ok()).unwrap_or(1))
+}
+
+enum RenewalOutcome {
+    Renewed,
+    /// The server was unreachable, but there is time for another attempt.
+    Unreachable,
+    Lost(String),
+}
+
+impl Lease {
+    fn new(args: &LockArgs, grant: &Grant, requested_at: Instant) -> Self {
+        let ttl = Duration::from_millis(grant.ttl_ms);
+        let (key, token) = (args.key.clone(), grant.token);
+        Self { key, token, ttl, until: requested_at + ttl, renew_at: requested_at + ttl / 3 }
+    }
+
+    /// Waits until the next renewal is due, and renews. Safe to cancel and to call again.
+    async fn renew_when_due(&mut self, client: &Client) -> RenewalOutcome {
+        sleep_until(self.renew_at).await;
+        self.renew(client).await
+    }
+
+    async fn renew(&mut self, client: &Client) -> RenewalOutcome {
+        let requested_at = Instant::now();
+        let renewal = Renewal { token: self.token, ttl_ms: Some(millis(self.ttl)) };
+        let call = Call::new(Method::POST, &["v1", "locks", &self.key]).json(&renewal);
+        let deadline = (self.until - self.ttl / 6).max(requested_at);
+        let failure = match timeout_at(deadline, client.call::<Grant>(call)).await {
+            Ok(Ok(_)) => {
+                self.until = requested_at + self.ttl;
+                self.renew_at = requested_at + self.ttl / 3;
+                return RenewalOutcome::Renewed;
+            }
+            Ok(Err(failure)) => failure,
+            Err(_) => return RenewalOutcome::Lost("the server did not answer in time".into()),
+        };
+        if failure.code() == "not-held" {
+            self.until = Instant::now() + GRACE;
+            return RenewalOutcome::Lost(failure.why().to_owned());
+        }
+        self.renew_at = Instant::now() + self.ttl / 10;
+        if self.renew_at >= deadline {
+            RenewalOutcome::Lost(failure.why().to_owned())
+        } else {
+            RenewalOutcome::Unreachable
+        }
+    }
+
+    /// Releases the lock, so that other clients need not wait for it to expire. A failure is only
+    /// reported, because the lock expires anyway.
+    async fn release(&self, client: &Client) {
+        let call =
+            Call::new(Method::DELETE, &["v1", "locks", &self.key]).with("token", Some(self.token));
+        if let Err(failure) = client.call::<WriteResult>(call).await {
+            output::message(&format!("the lock {} was not released: {}", self.key, failure.why()));
+        }
+    }
+}
+
+fn lost_error(lease: &Lease, why: &str) -> Failure {
+    Failure::new(
+        Exit::Conflict,
+        "lock-lost",
+        format!("the lock {} was lost while the command ran", lease.key),
+        why,
+        "check what the command has done, then run it again; use a longer --ttl if the server was slow",
+    )
+}
+
+fn process_error(error: &io::Error) -> Failure {
+    Failure::new(
+        Exit::Failed,
+        "process",
+        "the command cannot be supervised",
+        error.to_string(),
+        "check the limits of this shell (`ulimit -a`)",
+    )
+}

@@ -1,0 +1,55 @@
+//! `trine login`, `trine logout`.
+
+use super::password;
+use crate::{
+    client::{self, Call, Client, Login, Server},
+    options::GlobalOptions,
+    output::{self, Format},
+    problem::Failure,
+};
+use api_types::{Credentials, Token};
+use http::Method;
+use std::path::PathBuf;
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct LoginArgs {
+    /// Name of the user
+    #[arg(default_value = "nacos")]
+    user: String,
+    /// File with the password; default: prompt, or standard input
+    #[arg(long, value_name = "FILE")]
+    password_file: Option<PathBuf>,
+    /// Use this login for another node of the same cluster, too; can be repeated
+    #[arg(long, value_name = "URL")]
+    also: Vec<Server>,
+}
+
+pub(crate) async fn login(global: &GlobalOptions, args: LoginArgs) -> Result<(), Failure> {
+    let prompt = format!("password of {}", args.user);
+    let password = password::read(args.password_file.as_deref(), &prompt)?;
+    let client = Client::anonymous(global)?;
+    let credentials = Credentials { username: args.user.into(), password };
+    let call = Call::new(Method::POST, &["v1", "login"]).json(&credentials).anonymous();
+    let token: Token = client.call(call).await?;
+    if global.output == Format::Json {
+        output::json(&token);
+    }
+    let result = format!("logged in as {} until {}", token.username, token.expires_at);
+    let login = Login { token, tls: client.tls_options() };
+    let mut path = PathBuf::new();
+    for node in global.server.iter().chain(&args.also) {
+        path = client::store_login(node, login.clone())?;
+    }
+    output::message(&format!("{result}; the token is in {}", path.display()));
+    Ok(())
+}
+
+pub(crate) fn logout(global: &GlobalOptions) -> Result<(), Failure> {
+    let mut changed = false;
+    for server in &global.server {
+        changed |= client::remove_login(server)?;
+    }
+    let text = if changed { "logged out" } else { "there was no login for this server" };
+    output::result(&serde_json::json!({ "changed": changed }), text);
+    Ok(())
+}

@@ -1,0 +1,129 @@
+//! `trine ns list|get|put|delete|watch|history`.
+
+use super::{events, service, watch};
+use crate::{
+    client::{Call, Client},
+    options::ConsistencyOption,
+    output::{self, Format, Rows},
+    problem::Failure,
+};
+use api_types::{List, Namespace, NamespaceUpdate, WriteResult};
+use clap::Subcommand;
+use http::Method;
+
+const IMPLICIT: &str = "(not created, but has configs or services)";
+
+/// Commands for namespaces.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Verb {
+    /// Show the namespaces
+    List {
+        /// Number of namespaces to skip
+        #[arg(long, default_value_t = 0, value_name = "COUNT")]
+        offset: usize,
+        /// Maximum number of namespaces, up to 1000
+        #[arg(long, default_value_t = 100, value_name = "COUNT")]
+        limit: usize,
+        #[command(flatten)]
+        consistency: ConsistencyOption,
+    },
+    /// Show one namespace
+    Get {
+        /// Id of the namespace
+        id: String,
+        #[command(flatten)]
+        consistency: ConsistencyOption,
+    },
+    /// Create a namespace, or change its name and description
+    Put {
+        /// Id of the namespace
+        id: String,
+        /// Display name; for a new namespace, the default is its id
+        #[arg(long)]
+        name: Option<String>,
+        /// Description of its purpose
+        #[arg(long, value_name = "TEXT")]
+        description: Option<String>,
+    },
+    /// Delete an empty namespace
+    Delete {
+        /// Id of the namespace
+        id: String,
+        /// Delete it even if it has services or configs; they stay, and so it stays listed
+        #[arg(long)]
+        force: bool,
+    },
+    /// Show all namespaces after each change, until interrupted
+    Watch,
+    /// Show the history of a namespace
+    History {
+        /// Id of the namespace
+        id: String,
+        #[command(flatten)]
+        args: events::Args,
+    },
+}
+
+pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
+    match verb {
+        Verb::List { offset, limit, consistency } => {
+            let call = Call::get(&["v1", "namespaces"])
+                .with("offset", Some(offset))
+                .with("limit", Some(limit))
+                .with("consistency", consistency.or_linearizable());
+            let list: List<Namespace> = client.call(call).await?;
+            output::write(format, &list, || rows(&list.items));
+            service::print_remaining(&list);
+        }
+        Verb::Get { id, consistency } => {
+            let call = Call::get(&["v1", "namespaces", &id])
+                .with("consistency", consistency.or_linearizable());
+            let namespace: Namespace = client.call(call).await?;
+            output::write(format, &namespace, || rows(std::slice::from_ref(&namespace)));
+        }
+        Verb::Put { id, name, description } => {
+            let text = NamespaceUpdate {
+                name: name.map(Into::into),
+                description: description.map(Into::into),
+            };
+            let call = Call::new(Method::PUT, &["v1", "namespaces", &id]).json(&text);
+            let written: WriteResult = client.call(call).await?;
+            service::print_write_result(format, &written, "saved", "nothing to change");
+        }
+        Verb::Delete { id, force } => {
+            let call = Call::new(Method::DELETE, &["v1", "namespaces", &id])
+                .with("force", force.then_some(true));
+            let written: WriteResult = client.call(call).await?;
+            service::print_write_result(format, &written, "removed", "there was nothing to remove");
+        }
+        Verb::Watch => {
+            let call = || Call::get(&["v1", "namespaces"]).with("watch", Some(true));
+            watch::watch(client, call, |event| {
+                let namespaces: Vec<Namespace> = watch::data(event)?;
+                match format {
+                    Format::Json => output::json_line(&namespaces),
+                    Format::Table => output::write(format, &namespaces, || rows(&namespaces)),
+                }
+                Ok(())
+            })
+            .await?;
+        }
+        Verb::History { id, args } => {
+            let call = Call::get(&["v1", "namespaces", &id, "history"]);
+            events::history(client, format, call, &args).await?;
+        }
+    }
+    Ok(())
+}
+
+fn rows(namespaces: &[Namespace]) -> Rows {
+    let mut rows = Rows::new(&["ID", "NAME", "DESCRIPTION"]);
+    for namespace in namespaces {
+        rows.push([
+            namespace.id.to_string(),
+            namespace.name.to_string(),
+            if namespace.implicit { IMPLICIT } else { &*namespace.description }.to_owned(),
+        ]);
+    }
+    rows
+}

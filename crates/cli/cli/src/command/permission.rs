@@ -1,0 +1,71 @@
+//! `trine permission list|grant|revoke`.
+
+use super::service;
+use crate::{
+    client::{Call, Client},
+    options::PageOptions,
+    output::{self, Format, Rows},
+    problem::Failure,
+};
+use api_types::{List, Role, WriteResult};
+use clap::Subcommand;
+use http::Method;
+
+/// Commands for permissions.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Verb {
+    /// Show the permissions of the roles
+    List(PageOptions),
+    /// Give a permission to a role
+    Grant(PermissionOfRole),
+    /// Take a permission from a role
+    Revoke(PermissionOfRole),
+}
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct PermissionOfRole {
+    /// Name of the role; at least one user must have it
+    role: String,
+    /// Pattern NAMESPACE:GROUP:TYPE/NAME, e.g. 'public:*:*'. TYPE is naming or config, and * matches any text. For a
+    /// lock, the whole pattern is lock/NAME; for all locks, grpc/lock. For keys of the cache, it is cache/PATTERN
+    resource: String,
+    /// r to read, w to write, rw for both
+    #[arg(value_parser = ["r", "w", "rw"])]
+    action: String,
+}
+
+impl PermissionOfRole {
+    fn call(&self, method: Method) -> Call {
+        Call::new(method, &["v1", "roles", &self.role, "permissions"])
+            .with("resource", Some(&self.resource))
+            .with("action", Some(&self.action))
+    }
+}
+
+pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
+    let call = match &verb {
+        Verb::List(page) => {
+            let call = Call::get(&["v1", "roles"]).query(page.query());
+            let list: List<Role> = client.call(call).await?;
+            output::write(format, &list, || rows(&list.items));
+            service::print_remaining(&list);
+            return Ok(());
+        }
+        Verb::Grant(permission) => permission.call(Method::PUT),
+        Verb::Revoke(permission) => permission.call(Method::DELETE),
+    };
+    let written: WriteResult = client.call(call).await?;
+    service::print_write_result(format, &written, "changed", "nothing to change");
+    Ok(())
+}
+
+fn rows(roles: &[Role]) -> Rows {
+    let mut rows = Rows::new(&["ROLE", "RESOURCE", "ACTION"]);
+    for role in roles {
+        for permission in &role.permissions {
+            let resource = permission.resource.to_string();
+            rows.push([role.name.to_string(), resource, permission.action.to_string()]);
+        }
+    }
+    rows
+}

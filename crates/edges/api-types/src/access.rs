@@ -1,0 +1,69 @@
+//! Namespaces and login.
+
+#[cfg(feature = "schema")]
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// Namespace of services and configs.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct Namespace {
+    /// Id of the namespace.
+    pub id: Arc<str>,
+    /// Display name.
+    pub name: Arc<str>,
+    /// Description of the namespace.
+    pub description: Arc<str>,
+    /// Whether the namespace is listed only because it has configs or services. It was never created, or it was removed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub implicit: bool,
+}
+
+/// Request to create or change a namespace.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct NamespaceUpdate {
+    /// Display name. If omitted, it stays as it is; a new namespace gets its id.
+    #[serde(default)]
+    pub name: Option<Arc<str>>,
+    /// Description of the namespace. If omitted, it stays as it is.
+    #[serde(default)]
+    pub description: Option<Arc<str>>,
+}
+
+/// Request to log in.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct Credentials {
+    /// Name of the user.
+    pub username: Arc<str>,
+    /// Password of the user.
+    pub password: String,
+}
+
+impl std::fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Credentials").field("username", &self.username).finish_non_exhaustive()
+    }
+}
+
+/// Response to a login.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct Token {
+    /// Login token, to be sent as `Authorization: Bearer …`.
+    pub token: String,
+    /// User that the token belongs to.
+    pub username: Arc<str>,
+    /// Time at which the token expires.
+    pub expires_at: String,
+}
+
+impl std::fmt::Debug for Token {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Token").field("username", &self.username).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,170 @@
+//! The cache and its keys. Invalid UTF-8 in keys and values is shown as replacement characters.
+
+use super::CacheStore;
+#[cfg(feature = "schema")]
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Statistics of the cache, summed over the stores of all nodes. Counters are totals since each store started.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CacheStatus {
+    /// Node that runs the cache. In a Redis Cluster, the node that answers.
+    pub node: String,
+    /// Number of keys. In a Redis Cluster, the copies on replicas are not counted.
+    pub keys: u64,
+    /// Memory of keys and values.
+    pub memory_bytes: u64,
+    /// Limit of `memory_bytes`; 0 means no limit.
+    pub memory_bytes_max: u64,
+    /// Eviction policy, named as in Redis. If the stores have different policies, all of them, separated by commas.
+    pub eviction: String,
+    /// State of persistence: `off`, `loading` after a start, `ok`, or `failing` while writes to the
+    /// disk fail.
+    pub disk: String,
+    /// Size of the cache's files on disk.
+    pub disk_bytes: u64,
+    /// Number of reads that found their key.
+    pub hits: u64,
+    /// Number of reads that did not find their key.
+    pub misses: u64,
+    /// Keys that were removed because their time to live ended.
+    pub expired: u64,
+    /// Keys that were removed because the memory was full.
+    pub evicted: u64,
+    /// Number of commands from all clients.
+    pub commands: u64,
+    /// Open connections.
+    pub connections: u64,
+    /// All stores, including members of the Redis Cluster that no Trine node runs.
+    pub stores: Vec<CacheStore>,
+    /// Nodes and stores that did not answer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub silent: Vec<String>,
+}
+
+/// One page of a scan of the keys.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CacheKeys {
+    /// Keys that match the pattern. A page can be empty although further pages follow.
+    pub keys: Vec<String>,
+    /// Value of `cursor` for the next page. Absent when all stores have been scanned.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<u64>,
+    /// Value of `store` for the next page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_store: Option<String>,
+    /// Nodes and stores whose keys cannot be listed, because they did not answer or belong to no node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<String>,
+}
+
+/// Key of the cache with its value.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CacheKey {
+    /// The key.
+    pub key: String,
+    /// `string`, `hash`, `list`, `set` or `zset`.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// Hash slot.
+    pub slot: u16,
+    /// Name of the store that has the key.
+    pub store: String,
+    /// Time until the key expires, in milliseconds. Absent if it does not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ttl_ms: Option<u64>,
+    /// Length of a string in bytes, or number of elements in a collection.
+    pub length: usize,
+    /// Memory of key and value.
+    pub bytes: usize,
+    /// Content of a string, cut off after 4 KiB.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
+}
+
+/// Request to store a string under a key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct CacheValue {
+    /// The string.
+    pub value: String,
+    /// Time until the key expires, in milliseconds. The default is never.
+    #[serde(default)]
+    pub ttl_ms: Option<u64>,
+}
+
+/// Keys that clients use most, according to a sample of the newest commands.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct HotKeys {
+    /// Number of sampled commands, at most 1024 per store.
+    pub samples: usize,
+    /// The most frequent keys in the sampled commands.
+    pub keys: Vec<HotKey>,
+    /// Nodes and stores that did not answer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub silent: Vec<String>,
+}
+
+/// Key that clients use often.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct HotKey {
+    /// The key.
+    pub key: String,
+    /// Number of sampled commands with this key.
+    pub samples: usize,
+    /// Hash slot.
+    pub slot: u16,
+    /// Name of the store that has run these commands.
+    pub store: String,
+    /// Number of all sampled commands of this store.
+    pub store_samples: usize,
+}
+
+/// Hash slots of the cache.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CacheSlots {
+    /// Slot ranges with their owners. Slots without an owner are left out.
+    pub ranges: Vec<SlotRange>,
+    /// Slots with the most keys.
+    pub largest: Vec<SlotKeys>,
+    /// All stores, including members of the Redis Cluster that no Trine node runs.
+    pub stores: Vec<CacheStore>,
+    /// Nodes and stores that did not answer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub silent: Vec<String>,
+}
+
+/// Range of consecutive slots that one store owns.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct SlotRange {
+    /// First slot.
+    pub from: u16,
+    /// Last slot.
+    pub to: u16,
+    /// Name of the store.
+    pub store: String,
+    /// Node of the store. Absent if the store belongs to no node, or did not answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
+}
+
+/// Number of keys in a slot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct SlotKeys {
+    /// The slot.
+    pub slot: u16,
+    /// Number of its keys.
+    pub keys: usize,
+    /// Name of the store with these keys. While a slot is being migrated, its keys are split
+    /// between two stores.
+    pub store: String,
+}

@@ -1,0 +1,91 @@
+//! Stores of the cache. A store is what Redis calls a node.
+
+#[cfg(feature = "schema")]
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Store that a Trine node runs, or another member of the same Redis Cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CacheStore {
+    /// Node and number of the store, such as `n1/2`. If `node` is absent, the address of the store.
+    pub name: String,
+    /// Node that runs the store. Absent if the store belongs to no node, or did not answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
+    /// Id in a Redis Cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
+    /// Address for clients. The id of the store if its address is unknown.
+    pub address: String,
+    /// Role in a Redis Cluster.
+    pub role: StoreRole,
+    /// For a replica, the id of its primary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub primary: Option<String>,
+    /// Config epoch of the store; for a replica, the epoch of its primary. If several stores claim
+    /// a slot, the highest epoch wins.
+    pub epoch: u64,
+    /// Whether the store answers on the cluster bus.
+    pub health: StoreHealth,
+    /// First and last slot of each range that the store owns.
+    pub slots: Vec<[u16; 2]>,
+    /// Statistics that only the store itself reports. Absent if `node` is absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub numbers: Option<StoreNumbers>,
+}
+
+impl CacheStore {
+    /// Number of slots that the store owns.
+    #[must_use]
+    pub fn slots_len(&self) -> usize {
+        self.slots.iter().map(|[first, last]| (*first..=*last).len()).sum()
+    }
+}
+
+/// Role of a store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum StoreRole {
+    /// The store can own slots.
+    Primary,
+    /// The store copies the keys of a primary.
+    Replica,
+}
+
+/// Whether a store answers on the cluster bus.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum StoreHealth {
+    /// The store answers.
+    Ok,
+    /// The store did not answer itself, and may belong to a node that is down. Other stores do not suspect it yet.
+    Unknown,
+    /// Another store has received no answer from this store within the cluster's node timeout.
+    Suspect,
+    /// A majority of the primaries suspects the store.
+    Failed,
+}
+
+/// Statistics of a store.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct StoreNumbers {
+    /// Number of keys.
+    pub keys: u64,
+    /// Memory of keys and values.
+    pub memory_bytes: u64,
+    /// Offset up to which a primary has written the replication stream, or a replica has applied it.
+    pub offset: u64,
+    /// Whether the store refuses commands with keys, because it considers its Redis Cluster down.
+    pub cluster_down: bool,
+    /// Remaining time of the write lease in milliseconds; 0 if the store may not acknowledge writes. Absent if the
+    /// store needs no lease.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lease_ms: Option<u64>,
+    /// Whether a replica receives the changes of its primary. Absent for a primary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub link_up: Option<bool>,
+}

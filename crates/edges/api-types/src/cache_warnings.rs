@@ -1,0 +1,97 @@
+//! Conditions of the cache that need the attention of an operator.
+
+use super::{CacheStatus, CacheStore, StoreHealth, StoreNumbers, Warning};
+use edge::CacheDisk;
+
+/// Number of hash slots.
+const SLOTS: usize = 16384;
+const INFO: &str = "trine cache info";
+
+impl Warning {
+    /// Warning about a cache none of whose stores answers. `nodes` run the stores.
+    pub fn cache_silent(nodes: Vec<String>) -> Self {
+        let text = format!("the cache on {} does not answer", nodes.join(", "));
+        Self::new("cache-silent", nodes, text, INFO)
+    }
+
+    /// Warnings about the current state of the cache.
+    pub fn of_cache(CacheStatus { stores, disk, .. }: &CacheStatus) -> Vec<Self> {
+        let mut found = Vec::new();
+        let unassigned = SLOTS.saturating_sub(stores.iter().map(CacheStore::slots_len).sum());
+        if unassigned > 0 {
+            let text = format!("the cache has no owner for {unassigned} of its {SLOTS} slots");
+            let warning = Self::new("slots-unassigned", Vec::new(), text, "trine cache slots");
+            found.push(warning.with("slots", unassigned));
+        }
+        found.extend(stores.iter().filter_map(Self::of_silent_store));
+        let matching = |condition: fn(&StoreNumbers) -> bool| {
+            stores.iter().filter(move |store| store.numbers.as_ref().is_some_and(condition))
+        };
+        let down: Vec<&CacheStore> = matching(|numbers| numbers.cluster_down).collect();
+        if !down.is_empty() {
+            let text = format!("clients of the cache receive CLUSTERDOWN from {}", names(&down));
+            found.push(Self::of_stores("cache-down", &down, text, "trine cache slots"));
+        }
+        for store in matching(|numbers| numbers.lease_ms == Some(0) && !numbers.cluster_down) {
+            let text = format!("store {} has no lease, and refuses writes", store.name);
+            found.push(Self::of_stores("lease-missing", &[store], text, "trine cache slots"));
+        }
+        for store in matching(|numbers| numbers.link_up == Some(false)) {
+            let text = format!("replica {} receives no changes from its primary", store.name);
+            found.push(Self::of_stores("replica-link-down", &[store], text, INFO));
+        }
+        for (state, kind, text) in [
+            (
+                CacheDisk::Failing,
+                "cache-disk-failing",
+                "cannot write to its disk, and refuses writes",
+            ),
+            (CacheDisk::Loading, "cache-loading", "still loads its keys, and refuses commands"),
+        ] {
+            if disk == state.name() {
+                found.push(Self::new(
+                    kind,
+                    Vec::new(),
+                    format!("a store of the cache {text}"),
+                    INFO,
+                ));
+            }
+        }
+        found
+    }
+
+    /// Warning about a store that does not answer. A store that is only suspected gets a warning
+    /// too, because a cluster that has lost its majority never declares a store failed.
+    fn of_silent_store(store: &CacheStore) -> Option<Self> {
+        let state = match store.health {
+            StoreHealth::Ok => return None,
+            StoreHealth::Unknown => "did not report its state",
+            StoreHealth::Suspect => "does not answer on the cluster bus",
+            StoreHealth::Failed => "has failed",
+        };
+        let text = format!("store {} {state}", store.name);
+        let Some([first, _]) = store.slots.first() else {
+            return Some(Self::of_stores("store-down", &[store], text, INFO));
+        };
+        let text = format!("{text}, and still owns {} of the slots", store.slots_len());
+        let command = format!("trine explain slot {first}");
+        Some(
+            Self::of_stores("owner-down", &[store], text, &command)
+                .with("slots", store.slots_len()),
+        )
+    }
+
+    pub(super) fn of_stores(
+        kind: &str,
+        stores: &[&CacheStore],
+        text: String,
+        command: &str,
+    ) -> Self {
+        let nodes = stores.iter().filter_map(|store| store.node.clone()).collect();
+        Self::new(kind, nodes, text, command).with("stores", names(stores))
+    }
+}
+
+pub(super) fn names(stores: &[&CacheStore]) -> String {
+    stores.iter().map(|store| store.name.as_str()).collect::<Vec<_>>().join(", ")
+}

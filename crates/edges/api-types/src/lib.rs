@@ -1,0 +1,165 @@
+//! JSON types of the API, for the server and its clients. Times are RFC 3339 in UTC.
+#![forbid(unsafe_code)]
+
+mod access;
+mod accounts;
+mod agreement;
+mod anonymous_clients;
+mod cache;
+mod cache_layout;
+mod cache_stores;
+mod cache_warnings;
+mod cause;
+mod config_archive;
+mod config_gray;
+mod config_listeners;
+mod config_plan;
+mod config_rollout;
+mod configs;
+mod dates;
+mod events;
+mod journal;
+mod load;
+mod locks;
+mod members;
+mod perspectives;
+mod providers;
+mod rebalance;
+mod reload;
+mod services;
+mod slot_cause;
+mod status;
+mod subscribers;
+mod verify;
+mod warnings;
+
+pub use access::{Credentials, Namespace, NamespaceUpdate, Token};
+pub use accounts::{
+    AccessLevel, Me, NamespaceAccess, PasswordChange, Permission, Role, User, UserUpdate,
+};
+pub use agreement::Period;
+pub use agreement::{Agreement, NodeAgreement, PairAgreement, Span};
+pub use anonymous_clients::{AnonymousClient, AnonymousClients};
+pub use cache::{
+    CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheValue, HotKey, HotKeys, SlotKeys, SlotRange,
+};
+pub use cache_stores::{CacheStore, StoreHealth, StoreNumbers, StoreRole};
+pub use cause::{
+    Advice, CallerCause, Cause, ConfigCause, EventGap, Finding, ListedCause, LockCause,
+    MissingCause, Time, Trigger,
+};
+pub use config_archive::{ImportResult, UnpublishedConfig};
+pub use config_gray::{GrayLabels, GrayUpdate, GrayVersion};
+pub use config_listeners::{
+    ConfigListener, ConfigListeners, GrayListeners, ListenerCount, ListenerCounts,
+};
+pub use config_plan::{ChangeEffect, ComparedBy, ConfigPlan, KeyChange};
+pub use config_rollout::{Rollout, RolloutGuard, RolloutStart, RolloutState};
+pub use configs::{
+    Config, ConfigChange, ConfigHistory, ConfigSummary, PastChange, PastOperation, PlannedChange,
+    RolloutChange,
+};
+pub use dates::{ago, moment, parse_rfc3339, rfc3339};
+pub use events::{ConfigName, LostEvents, RefusedTopic, ServicesVersion, TopicEvent};
+pub use journal::{Event, EventId, Explanation, History, NodeState};
+pub use load::Load;
+pub use locks::{Acquisition, Grant, Lock, Renewal};
+pub use members::{Cluster, JoinToken, JoinTokenOptions, Leadership, Member, NewJoinToken};
+pub use perspectives::{Perspective, Perspectives};
+pub use providers::{ProvidedInstance, ProvidedInstances, Provider};
+pub use rebalance::{NodeClients, PlannedMove, Rebalance, RebalanceResult};
+pub use reload::Reload;
+pub use services::{
+    BeatResult, COPIED_FROM, Instance, InstanceUpdate, Registration, RegistrationResult, Service,
+    ServiceList, ServiceStates, ServiceSummary, ServiceUpdate, SubscriberCounts,
+};
+pub use slot_cause::{NoFailover, SlotCause, SlotOrigin};
+pub use status::state_name;
+pub use status::{Counts, Disk, Raft, Status};
+pub use subscribers::WATCH;
+pub use subscribers::{
+    Drain, DrainEvent, DrainResult, DrainState, DrainingSubscriber, NodeList, Settling, Subscriber,
+    Subscribers,
+};
+pub use verify::{Repair, ServiceCursor, ServiceDifference, Verification};
+pub use warnings::{ServiceName, Warning, Warnings};
+
+#[cfg(feature = "schema")]
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Error response (RFC 9457): what, where, why, and what to do next. `code` is stable; the texts are for people.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct Problem {
+    /// `urn:trine:problem:`, followed by the code.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// Copy of `what`, under its name in RFC 9457.
+    pub title: String,
+    /// Status of the HTTP response.
+    pub status: u16,
+    /// Short and stable code, such as `not-found`.
+    pub code: String,
+    /// Description of the failure.
+    pub what: String,
+    /// The request, and the node that received it.
+    #[serde(rename = "where")]
+    pub location: String,
+    /// Reason for the failure.
+    pub why: String,
+    /// Advice for the user.
+    pub next: String,
+    /// With code `too-old`: the oldest time that can be requested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub oldest: Option<String>,
+}
+
+impl Problem {
+    /// Creates an error response. `code` is short and stable; `location` names the request and the
+    /// node.
+    pub fn new(
+        status: u16,
+        code: &str,
+        what: impl Into<String>,
+        why: impl Into<String>,
+        next: impl Into<String>,
+        location: impl Into<String>,
+    ) -> Self {
+        let what = what.into();
+        Self {
+            kind: format!("urn:trine:problem:{code}"),
+            title: what.clone(),
+            status,
+            code: code.to_owned(),
+            what,
+            location: location.into(),
+            why: why.into(),
+            next: next.into(),
+            oldest: None,
+        }
+    }
+}
+
+/// Page of a list.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema), schemars(rename = "{T}List"))]
+pub struct List<T> {
+    /// Number of all matching items, on all pages.
+    pub count: usize,
+    /// Position of the page's first item among all matching ones.
+    pub offset: usize,
+    /// Items of the page, in order.
+    pub items: Vec<T>,
+}
+
+/// Response to a change.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct WriteResult {
+    /// Log index of the change, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<u64>,
+    /// Whether anything changed. False if the requested state already existed.
+    pub changed: bool,
+}

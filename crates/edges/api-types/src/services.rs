@@ -1,0 +1,255 @@
+//! Services and instances.
+
+use crate::{List, dates::rfc3339};
+use naming::ServiceView;
+#[cfg(feature = "schema")]
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+/// Service without its instances, as in a list.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct ServiceSummary {
+    /// Namespace of the service.
+    pub namespace: Arc<str>,
+    /// Group of the service.
+    pub group: Arc<str>,
+    /// Name without the group.
+    pub name: Arc<str>,
+    /// Number of instances.
+    pub instances: usize,
+    /// Number of healthy instances.
+    pub healthy: usize,
+    /// Version of the view, in milliseconds of the hybrid clock.
+    pub version: u64,
+    /// Time of the last change.
+    pub changed_at: String,
+    /// Number of clients that subscribe to the service, on all nodes that answered. With `node`, on that node only.
+    pub callers: usize,
+    /// Nodes whose instance list differs from that of the answering node. Only with
+    /// `state=differs`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub differs_on: Vec<String>,
+}
+
+/// Page of the list of services.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct ServiceList {
+    /// The services.
+    #[serde(flatten)]
+    pub page: List<ServiceSummary>,
+    /// Number of services by state. All filters except `state` apply.
+    pub states: ServiceStates,
+    /// Nodes that did not answer. Their subscribers are not counted, and their lists are not compared.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub silent: BTreeSet<String>,
+    /// Whether the list of differing services may be incomplete, for example because only the first
+    /// 20 000 services were compared.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub more_differences: bool,
+}
+
+/// Number of services by state.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct ServiceStates {
+    /// All services.
+    pub all: usize,
+    /// Services with an unhealthy instance.
+    pub unhealthy: usize,
+    /// Services without instances.
+    pub empty: usize,
+}
+
+/// Subscriber counts of several services.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct SubscriberCounts {
+    /// Number for each service, in the order of the request.
+    pub counts: Vec<usize>,
+    /// Nodes that did not answer. Their subscribers are not counted.
+    pub silent: Vec<String>,
+}
+
+/// Service with its instances.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct Service {
+    /// Namespace of the service.
+    pub namespace: Arc<str>,
+    /// Group of the service.
+    pub group: Arc<str>,
+    /// Name without the group.
+    pub name: Arc<str>,
+    /// If the share of healthy instances is at or below this value, all instances are shown as
+    /// healthy. 0 turns this off.
+    pub protect_threshold: f64,
+    /// Metadata of the service. Absent if it is empty.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub metadata: BTreeMap<Arc<str>, Arc<str>>,
+    /// Version of the view, in milliseconds of the hybrid clock. 0 if the service is unknown.
+    pub version: u64,
+    /// Time of the last change.
+    pub changed_at: String,
+    /// Instances by IP, port and cluster name.
+    pub instances: Vec<Instance>,
+}
+
+/// Metadata key that marks an instance as copied by `trine migrate --follow`. Its value is the
+/// address of the source server.
+pub const COPIED_FROM: &str = "trine.copied-from";
+
+/// Instance of a service.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct Instance {
+    /// IP address or host name, as registered.
+    pub ip: Arc<str>,
+    /// Port, as registered.
+    pub port: u16,
+    /// Cluster name within the service.
+    pub cluster: Arc<str>,
+    /// Relative share of the traffic.
+    pub weight: f64,
+    /// Whether the instance is healthy.
+    pub healthy: bool,
+    /// Whether callers see the instance.
+    pub enabled: bool,
+    /// Whether the instance is removed when its client is gone.
+    pub ephemeral: bool,
+    /// Metadata from the application.
+    pub metadata: BTreeMap<Arc<str>, Arc<str>>,
+}
+
+/// Request to create a service, or to change its settings. Absent values stay unchanged.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct ServiceUpdate {
+    /// If the share of healthy instances is at or below this value, all instances are shown as
+    /// healthy. From 0 to 1; 0 turns this off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub protect_threshold: Option<f64>,
+    /// Metadata of the service. Replaces the current metadata.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<BTreeMap<Arc<str>, Arc<str>>>,
+}
+
+/// Request to register an instance.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct Registration {
+    /// IP address or host name.
+    pub ip: Arc<str>,
+    /// Port of the instance.
+    pub port: u16,
+    /// Cluster name. The default is `DEFAULT`.
+    #[serde(default)]
+    pub cluster: Option<Arc<str>>,
+    /// Relative share of the traffic. The default is 1.
+    #[serde(default)]
+    pub weight: Option<f64>,
+    /// Whether callers see the instance. The default is true.
+    #[serde(default)]
+    pub enabled: Option<bool>,
+    /// Whether the instance is removed when its beats stop. The default is true. A persistent instance stays until it
+    /// is deregistered, and the server checks its health.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ephemeral: Option<bool>,
+    /// Metadata from the application.
+    #[serde(default)]
+    pub metadata: BTreeMap<Arc<str>, Arc<str>>,
+}
+
+/// Request to override properties of an instance. The new values take precedence over those that
+/// the application registers. Absent values stay unchanged.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct InstanceUpdate {
+    /// Whether callers see the instance.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub enabled: Option<bool>,
+    /// Relative share of the traffic.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub weight: Option<f64>,
+    /// Metadata to add to the metadata of the application. Replaces the metadata of earlier requests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<BTreeMap<Arc<str>, Arc<str>>>,
+}
+
+/// Response to a registration.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct RegistrationResult {
+    /// Time without a beat after which the instance is removed, in milliseconds. Absent for a persistent instance.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_after_ms: Option<u64>,
+}
+
+/// Response to a beat.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct BeatResult {
+    /// Whether the instance is registered. If not, it must register again.
+    pub known: bool,
+    /// Time until the next beat, in milliseconds.
+    pub interval_ms: u64,
+}
+
+impl From<&ServiceView> for ServiceSummary {
+    fn from(view: &ServiceView) -> Self {
+        Self {
+            namespace: Arc::clone(&view.key.namespace),
+            group: Arc::clone(&view.key.group),
+            name: Arc::clone(&view.key.name),
+            instances: view.instances.len(),
+            healthy: view.instances.iter().filter(|instance| instance.healthy).count(),
+            version: view.version,
+            changed_at: rfc3339(view.version),
+            callers: 0,
+            differs_on: Vec::new(),
+        }
+    }
+}
+
+impl Service {
+    /// Service with the instances of the given cluster names, or with all instances if `clusters` is empty.
+    pub fn of(view: &ServiceView, clusters: &[Arc<str>]) -> Self {
+        let instances = view.instances.iter();
+        Self {
+            namespace: Arc::clone(&view.key.namespace),
+            group: Arc::clone(&view.key.group),
+            name: Arc::clone(&view.key.name),
+            protect_threshold: view.protect_threshold,
+            metadata: view.metadata.as_ref().map(|all| all.metadata.clone()).unwrap_or_default(),
+            version: view.version,
+            changed_at: rfc3339(view.version),
+            instances: instances
+                .filter(|one| clusters.is_empty() || clusters.contains(&one.cluster_name))
+                .map(|instance| Instance::from(&**instance))
+                .collect(),
+        }
+    }
+}
+
+impl From<&naming::Instance> for Instance {
+    fn from(instance: &naming::Instance) -> Self {
+        Self {
+            ip: Arc::clone(&instance.ip),
+            port: instance.port,
+            cluster: Arc::clone(&instance.cluster_name),
+            weight: instance.weight,
+            healthy: instance.healthy,
+            enabled: instance.enabled,
+            ephemeral: instance.ephemeral,
+            metadata: instance.metadata.clone(),
+        }
+    }
+}

@@ -1,0 +1,215 @@
+//! Conditions that need the attention of an operator.
+
+use membership::{Address, Role, State, Stranger};
+use naming::ServiceView;
+#[cfg(feature = "schema")]
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeMap, sync::Arc};
+
+/// A warning is reported if the registries of two nodes have differed for longer than this, in
+/// milliseconds.
+const LAG_MS_MAX: u128 = 5_000;
+
+const MEMBERS: &str = "trine cluster members";
+
+/// Conditions that need the attention of an operator, as all nodes see them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct Warnings {
+    /// The conditions: first those of nodes, then those of services, then those of the cache.
+    pub items: Vec<Warning>,
+    /// Nodes that did not answer.
+    pub silent: Vec<String>,
+}
+
+/// Condition that needs the attention of an operator.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct Warning {
+    /// Kind of the warning: `no-leader`, `node-down`, `link-down`, `other-cluster`, `key-refused`,
+    /// `member-expected`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `two-voters`,
+    /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
+    /// `cache-silent`, `cache-down`, `cache-loading`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
+    /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`.
+    pub kind: String,
+    /// Nodes with this condition.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub nodes: Vec<String>,
+    /// Service with this condition.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service: Option<ServiceName>,
+    /// Human-readable description of the condition.
+    pub text: String,
+    /// Command that shows details, or that repairs the layout of the cluster.
+    pub command: String,
+    /// Further values of the text, for clients that render it in another language: `stores`, `addresses`, `slots`,
+    /// `primaries`, `of`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub values: BTreeMap<String, String>,
+}
+
+/// Full name of a service.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct ServiceName {
+    /// Namespace of the service.
+    pub namespace: Arc<str>,
+    /// Group of the service.
+    pub group: Arc<str>,
+    /// Name without the group.
+    pub name: Arc<str>,
+}
+
+impl Warning {
+    pub(super) fn new(kind: &str, mut nodes: Vec<String>, text: String, command: &str) -> Self {
+        nodes.sort_unstable();
+        nodes.dedup();
+        let (kind, command) = (kind.to_owned(), command.to_owned());
+        Self { kind, nodes, service: None, text, command, values: BTreeMap::new() }
+    }
+
+    pub(super) fn with(mut self, name: &str, value: impl ToString) -> Self {
+        self.values.insert(name.to_owned(), value.to_string());
+        self
+    }
+
+    /// Warning about a service whose instances are all unhealthy.
+    pub fn unhealthy(view: &ServiceView) -> Self {
+        Self::of_service("service-unhealthy", view, "unhealthy")
+    }
+
+    /// Warning about a service with callers, but without an instance that they may use.
+    pub fn disabled(view: &ServiceView) -> Self {
+        let is_disabled = view.instances.iter().all(|instance| !instance.enabled);
+        let state = if is_disabled { "disabled" } else { "disabled, unhealthy or of weight 0" };
+        Self::of_service("service-disabled", view, state)
+    }
+
+    /// Warning about a service whose instances are all in this state.
+    fn of_service(kind: &str, view: &ServiceView, state: &str) -> Self {
+        let (count, key) = (view.instances.len(), &view.key);
+        let instances = if count == 1 { "its instance is" } else { "all its instances are" };
+        Self {
+            kind: kind.to_owned(),
+            nodes: Vec::new(),
+            service: Some(ServiceName {
+                namespace: Arc::clone(&key.namespace),
+                group: Arc::clone(&key.group),
+                name: Arc::clone(&key.name),
+            }),
+            text: format!("{key} cannot be called: {instances} {state}"),
+            command: "trine service get SERVICE".to_owned(),
+            values: BTreeMap::new(),
+        }
+    }
+
+    /// Warnings about the cluster, derived from the status of one node.
+    pub fn of_status(status: &edge::Status) -> Vec<Self> {
+        let mut found = Vec::new();
+        let names = &status.cluster.names;
+        let this = names.of(status.node);
+        if status.leader.is_none() {
+            let text = format!("{this} knows no leader: writes of configs and locks wait");
+            found.push(Self::new("no-leader", vec![this.clone()], text, MEMBERS));
+        }
+        if status.disk_full {
+            let text = format!("the disk of {this} is nearly full: it accepts no writes");
+            found.push(Self::new("disk-full", vec![this.clone()], text, "trine status"));
+        }
+        for member in status.cluster.members.iter().filter(|member| !member.is_self) {
+            let node = names.of(member.node);
+            if [State::Down, State::Left].contains(&member.state) {
+                let is_down = member.state == State::Down;
+                let text = format!("{node} {}", if is_down { "is down" } else { "was stopped" });
+                found.push(Self::new("node-down", vec![node], text, MEMBERS));
+            } else if !member.is_linked {
+                let text = format!("{this} has no link to {node}");
+                found.push(Self::new("link-down", vec![this.clone(), node], text, MEMBERS));
+            }
+        }
+        found.extend(Self::of_formation(&this, &status.cluster));
+        for (node, lag) in status.lags.iter().filter(|(_, lag)| lag.as_millis() > LAG_MS_MAX) {
+            let node = names.of(*node);
+            let text = format!("{this} and {node} differ for {} s", lag.as_secs());
+            let pair = vec![this.clone(), node];
+            found.push(Self::new("registry-differs", pair, text, "trine cluster verify"));
+        }
+        if status.voters.len() == 2 {
+            let text = "with two voters, the loss of either stops writes of configs and locks: add a third node";
+            let voters = names.of_all(&status.voters);
+            found.push(Self::new("two-voters", voters, text.into(), "trine cluster join-token"));
+        }
+        found
+    }
+
+    /// Warns if the node seems to have formed a separate cluster by mistake, or would form one
+    /// after losing its disk.
+    fn of_formation(this: &str, view: &membership::View) -> Vec<Self> {
+        let warn = |kind, text| Self::new(kind, vec![this.to_owned()], text, MEMBERS);
+        let mut found = Vec::new();
+        for (stranger, kind) in [
+            (Stranger::OtherCluster, "other-cluster"),
+            (Stranger::RefusesKey, "key-refused"),
+            (Stranger::ExpectsMember, "member-expected"),
+        ] {
+            let matching = view.strangers.iter().filter(|(_, other)| **other == stranger);
+            let addresses: Vec<&str> = matching.map(|(address, _)| address.as_str()).collect();
+            if !addresses.is_empty() {
+                let addresses = addresses.join(", ");
+                found.push(
+                    warn(kind, stranger.explain(this, &addresses)).with("addresses", addresses),
+                );
+            }
+        }
+        if found.is_empty() && !view.ignored_seeds.is_empty() {
+            let seeds: Vec<&str> = view.ignored_seeds.iter().map(Address::as_str).collect();
+            let text = format!(
+                "{this} is the only member of its cluster, although `join` names {}",
+                seeds.join(", ")
+            );
+            found.push(warn("join-ignored", text).with("addresses", seeds.join(", ")));
+        }
+        let is_voter = |member: &membership::Member| !member.is_self && member.role == Role::Voter;
+        if view.lacks_seeds && view.members.iter().any(is_voter) {
+            let text = format!(
+                "{this} would form a new cluster after a loss of its disk: add addresses of other nodes to its \
+                 settings, as `join`"
+            );
+            found.push(warn("join-missing", text));
+        }
+        found
+    }
+}
+
+impl Warnings {
+    /// Merges the conditions that several nodes see. Each condition is listed once.
+    pub fn of_parts(parts: Vec<Self>, silent: Vec<String>) -> Self {
+        let mut items: Vec<Warning> = Vec::new();
+        for item in parts.into_iter().flat_map(|part| part.items) {
+            let is_same = |other: &Warning| {
+                (&other.kind, &other.nodes, &other.service)
+                    == (&item.kind, &item.nodes, &item.service)
+            };
+            if !items.iter().any(is_same) {
+                items.push(item);
+            }
+        }
+        items.sort_by(|a, b| (a.service.as_ref(), &a.kind).cmp(&(b.service.as_ref(), &b.kind)));
+        Self { items, silent }
+    }
+
+    /// Adds a warning about the silent nodes and stores whose silence no other warning explains. Their conditions are
+    /// unknown, so the list must not look like good news.
+    pub fn report_silent(&mut self) {
+        let down = self.items.iter().filter(|item| item.kind == "node-down");
+        let down: Vec<&String> = down.flat_map(|item| &item.nodes).collect();
+        let silent: Vec<String> =
+            self.silent.iter().filter(|it| !down.contains(it)).cloned().collect();
+        if !silent.is_empty() {
+            let text =
+                format!("{} did not answer: conditions there are unknown", silent.join(", "));
+            self.items.push(Warning::new("no-answer", silent, text, MEMBERS));
+        }
+    }
+}

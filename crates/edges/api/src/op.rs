@@ -1,0 +1,399 @@
+//! Operations of the API, one per file.
+
+mod account_change;
+pub(crate) mod agreement;
+pub(crate) mod anonymous_clients;
+pub(crate) mod backup;
+pub(crate) mod cache;
+pub(crate) mod config_archive;
+mod config_at;
+pub(crate) mod config_delete;
+pub(crate) mod config_get;
+pub(crate) mod config_gray;
+pub(crate) mod config_history;
+pub(crate) mod config_list;
+pub(crate) mod config_listener_counts;
+pub(crate) mod config_listeners;
+pub(crate) mod config_past;
+pub(crate) mod config_plan;
+pub(crate) mod config_publish;
+pub(crate) mod config_put;
+pub(crate) mod config_rollout;
+mod differing_services;
+pub(crate) mod events;
+pub(crate) mod explain;
+pub(crate) mod explain_instance;
+pub(crate) mod health;
+pub(crate) mod history;
+pub(crate) mod instance_beat;
+pub(crate) mod instance_delete;
+pub(crate) mod instance_drain;
+pub(crate) mod instance_get;
+pub(crate) mod instance_list;
+pub(crate) mod instance_patch;
+pub(crate) mod instance_put;
+pub(crate) mod join_token;
+pub(crate) mod leader_put;
+pub(crate) mod load;
+pub(crate) mod lock_delete;
+pub(crate) mod lock_get;
+pub(crate) mod lock_list;
+pub(crate) mod lock_put;
+pub(crate) mod lock_renew;
+pub(crate) mod login;
+pub(crate) mod me;
+pub(crate) mod member_delete;
+pub(crate) mod member_list;
+pub(crate) mod namespace_delete;
+pub(crate) mod namespace_get;
+pub(crate) mod namespace_list;
+pub(crate) mod namespace_put;
+pub(crate) mod node_read;
+pub(crate) mod openapi_get;
+pub(crate) mod password_put;
+pub(crate) mod perspectives;
+pub(crate) mod rebalance;
+pub(crate) mod reload;
+pub(crate) mod role_change;
+pub(crate) mod role_list;
+pub(crate) mod service_delete;
+pub(crate) mod service_get;
+pub(crate) mod service_list;
+pub(crate) mod service_put;
+pub(crate) mod status;
+pub(crate) mod subscriber_counts;
+pub(crate) mod subscribers;
+pub(crate) mod user_list;
+pub(crate) mod user_put;
+pub(crate) mod verify;
+pub(crate) mod warning_list;
+
+use crate::{operation::unexpected_reply, problem::Problem};
+use access::{Action, Resource};
+use config::ConfigKey;
+use naming::ServiceKey;
+use std::sync::Arc;
+
+fn service_right(action: Action, key: &ServiceKey) -> crate::operation::Right {
+    crate::operation::Right::To(action, service_resource(key))
+}
+
+fn service_resource(key: &ServiceKey) -> Resource {
+    Resource::Service {
+        namespace: Arc::clone(&key.namespace),
+        group: Arc::clone(&key.group),
+        name: Arc::clone(&key.name),
+    }
+}
+
+fn config_right(action: Action, key: &ConfigKey) -> crate::operation::Right {
+    crate::operation::Right::To(action, config_resource(key))
+}
+
+/// All configs of a namespace, or of one of its groups.
+fn config_scope(namespace: &Arc<str>, group: Option<&Arc<str>>) -> Resource {
+    Resource::Config {
+        namespace: Arc::clone(namespace),
+        group: group.cloned().unwrap_or_else(|| "*".into()),
+        data_id: "*".into(),
+    }
+}
+
+fn config_resource(key: &ConfigKey) -> Resource {
+    Resource::Config {
+        namespace: Arc::clone(&key.namespace),
+        group: Arc::clone(&key.group),
+        data_id: Arc::clone(&key.data_id),
+    }
+}
+
+/// Reply of the registry. Refusals become problems.
+fn naming_reply(reply: Option<edge::Reply>) -> Result<naming::Reply, Problem> {
+    match reply {
+        Some(edge::Reply::Naming(
+            naming::Reply::Refused(refusal)
+            | naming::Reply::Outcome(naming::Outcome::Refused(refusal)),
+        )) => Err(naming_refusal(&refusal)),
+        Some(edge::Reply::Naming(naming::Reply::Outcome(
+            naming::Outcome::Done | naming::Outcome::Edited(_),
+        ))) => Ok(naming::Reply::Done),
+        Some(edge::Reply::Naming(reply)) => Ok(reply),
+        other => unexpected_reply(&other),
+    }
+}
+
+fn naming_refusal(refusal: &naming::Refusal) -> Problem {
+    let why = refusal.to_string();
+    match refusal {
+        naming::Refusal::UnknownClient => Problem::conflict(
+            "nothing was done",
+            "the connection is unknown to the registry",
+            "connect again",
+        ),
+        naming::Refusal::NotEphemeral
+        | naming::Refusal::TooLong { .. }
+        | naming::Refusal::OutOfRange { .. }
+        | naming::Refusal::TooManyEdited { .. } => {
+            Problem::invalid("nothing was changed", why, "correct it and send it again")
+        }
+        naming::Refusal::PersistentService(_) | naming::Refusal::EphemeralService(_) => {
+            Problem::conflict(
+                "nothing was registered",
+                why,
+                "register it in another service, or remove the instances of this one first",
+            )
+        }
+        naming::Refusal::Full { .. } => {
+            Problem::limit("nothing was changed", why, "remove unused items")
+        }
+        naming::Refusal::NoSuchService(key) => no_service(key),
+        naming::Refusal::NoSuchClient | naming::Refusal::NoSuchInstance => {
+            Problem::not_found(why, "`trine instance list SERVICE` lists all of them")
+        }
+        naming::Refusal::Busy { .. } => {
+            Problem::limit("nothing was compared", why, "try again in a moment")
+        }
+        naming::Refusal::NoLink(_) => Problem::conflict(
+            "nothing was compared",
+            why,
+            "`trine cluster members` shows which nodes are alive",
+        ),
+        naming::Refusal::HealthIsChecked { .. } => Problem::conflict(
+            "nothing was changed",
+            why,
+            "set the health checker of the cluster to NONE first",
+        ),
+        naming::Refusal::TooManyPatterns { .. } => {
+            Problem::limit("nothing is watched", why, "watch fewer patterns")
+        }
+        naming::Refusal::SubscriptionsFull { .. } => {
+            Problem::limit("nothing is watched", why, "use another node")
+        }
+        naming::Refusal::TooMany { .. } => {
+            Problem::limit("nothing was done", why, "use another connection")
+        }
+        naming::Refusal::ServiceNotEmpty(_) => Problem::conflict(
+            "the service was not removed",
+            "it has instances",
+            "remove them first: `trine instance list SERVICE` shows them",
+        ),
+        naming::Refusal::ServiceExists(_) => Problem::conflict(
+            "the service was not created",
+            "it already exists",
+            "use the existing service",
+        ),
+        naming::Refusal::ServiceUnknown(name) => no_service(name),
+    }
+}
+
+fn no_service(name: &dyn std::fmt::Display) -> Problem {
+    Problem::not_found(
+        format!("there is no service {name}"),
+        "check namespace and group; `trine service list` lists all services",
+    )
+}
+
+fn no_config(key: &ConfigKey) -> Problem {
+    Problem::not_found(
+        format!("there is no config {key}"),
+        "check namespace and group; `trine config list` lists all configs",
+    )
+}
+
+fn no_namespace(id: &str) -> Problem {
+    Problem::not_found(
+        format!("there is no namespace {id}"),
+        "`trine ns list` lists all namespaces",
+    )
+}
+
+/// Reply of the config center. Refusals become problems.
+fn config_reply(reply: Option<edge::Reply>) -> Result<config::Reply, Problem> {
+    match reply {
+        Some(edge::Reply::Config(config::Reply::Refused(refusal))) => Err(config_refusal(&refusal)),
+        Some(edge::Reply::Config(reply)) => Ok(reply),
+        other => unexpected_reply(&other),
+    }
+}
+
+fn config_refusal(refusal: &config::Refusal) -> Problem {
+    match refusal {
+        config::Refusal::ContentTooLarge { .. } => Problem::new(
+            413,
+            "too-large",
+            "nothing was published",
+            refusal.to_string(),
+            "split the config",
+        ),
+        config::Refusal::TooManyListeners { .. } | config::Refusal::TooManyPatterns { .. } => {
+            Problem::limit("nothing is watched", refusal.to_string(), "use another connection")
+        }
+        config::Refusal::ListenersFull { .. } => {
+            Problem::limit("nothing is watched", refusal.to_string(), "try again later")
+        }
+        config::Refusal::Unreadable(_) => Problem::new(
+            500,
+            "unreadable",
+            "the history could not be read",
+            refusal.to_string(),
+            "check the node's log and disk",
+        ),
+        refusal => Problem::invalid(
+            "nothing was published",
+            refusal.to_string(),
+            "correct it and publish again",
+        ),
+    }
+}
+
+/// Outcome of a change of users, roles, permissions or namespaces. Refusals become problems.
+fn access_outcome(reply: Option<edge::Reply>) -> Result<access::Outcome, Problem> {
+    match reply {
+        Some(edge::Reply::Access(access::Reply::Outcome(outcome))) => Ok(outcome),
+        Some(edge::Reply::Access(access::Reply::Refused(why))) => {
+            Err(Problem::invalid("nothing was changed", why, "correct it"))
+        }
+        other => unexpected_reply(&other),
+    }
+}
+
+/// Right for an action on a lock.
+fn lock_right(action: Action, key: &str) -> crate::operation::Right {
+    crate::operation::Right::To(action, Resource::Lock(key.into()))
+}
+
+/// Outcome of a lock command. Refusals become problems.
+fn lock_outcome(reply: Option<edge::Reply>) -> Result<lock::Outcome, Problem> {
+    match reply {
+        Some(edge::Reply::Lock(lock::Reply::Outcome(lock::Outcome::Full { what, limit }))) => {
+            Err(Problem::limit(
+                "the lock was not granted",
+                format!("there are {limit} {what} already"),
+                "try again later",
+            ))
+        }
+        Some(edge::Reply::Lock(lock::Reply::Outcome(outcome))) => Ok(outcome),
+        Some(edge::Reply::Lock(lock::Reply::Unknown)) => {
+            Err(Problem::unavailable(edge::Unavailable::OutcomeUnknown))
+        }
+        Some(edge::Reply::Lock(lock::Reply::Refused(refusal))) => Err(Problem::invalid(
+            "nothing was changed",
+            refusal.to_string(),
+            "correct it and send it again",
+        )),
+        other => unexpected_reply(&other),
+    }
+}
+
+/// Problem for a request whose fencing token does not belong to the lock's current holder.
+fn not_held(key: &str, current: Option<lock::Token>) -> Problem {
+    let why = match current {
+        Some(token) => format!("it is held with token {token}"),
+        None => "nobody holds it".to_owned(),
+    };
+    Problem::new(
+        409,
+        "not-held",
+        format!("the lock {key} is not held with this token"),
+        why,
+        "stop the work that needs this lock, and acquire it again",
+    )
+}
+
+/// Problem of a publish that would exceed the quota of its namespace.
+fn quota_exceeded(bytes_max: u64) -> Problem {
+    Problem::new(
+        507,
+        "quota",
+        "nothing was published",
+        format!("the configs of the namespace would exceed its quota of {bytes_max} bytes"),
+        "remove configs that are no longer used",
+    )
+}
+
+/// Outcome of a config write.
+fn config_outcome(reply: Option<edge::Reply>) -> Result<config::Outcome, Problem> {
+    match config_reply(reply)? {
+        config::Reply::Outcome(outcome) => Ok(outcome),
+        other => unexpected_reply(&Some(edge::Reply::Config(other))),
+    }
+}
+
+/// Reply of the cluster plane. Refusals become problems.
+fn cluster_reply(
+    cx: &crate::operation::Context<'_>,
+    reply: Option<edge::Reply>,
+) -> Result<membership::Reply, Problem> {
+    match reply {
+        Some(edge::Reply::Cluster(membership::Reply::Refused(why))) => {
+            Err(cluster_refusal(&why, &cx.names()))
+        }
+        Some(edge::Reply::Cluster(reply)) => Ok(reply),
+        other => unexpected_reply(&other),
+    }
+}
+
+fn cluster_refusal(why: &membership::Refusal, names: &membership::Names) -> Problem {
+    use membership::Refusal;
+    match why {
+        Refusal::NotFormed => Problem::new(
+            503,
+            "not-formed",
+            "nothing was done",
+            "this node belongs to no cluster yet",
+            "wait until /readyz?verbose reports a cluster, or use another node",
+        ),
+        Refusal::UnknownNode(node) => crate::names::no_member(&names.of(*node)),
+        Refusal::UnknownToken(id) => Problem::not_found(
+            format!("there is no join token {id}"),
+            "`trine cluster join-token list` lists the valid ones",
+        ),
+        Refusal::LastVoter => Problem::conflict(
+            "the member was not removed",
+            "it is the only voter",
+            "let another node join first",
+        ),
+        Refusal::NoMajority => Problem::conflict(
+            "the member was not removed",
+            "too few of the remaining voters are alive, so the cluster could accept no writes",
+            "start other members first; `trine cluster members` lists them",
+        ),
+        Refusal::Silent(nodes) => Problem::conflict(
+            "the member was not removed",
+            format!(
+                "the remaining voters {} do not answer; if they have crashed, the cluster could accept no writes",
+                names.of_all(nodes).join(", ")
+            ),
+            "start them first, or use `--force` (`force=true`) if the other voters are a majority",
+        ),
+        Refusal::CannotLead(node) => Problem::conflict(
+            "the leader has not changed",
+            format!("{} has no vote, or is not alive", names.of(*node)),
+            "choose a voter that is alive; `trine cluster members` lists them",
+        ),
+        Refusal::TimedOut => Problem::new(
+            504,
+            "timeout",
+            "the leadership was not transferred",
+            "the transfer did not finish in time, and may still happen",
+            "check `trine cluster members`, and try again",
+        ),
+        Refusal::TtlTooLong => Problem::invalid(
+            "no token was created",
+            format!(
+                "a join token is valid for at most {} days",
+                membership::TTL_MAX.as_secs() / 86_400
+            ),
+            "use a shorter time",
+        ),
+        Refusal::TooManyTokens => too_many_tokens(),
+    }
+}
+
+fn too_many_tokens() -> Problem {
+    Problem::limit(
+        "no token was created",
+        "there are too many valid ones",
+        "use one of them, or revoke some with `trine cluster join-token revoke`",
+    )
+}

@@ -1,0 +1,123 @@
+//! GET …/explain of a hash slot or a key: which store owns it, since when and why, and why writes are refused.
+//!
+//! Each store explains the slot as it sees it. The response is the explanation whose owner has the
+//! highest epoch, because that owner also wins on the cluster bus. For equal epochs, the owner's
+//! own explanation is preferred, because the owner knows more than the other stores.
+
+use super::{
+    CacheRead, NodeResponses, StoreReplies,
+    stores::{SLOTS, add_host},
+    unexpected_store_reply,
+};
+use crate::{
+    explanation::{Arguments, explain_slot},
+    operation::{Context, HttpRequest, HttpResponse, Next, Plan, Right},
+    problem::Problem,
+};
+use access::{Action, Resource};
+use api_types::{Cause, Explanation, History, NoFailover, SlotCause};
+use edge::{CacheReply, CacheRequest, KeyOrSlot, SlotState};
+
+/// Explains the slot of a key. Requires no permission for the key, because the explanation contains
+/// only facts about the slot.
+pub(crate) fn of_key(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    Ok(plan(request, KeyOrSlot::Key(request.segment(0).into())))
+}
+
+pub(crate) fn of_slot(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let text = request.segment(0);
+    let slot = text.parse().ok().filter(|slot| *slot < SLOTS).ok_or_else(|| {
+        let why = format!("slots have numbers from 0 to {}", SLOTS - 1);
+        Problem::invalid(format!("`{text}` is not a hash slot"), why, "correct the number")
+    })?;
+    Ok(plan(request, KeyOrSlot::Slot(slot)))
+}
+
+fn plan(request: &HttpRequest, subject: KeyOrSlot) -> Plan {
+    super::read(request, Right::To(Action::Read, Resource::Server), ExplainSlot { subject })
+}
+
+#[derive(Debug)]
+struct ExplainSlot {
+    subject: KeyOrSlot,
+}
+
+impl CacheRead for ExplainSlot {
+    fn request(&self) -> CacheRequest {
+        CacheRequest::Explain(self.subject.clone())
+    }
+
+    fn of_node(&self, cx: &Context<'_>, replies: StoreReplies) -> Result<Next, Problem> {
+        let parts = replies.replies.into_iter().map(|(store, reply)| match reply {
+            CacheReply::Slot(mut state) => {
+                if let Some(owner) = &mut state.owner {
+                    add_host(cx, owner);
+                }
+                self.explain(cx, &store, &state)
+            }
+            other => unexpected_store_reply(&other),
+        });
+        Ok(choose(parts.collect(), replies.silent))
+    }
+
+    fn merge(&self, _: &Context<'_>, responses: NodeResponses) -> Next {
+        responses.parts().map_or_else(Next::Relay, |(parts, silent)| choose(parts, silent))
+    }
+}
+
+impl ExplainSlot {
+    fn explain(&self, cx: &Context<'_>, store: &str, state: &SlotState) -> Explanation {
+        let explanation = explain_slot(&self.subject, store, state);
+        let (cause, also) = explanation.findings(&Arguments::default());
+        let subject = format!("slot {}", state.slot);
+        Explanation {
+            history: History { subject, events: Vec::new(), dropped: 0, silent: Vec::new() },
+            node: cx.node_name(),
+            exists: explanation.exists,
+            cause,
+            also,
+            nodes: Vec::new(),
+            sentence: explanation.sentence(cx.now.unix_ms, cx.now.unix_ms),
+        }
+    }
+}
+
+fn choose(mut parts: Vec<Explanation>, mut silent: Vec<String>) -> Next {
+    silent.extend(parts.iter_mut().flat_map(|part| std::mem::take(&mut part.history.silent)));
+    let mut best = parts
+        .into_iter()
+        .max_by_key(|part| (authority(part), failover_insight(part)))
+        .expect("a store has answered");
+    best.history.silent = silent;
+    HttpResponse::json(&best)
+}
+
+/// Rank of an explanation: the epoch of the slot's owner, and whether the explanation comes from the owner itself.
+/// `None` if the slot has no owner.
+fn authority(explanation: &Explanation) -> Option<(Option<u64>, bool)> {
+    causes(explanation).find_map(|cause| match cause {
+        Cause::Slot(SlotCause::SlotOwned { epoch, seen_by, .. }) => {
+            Some((*epoch, seen_by.is_none()))
+        }
+        _ => None,
+    })
+}
+
+/// Ranks explanations of equal `authority` by the reason they give for a missing failover. "No
+/// majority" ranks lowest, because the reporting store may itself be cut off. "Replica outdated"
+/// ranks highest, because only that replica can know it.
+fn failover_insight(explanation: &Explanation) -> u8 {
+    let reason = causes(explanation).find_map(|cause| match cause {
+        Cause::Slot(SlotCause::OwnerSilent { no_failover, .. }) => *no_failover,
+        _ => None,
+    });
+    match reason {
+        Some(NoFailover::MajorityMissing) => 0,
+        Some(NoFailover::ReplicaMissing | NoFailover::ReplicasUnable) | None => 1,
+        Some(NoFailover::ReplicaOutdated) => 2,
+    }
+}
+
+fn causes(explanation: &Explanation) -> impl Iterator<Item = &Cause> {
+    std::iter::once(&explanation.cause).chain(&explanation.also).map(|finding| &finding.cause)
+}

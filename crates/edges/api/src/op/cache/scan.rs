@@ -1,0 +1,171 @@
+//! GET /v1/cache/keys: lists keys in pages, one primary store after the other.
+
+use super::{
+    NodeResponses, StoreReplies, all_keys, ask_all_nodes, ask_stores, no_answer, read_at,
+    single_owner, status, store_name, stores, unexpected_store_reply,
+};
+use crate::{
+    op::node_read::ReadElsewhere,
+    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    problem::Problem,
+};
+use api_types::{CacheKeys, CacheStatus};
+use edge::{CacheReply, CacheRequest, HostReply};
+
+/// Largest number of keys that one request examines.
+const KEYS_MAX: usize = 10_000;
+/// Maximum length of a pattern in bytes, because matching a long pattern is slow.
+const PATTERN_BYTES_MAX: usize = 1024;
+
+pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let params = &mut request.params;
+    let pattern = params.take("pattern").unwrap_or_else(|| "*".to_owned());
+    if pattern.len() > PATTERN_BYTES_MAX {
+        let why = format!("it is longer than {PATTERN_BYTES_MAX} bytes");
+        return Err(Problem::invalid("parameter `pattern` is not accepted", why, "shorten it"));
+    }
+    let scan = Scan {
+        pattern,
+        store: params.take("store"),
+        cursor: params.take_as("cursor", "the `next` of an earlier response")?.unwrap_or(0),
+        limit: params.limit(1000, KEYS_MAX)?,
+        node_only: request.node_only,
+        position: None,
+        elsewhere: None,
+    };
+    Ok(Plan::new(all_keys(), scan))
+}
+
+#[derive(Debug)]
+struct Scan {
+    pattern: String,
+    /// Name of the store to scan. `None` starts with the first store.
+    store: Option<String>,
+    cursor: u64,
+    limit: usize,
+    node_only: bool,
+    /// Store that this request scans. `None` until the list of stores is known.
+    position: Option<Position>,
+    elsewhere: Option<ReadElsewhere>,
+}
+
+/// Position of the scan: the store whose keys this page lists.
+#[derive(Debug)]
+struct Position {
+    store: String,
+    next_store: Option<String>,
+    missing: Vec<String>,
+}
+
+impl Operation for Scan {
+    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
+        if let Some(elsewhere) = &mut self.elsewhere {
+            let next = elsewhere.resume(cx, reply)?;
+            let Next::Relay(response) = &next else { return Ok(next) };
+            let Ok(part) = serde_json::from_slice::<CacheKeys>(response.body.as_bytes()) else {
+                return Ok(next);
+            };
+            // At the end of a store, the other node returns a cursor into its own next store. That cursor is ignored,
+            // because this node chooses the next store.
+            let is_same = part.next_store.as_ref() == self.position.as_ref().map(|it| &it.store);
+            return Ok(self.respond(part.keys, part.next.filter(|_| is_same)));
+        }
+        match reply {
+            None if self.node_only => Ok(ask_stores(CacheRequest::Status)),
+            None => match single_owner(cx) {
+                Some(node) => self.list(cx, &[store_name(&cx.names().of(node), 1)], Vec::new()),
+                None => Ok(ask_all_nodes(cx, status::PATH.into())),
+            },
+            Some(edge::Reply::Responses { responses, silent }) => {
+                match status::of_cluster(cx, NodeResponses::new(cx, responses, &silent)?) {
+                    Ok(status) => self.list_primaries(cx, status),
+                    Err(problem) => Ok(Next::Relay(problem)),
+                }
+            }
+            Some(edge::Reply::Host(HostReply::Cache(replies))) if self.position.is_none() => {
+                self.list_primaries(cx, status::of_node(cx, StoreReplies::new(cx, replies)?))
+            }
+            Some(edge::Reply::Host(HostReply::Cache(mut replies))) => match replies.pop() {
+                Some(CacheReply::Keys(keys, next)) => Ok(self.respond(keys, next)),
+                Some(CacheReply::SlowPattern) => Err(Problem::invalid(
+                    "parameter `pattern` is not accepted",
+                    "it takes too long to match".to_owned(),
+                    "use a shorter part after each *",
+                )),
+                None | Some(CacheReply::Unavailable) => Err(no_answer()),
+                Some(other) => unexpected_store_reply(&other),
+            },
+            other => unexpected_reply(&other),
+        }
+    }
+}
+
+impl Scan {
+    fn list_primaries(&mut self, cx: &Context<'_>, status: CacheStatus) -> Result<Next, Problem> {
+        let (mut names, mut missing) = (Vec::new(), status.silent);
+        for store in status.stores.into_iter().filter(stores::has_own_keys) {
+            if store.node.is_some() {
+                names.push(store.name);
+            } else if !store.slots.is_empty() {
+                missing.push(store.name);
+            }
+        }
+        if names.is_empty() && self.store.is_none() {
+            let keys = CacheKeys { keys: Vec::new(), next: None, next_store: None, missing };
+            return Ok(HttpResponse::json(&keys));
+        }
+        self.list(cx, &names, missing)
+    }
+
+    /// Requests a page of keys from the store that the client has named, or else from the first
+    /// store in `names`.
+    fn list(
+        &mut self,
+        cx: &Context<'_>,
+        names: &[String],
+        missing: Vec<String>,
+    ) -> Result<Next, Problem> {
+        if self.store.is_none() && self.cursor > 0 && names.len() > 1 {
+            let (why, next) =
+                ("each store has its own cursors", "also send `next_store` as `store`");
+            return Err(Problem::invalid("parameter `store` is missing", why, next));
+        }
+        let is_chosen = |name: &String| self.store.as_ref().is_none_or(|store| store == name);
+        let mut rest = names.iter().skip_while(|name| !is_chosen(name));
+        let store = rest.next().ok_or_else(|| self.unknown_store())?;
+        let (node, number) = store.split_once('/').ok_or_else(|| self.unknown_store())?;
+        let number = number.parse().map_err(|_| self.unknown_store())?;
+        self.position =
+            Some(Position { store: store.clone(), next_store: rest.next().cloned(), missing });
+        let (pattern, cursor, limit) = (self.pattern.as_str(), self.cursor, self.limit);
+        if node == cx.node_name() {
+            let pattern = pattern.into();
+            return Ok(ask_stores(CacheRequest::Keys { store: number, pattern, cursor, limit }));
+        }
+        let query = form_urlencoded::Serializer::new(String::new())
+            .extend_pairs([("store", store.as_str()), ("pattern", pattern)])
+            .finish();
+        let uri = format!("/v1/cache/keys?{query}&cursor={cursor}&limit={limit}");
+        let node = crate::names::member(node, cx.views).map_err(|_| self.unknown_store())?;
+        self.elsewhere.insert(read_at(cx, node, uri.into())).resume(cx, None)
+    }
+
+    fn unknown_store(&self) -> Problem {
+        let store = self.store.as_deref().unwrap_or("the first store");
+        Problem::conflict(
+            "no keys were listed",
+            format!("{store} is not a primary any more, or did not answer"),
+            "begin again without `store` and `cursor`",
+        )
+    }
+
+    /// Builds the response. `next` is the cursor of the next page in the same store, or `None` if
+    /// that store is finished.
+    fn respond(&mut self, keys: Vec<String>, next: Option<u64>) -> Next {
+        let Position { store, next_store, missing } =
+            self.position.take().expect("a store was asked");
+        let next_store = if next.is_some() { Some(store) } else { next_store };
+        let next = next_store.is_some().then(|| next.unwrap_or(0));
+        HttpResponse::json(&CacheKeys { keys, next, next_store, missing })
+    }
+}

@@ -1,0 +1,163 @@
+//! GET /v1/cache: statistics of the cache, and its stores.
+
+use super::{
+    CacheRead, NodeResponses, StoreReplies, nodes_with_stores, stores, unexpected_store_reply,
+};
+use crate::{
+    operation::{Context, HttpRequest, HttpResponse, Next, Plan, Right},
+    problem::Problem,
+};
+use access::{Action, Resource};
+use api_types::{CacheStatus, Warning, Warnings};
+use base::NodeId;
+use edge::{CacheDisk, CacheReply, CacheRequest, NodeResponse, StoreState};
+
+pub(crate) const PATH: &str = "/v1/cache";
+
+/// Disk states in order of priority. The whole cache reports the first state in this list that any store is in.
+const DISK_STATES: [CacheDisk; 4] =
+    [CacheDisk::Failing, CacheDisk::Loading, CacheDisk::Ok, CacheDisk::Off];
+
+pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    Ok(super::read(request, Right::To(Action::Read, Resource::Server), ReadStatus))
+}
+
+#[derive(Debug)]
+struct ReadStatus;
+
+impl CacheRead for ReadStatus {
+    fn request(&self) -> CacheRequest {
+        CacheRequest::Status
+    }
+
+    fn of_node(&self, cx: &Context<'_>, replies: StoreReplies) -> Result<Next, Problem> {
+        Ok(HttpResponse::json(&of_node(cx, replies)))
+    }
+
+    fn merge(&self, cx: &Context<'_>, responses: NodeResponses) -> Next {
+        of_cluster(cx, responses).map_or_else(Next::Relay, |status| HttpResponse::json(&status))
+    }
+}
+
+pub(super) fn of_node(
+    cx: &Context<'_>,
+    StoreReplies { replies, silent }: StoreReplies,
+) -> CacheStatus {
+    let parts = replies.into_iter().map(|(name, reply)| match reply {
+        CacheReply::Status(state) => of_store(cx, name, *state),
+        other => unexpected_store_reply(&other),
+    });
+    sum(cx, parts, silent)
+}
+
+pub(super) fn of_cluster(
+    cx: &Context<'_>,
+    responses: NodeResponses,
+) -> Result<CacheStatus, NodeResponse> {
+    let (parts, silent) = responses.parts()?;
+    let mut status = sum(cx, parts, silent);
+    stores::mark_unknown(cx, &mut status.stores, &status.silent);
+    Ok(status)
+}
+
+/// Merges the responses of all nodes to `GET /v1/cache`. `Ok(None)` if no node is known to run a store, and
+/// `Err` with the names of the nodes that do if none of their stores has answered.
+pub(crate) fn of_responses(
+    cx: &Context<'_>,
+    responses: Vec<(NodeId, NodeResponse)>,
+    silent: &[NodeId],
+) -> Result<Option<CacheStatus>, Vec<String>> {
+    let Ok(responses) = NodeResponses::new(cx, responses, silent) else {
+        let nodes = cx.names().of_all(&nodes_with_stores(cx));
+        return if nodes.is_empty() { Ok(None) } else { Err(nodes) };
+    };
+    let nodes = cx.names().of_all(responses.responses.iter().map(|(node, _)| node));
+    of_cluster(cx, responses).map(Some).map_err(|_| nodes)
+}
+
+/// Adds the warnings about the cache. `responses` are the responses of all nodes to `GET /v1/cache`.
+pub(crate) fn add_warnings(
+    cx: &Context<'_>,
+    responses: Vec<(NodeId, NodeResponse)>,
+    silent: &[NodeId],
+    warnings: &mut Warnings,
+) {
+    let has_peers = cx.views.cluster().is_some_and(|view| view.members.len() > 1);
+    match of_responses(cx, responses, silent) {
+        Ok(Some(status)) => {
+            warnings.items.extend(Warning::of_cache(&status));
+            // A store without a node runs outside this cluster, so on another machine.
+            if has_peers || status.stores.iter().any(|store| store.node.is_none()) {
+                warnings.items.extend(Warning::of_layout(&status.stores));
+            }
+            warnings.silent.extend(status.silent);
+        }
+        Ok(None) => {}
+        Err(nodes) => warnings.items.push(Warning::cache_silent(nodes)),
+    }
+    warnings.silent.extend(cx.names().of_all(silent));
+    warnings.silent.sort_unstable();
+    warnings.silent.dedup();
+}
+
+fn of_store(cx: &Context<'_>, name: String, state: StoreState) -> CacheStatus {
+    let status = state.status;
+    CacheStatus {
+        node: cx.node_name(),
+        keys: status.keys,
+        memory_bytes: status.memory_bytes,
+        memory_bytes_max: status.memory_bytes_max,
+        eviction: status.eviction.to_owned(),
+        disk: status.disk.name().to_owned(),
+        disk_bytes: status.disk_bytes,
+        hits: status.hits,
+        misses: status.misses,
+        expired: status.expired,
+        evicted: status.evicted,
+        commands: status.commands,
+        connections: status.connections,
+        stores: stores::known_to(cx, name, state),
+        silent: Vec::new(),
+    }
+}
+
+fn sum(
+    cx: &Context<'_>,
+    parts: impl IntoIterator<Item = CacheStatus>,
+    silent: Vec<String>,
+) -> CacheStatus {
+    let mut total = parts.into_iter().reduce(add).expect("a store has answered");
+    total.node = cx.node_name();
+    total.stores = stores::merge(total.stores);
+    let owners = total.stores.iter().filter(|store| stores::has_own_keys(store));
+    total.keys = owners.filter_map(|store| store.numbers.as_ref()).map(|it| it.keys).sum();
+    total.silent.extend(silent);
+    total
+}
+
+fn add(one: CacheStatus, other: CacheStatus) -> CacheStatus {
+    let limits = [one.memory_bytes_max, other.memory_bytes_max];
+    let mut disks = DISK_STATES.into_iter().map(CacheDisk::name);
+    let disk = disks.find(|name| one.disk == *name || other.disk == *name);
+    let mut policies: Vec<&str> =
+        one.eviction.split(", ").chain(other.eviction.split(", ")).collect();
+    policies.sort_unstable();
+    policies.dedup();
+    CacheStatus {
+        node: one.node,
+        keys: one.keys + other.keys,
+        memory_bytes: one.memory_bytes + other.memory_bytes,
+        memory_bytes_max: if limits.contains(&0) { 0 } else { limits[0].saturating_add(limits[1]) },
+        eviction: policies.join(", "),
+        disk: disk.map_or(one.disk, str::to_owned),
+        disk_bytes: one.disk_bytes + other.disk_bytes,
+        hits: one.hits + other.hits,
+        misses: one.misses + other.misses,
+        expired: one.expired + other.expired,
+        evicted: one.evicted + other.evicted,
+        commands: one.commands + other.commands,
+        connections: one.connections + other.connections,
+        stores: one.stores.into_iter().chain(other.stores).collect(),
+        silent: [one.silent, other.silent].concat(),
+    }
+}

@@ -1,0 +1,47 @@
+//! GET /v1/roles: returns the roles with their users and permissions.
+
+use super::user_list::parse_list;
+use crate::{
+    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan},
+    problem::Problem,
+};
+use api_types::{List, Role};
+use std::{collections::BTreeMap, sync::Arc};
+
+pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    parse_list(request, |contains, page| RoleList { contains, page })
+}
+
+#[derive(Debug)]
+struct RoleList {
+    contains: String,
+    page: (usize, usize),
+}
+
+impl Operation for RoleList {
+    fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
+        let mut roles = roles(&cx.views.access());
+        roles.retain(|name, _| name.contains(&self.contains));
+        let (count, (offset, limit)) = (roles.len(), self.page);
+        let items = roles.into_values().skip(offset).take(limit).collect();
+        Ok(HttpResponse::json(&List { count, offset, items }))
+    }
+}
+
+/// All roles that have at least one user or permission.
+fn roles(access: &access::View) -> BTreeMap<Arc<str>, Role> {
+    fn role<'a>(roles: &'a mut BTreeMap<Arc<str>, Role>, name: &Arc<str>) -> &'a mut Role {
+        let new = || Role { name: Arc::clone(name), ..Role::default() };
+        roles.entry(Arc::clone(name)).or_insert_with(new)
+    }
+    let mut roles = BTreeMap::new();
+    for (user, names) in &access.roles {
+        for name in names {
+            role(&mut roles, name).users.push(Arc::clone(user));
+        }
+    }
+    for (name, permissions) in &access.permissions {
+        role(&mut roles, name).permissions = permissions.iter().map(Into::into).collect();
+    }
+    roles
+}

@@ -1,0 +1,161 @@
+//! Errors as `application/problem+json` (RFC 9457): what, where, why, and what to do next.
+
+use crate::operation::HttpResponse;
+use access::Denial;
+use api_types::rfc3339;
+use edge::Unavailable;
+use std::{num::NonZeroU64, sync::Arc};
+
+/// Error response of a call.
+#[derive(Debug)]
+pub(crate) struct Problem {
+    pub(crate) status: u16,
+    /// Short and stable, e.g. `not-found`.
+    code: &'static str,
+    what: Box<str>,
+    why: Box<str>,
+    next: Box<str>,
+    /// Methods that the path allows, for status 405.
+    pub(crate) allow: Option<Box<str>>,
+    /// Oldest time that can be requested, in Unix milliseconds, if the requested one is older.
+    oldest_ms: Option<NonZeroU64>,
+    /// Reason why the request was denied, and the user name in the request.
+    pub(crate) denial: Option<(Denial, Arc<str>)>,
+}
+
+impl Problem {
+    pub(crate) fn new(
+        status: u16,
+        code: &'static str,
+        what: impl Into<Box<str>>,
+        why: impl Into<Box<str>>,
+        next: impl Into<Box<str>>,
+    ) -> Self {
+        let (what, why, next) = (what.into(), why.into(), next.into());
+        Self { status, code, what, why, next, allow: None, oldest_ms: None, denial: None }
+    }
+
+    /// Marks the problem as a denial, to be counted and logged.
+    pub(crate) fn denied(self, why: Denial, user: impl Into<Arc<str>>) -> Self {
+        Self { denial: Some((why, user.into())), ..self }
+    }
+
+    /// Status 400: the request is invalid.
+    pub(crate) fn invalid(
+        what: impl Into<Box<str>>,
+        why: impl Into<Box<str>>,
+        next: impl Into<Box<str>>,
+    ) -> Self {
+        Self::new(400, "invalid", what, why, next)
+    }
+
+    /// Status 404: the named item does not exist.
+    pub(crate) fn not_found(what: impl Into<Box<str>>, next: impl Into<Box<str>>) -> Self {
+        Self::new(404, "not-found", what, "this node has no entry with this name", next)
+    }
+
+    /// Status 409: the current state does not allow the request.
+    pub(crate) fn conflict(
+        what: impl Into<Box<str>>,
+        why: impl Into<Box<str>>,
+        next: impl Into<Box<str>>,
+    ) -> Self {
+        Self::new(409, "conflict", what, why, next)
+    }
+
+    /// Status 410: the state at the requested time is no longer stored.
+    pub(crate) fn too_old(what: impl Into<Box<str>>, oldest_ms: u64) -> Self {
+        let why = format!("the oldest known state is of {}", rfc3339(oldest_ms));
+        let problem = Self::new(410, "too-old", what, why, "ask for a later time");
+        Self { oldest_ms: NonZeroU64::new(oldest_ms), ..problem }
+    }
+
+    /// Status 429: a limit is reached.
+    pub(crate) fn limit(
+        what: impl Into<Box<str>>,
+        why: impl Into<Box<str>>,
+        next: impl Into<Box<str>>,
+    ) -> Self {
+        Self::new(429, "limit", what, why, next)
+    }
+
+    /// Error for a request that the node could not process, for this reason.
+    pub(crate) fn unavailable(reason: Unavailable) -> Self {
+        let (status, code, what, why, next) = match reason {
+            Unavailable::Starting => (
+                503,
+                "starting",
+                "the node is not ready",
+                "it is still reading its disk, or waiting for other nodes",
+                "try again in a moment; /readyz?verbose shows the details",
+            ),
+            Unavailable::NoLeader => (
+                503,
+                "no-leader",
+                "nothing was written",
+                "writes need the Raft leader, and no leader is known",
+                "check `trine status`, or try another node; reads still work with consistency=stale",
+            ),
+            Unavailable::OutcomeUnknown => (
+                504,
+                "outcome-unknown",
+                "the outcome of the write is unknown",
+                "the write was sent to the leader, and not confirmed in time",
+                "read the current state before you try again",
+            ),
+            Unavailable::DiskFull => (
+                507,
+                "disk-full",
+                "nothing was written",
+                "the disk of the data directory is (nearly) full",
+                "free disk space on the node",
+            ),
+            Unavailable::Overloaded => (
+                503,
+                "overloaded",
+                "nothing was done",
+                "a queue of the node is full",
+                "try again in a moment, or another node",
+            ),
+            Unavailable::TooManyQueries => (
+                503,
+                "overloaded",
+                "nothing was done",
+                "too many requests of this user or address wait for other nodes",
+                "try again in a moment, or add `node=` and the name of this node",
+            ),
+            Unavailable::OutdatedMember { node, reads, needs } => {
+                let why = format!(
+                    "{node} runs an older version of Trine, which cannot read this change (it reads protocol version {reads}, the change needs {needs})"
+                );
+                let next =
+                    format!("upgrade {node} first; `trine cluster members` shows its address");
+                return Self::new(503, "outdated-member", "nothing was written", why, next);
+            }
+            Unavailable::Stopping => {
+                (503, "stopping", "nothing was done", "the node is stopping", "use another node")
+            }
+        };
+        Self::new(status, code, what, why, next)
+    }
+
+    /// The response does not fit into the output budget.
+    pub(crate) fn no_room() -> Self {
+        let why = "too many large responses are not read yet";
+        Self::new(503, "overloaded", "nothing was sent", why, "try again in a moment")
+    }
+
+    /// Converts the problem to the API type. `location` names the request and the node.
+    pub(crate) fn describe(&self, location: &str) -> api_types::Problem {
+        let [what, why, next] =
+            [&self.what, &self.why, &self.next].map(|it| edge::shorten_error((**it).into()));
+        let oldest = self.oldest_ms.map(|ms| rfc3339(ms.get()));
+        let problem =
+            api_types::Problem::new(self.status, self.code, &*what, &*why, &*next, location);
+        api_types::Problem { oldest, ..problem }
+    }
+
+    pub(crate) fn response(&self, location: &str) -> HttpResponse {
+        HttpResponse::of(self.status, "application/problem+json", &self.describe(location))
+    }
+}

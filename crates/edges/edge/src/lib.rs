@@ -1,0 +1,87 @@
+//! The types between client sessions and the node: requests, replies, notifications, and views that a session reads
+//! without a request.
+//!
+//! # Roles
+//!
+//! An *edge* implements one family of protocols for clients: `nacos` implements Nacos's HTTP and gRPC APIs, `console`
+//! Trine's own `/v1`. A [`Session`] is the state machine of one edge for one connection. It answers from immutable
+//! [`Views`] if possible. Otherwise it sends a [`Request`] and receives exactly one [`Reply`]. It also receives a
+//! [`Notification`] for each change that its client has subscribed to.
+//!
+//! # Path of a request
+//!
+//! ```text
+//! session ── Request ──► host ── Request ──► node ── naming::Request, config::Request … ──► plane
+//! session ◄── Reply ──── host ◄── Reply ──── node ◄── naming::Reply, config::Reply … ─────── plane
+//! ```
+//!
+//! The host processes a [`HostRequest`] itself: password hashes, archives and the list of connected clients need worker
+//! threads or other sessions, which the node does not know.
+//!
+//! # Invariants
+//!
+//! * Each request gets exactly one reply. [`Reply::Unavailable`] can answer any request.
+//! * A view that contains a write is published before the reply to the write.
+#![forbid(unsafe_code)]
+
+mod anonymous_client;
+mod backup;
+mod cache;
+mod cache_rights;
+mod client;
+mod config_archive;
+mod config_transfer;
+mod content_diff;
+mod disagreement;
+mod form;
+mod freshness;
+mod json;
+pub mod limits;
+mod load;
+mod names;
+mod node_read;
+mod output;
+mod password;
+mod password_check;
+mod reply;
+mod request;
+mod session;
+mod status;
+mod views;
+
+pub use self::cache::{
+    CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus, HotCacheKey, KeyOrSlot,
+    KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreState, WriteObstacle,
+};
+pub use anonymous_client::AnonymousClient;
+pub use backup::{Backup, BackupParts, BackupRefusal};
+pub use cache_rights::{CacheUse, UserAcl, cache_rights};
+pub use client::{CallId, ConnectedClient, HostPort, Login, MoveClients, QuotaOwner};
+pub use config_archive::{
+    ArchiveFile, ArchiveFormat, ArchivedConfigs, EXPORT_BYTES_MAX, EXPORT_CONFIGS_MAX, ExportError,
+    InvalidMetadata, Unrecognized, archived_configs, config_files,
+};
+pub use config_transfer::{
+    ConfigTransfer, TransferContent, TransferItem, TransferPolicy, UnpublishedConfig,
+};
+pub use content_diff::{ComparedBy, ContentChange, ContentDiff, ContentPair};
+pub use disagreement::{DISAGREEMENT_KEPT, Disagreement};
+pub use form::{NotUtf8, form_pairs};
+pub use freshness::{
+    CONSISTENCY_HEADER, FRESHNESS_HEADERS, INDEX_HEADER, add_freshness, add_log_index,
+};
+pub use json::{JsonExcess, check_json};
+pub use load::{Load, LoadMinute};
+pub use names::{NameRule, is_invisible, shorten_error};
+pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse};
+pub use output::{
+    COUNTED_BYTES_MIN, OutputBudget, ReadProgress, Room, SLOW_CHECK_INTERVAL,
+    SMALL_OUTPUT_BYTES_MAX, count_bytes, slowest,
+};
+pub use password::Password;
+pub use password_check::{PasswordCheck, PasswordStep};
+pub use reply::{HostReply, Reloaded, Reply, Unavailable};
+pub use request::{HostRequest, Request, RequestKind};
+pub use session::{Notification, Session, SessionEvent};
+pub use status::{Counters, ListenAddress, ListenerKind, ServerInfo, Status};
+pub use views::{Format, NodePhase, Page, ReadinessCheck, Views};

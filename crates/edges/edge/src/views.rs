@@ -1,0 +1,160 @@
+//! Read access without a request.
+
+use crate::{OutputBudget, ServerInfo};
+use access::PasswordDigest;
+use base::{Consistency, Freshness, LogIndex, Now};
+use bytes::Bytes;
+use config::ConfigKey;
+use naming::{ClusterNames, ServiceKey, ServiceView};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+/// Readiness of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NodePhase {
+    /// The node does not serve clients yet. Sessions answer "not ready", never "not found".
+    Starting,
+    /// The node serves clients.
+    Ready,
+    /// The node is about to stop.
+    Draining,
+}
+
+/// One condition of readiness. Once a node meets all conditions, another node may be restarted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReadinessCheck {
+    /// Short name, for example `cluster` or `state`.
+    pub name: &'static str,
+    /// Whether the condition is met.
+    pub passed: bool,
+    /// Explanation. It must not contain secrets, because probes need no login.
+    pub detail: String,
+}
+
+/// Encoding of a service list.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Format {
+    /// `serviceInfo` of gRPC, with the plain service name.
+    Grpc,
+    /// List for HTTP and UDP, with the service name as `group@@name`.
+    Http,
+    /// Array of the instances that callers see, for the client API of v3.
+    V3Client,
+    /// Array of all instances with their true health status, for the admin API of v3.
+    V3Admin,
+}
+
+/// One page of a list.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Page<T> {
+    /// Number of entries on all pages.
+    pub count: usize,
+    /// Entries of this page, in order.
+    pub items: Vec<T>,
+}
+
+/// Immutable views that a session reads on its own thread. They include everything that a reply has reported.
+/// Implemented by `host`.
+/// `services` and `configs` read their lists in pieces, so that a search delays writers only briefly. The entries of one
+/// list can therefore be from different moments.
+pub trait Views {
+    /// Whether the node serves clients.
+    fn state(&self) -> NodePhase;
+    /// Whether the replicated state has been up to date at least once since the start. Until then, a config that is
+    /// missing here may exist on other nodes, so a session must not answer "not found".
+    fn is_caught_up(&self) -> bool;
+    /// The conditions of readiness, for probes. They include more than [`Self::state`]. Does not take the node's lock,
+    /// because probes matter most when a node is in trouble.
+    fn readiness(&self) -> Vec<ReadinessCheck>;
+    /// Facts about the server.
+    fn server(&self) -> ServerInfo;
+    /// The budget against which sessions count their output.
+    fn output(&self) -> &OutputBudget;
+
+    /// A service, if it exists.
+    fn service(&self, key: &ServiceKey) -> Option<Arc<ServiceView>>;
+    /// A service as this node listed it at a past time, in Unix milliseconds. Fails with the oldest known time if the
+    /// requested one is older.
+    fn service_at(&self, key: &ServiceKey, at_ms: u64) -> Result<Option<Arc<ServiceView>>, u64>;
+    /// The names of a group's services in order, from `offset` (0-based), at most `limit`.
+    fn service_names(
+        &self,
+        namespace: &str,
+        group: &str,
+        offset: usize,
+        limit: usize,
+    ) -> Page<Arc<str>>;
+    /// One page of the matching services in a namespace (`None`: in all namespaces), ordered by namespace, group and
+    /// name.
+    fn services(
+        &self,
+        namespace: Option<&str>,
+        matches: &dyn Fn(&ServiceView) -> bool,
+        offset: usize,
+        limit: usize,
+    ) -> Page<Arc<ServiceView>>;
+    /// The switches of the registry.
+    fn switches(&self) -> naming::Switches;
+    /// Largest version of all service lists so far. The empty list of an unknown service has this version, because SDKs
+    /// ignore a list that is older than their current list.
+    fn last_version(&self) -> u64;
+    /// Encoded service list. `make` is called if it is not cached.
+    fn rendered(
+        &self,
+        view: &Arc<ServiceView>,
+        format: Format,
+        clusters: &ClusterNames,
+        make: &mut dyn FnMut() -> Bytes,
+    ) -> Bytes;
+
+    /// A config, if it exists.
+    fn config(&self, key: &ConfigKey) -> Option<Arc<config::Entry>>;
+    /// The gray versions of a config, if there are any.
+    fn grays(&self, key: &ConfigKey) -> Option<Arc<config::Grays>>;
+    /// One page of the matching configs in a namespace (`None`: in all namespaces), ordered by namespace, group and
+    /// data id.
+    fn configs(
+        &self,
+        namespace: Option<&str>,
+        matches: &dyn Fn(&config::Entry) -> bool,
+        offset: usize,
+        limit: usize,
+    ) -> Page<Arc<config::Entry>>;
+    /// Number of configs in a namespace.
+    fn config_count(&self, namespace: &str) -> usize;
+    /// Ids of the namespaces that contain a config or a service.
+    fn occupied_namespaces(&self) -> BTreeSet<Arc<str>>;
+    /// The namespaces that lists show besides the default one: those that were created, and those that have content. The
+    /// latter have no properties, and there are at most [`access::NAMESPACES_MAX`] of them.
+    fn listed_namespaces(&self) -> BTreeMap<Arc<str>, Option<access::Namespace>> {
+        let created = self.access().namespaces.clone().into_iter();
+        let mut listed: BTreeMap<_, _> = created.map(|(id, known)| (id, Some(known))).collect();
+        let mut others = self.occupied_namespaces();
+        others.retain(|id| **id != *access::PUBLIC_NAMESPACE && !listed.contains_key(id));
+        listed.extend(others.into_iter().take(access::NAMESPACES_MAX).map(|id| (id, None)));
+        listed
+    }
+
+    /// A lock, if a client holds it.
+    fn lock(&self, key: &str) -> Option<Arc<lock::View>>;
+    /// Held locks whose key contains this text, ordered by key.
+    fn locks(&self, contains: &str, offset: usize, limit: usize) -> Page<Arc<lock::View>>;
+
+    /// Users, roles, permissions, namespaces.
+    fn access(&self) -> Arc<access::View>;
+    /// Keyed digest of a password that a client sent for this user, for [`Self::is_verified`]. It also depends on the
+    /// stored hash, so earlier digests become invalid when the user gets a new password.
+    fn password_digest(&self, user: &str, password: &str) -> PasswordDigest;
+    /// Whether the password of this digest was verified before.
+    fn is_verified(&self, password: &PasswordDigest) -> bool;
+
+    /// The members of the cluster; `None` while the node starts.
+    fn cluster(&self) -> Option<Arc<membership::View>>;
+    /// Freshness of the views for a client that has read up to `seen`, or `None` if the requested level needs a
+    /// [`crate::Request::Fresh`]. The level `Stale` never needs that request.
+    fn freshness(&self, now: Now, wanted: Consistency, seen: LogIndex) -> Option<Freshness>;
+    /// Freshness of the registry's views. In a cluster of several nodes, it is at best stale.
+    fn registry_freshness(&self) -> Freshness;
+}

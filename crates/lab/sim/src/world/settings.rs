@@ -1,0 +1,85 @@
+//! Settings of a world and of its hosts.
+
+use crate::{
+    faults::PlantedBug,
+    world::{host_io::machine_address, peer_links::PEER_PORT},
+};
+use base::{Duration, Rng};
+use host::Settings;
+
+/// Settings of a simulated world: its delays, the planted bug, and whether requests need a login.
+#[derive(Clone, Debug)]
+pub struct WorldSettings {
+    /// One-way network latency, minimum and maximum.
+    pub latency: (Duration, Duration),
+    /// Time for one batch of disk jobs, minimum and maximum.
+    pub disk: (Duration, Duration),
+    /// Time for one job of a worker thread, such as hashing a password, minimum and maximum.
+    pub work: (Duration, Duration),
+    /// Time from a crash to the next start, minimum and maximum.
+    pub restart: (Duration, Duration),
+    pub planted: Option<PlantedBug>,
+    /// Whether `World::request` and its variants need a login. Simulated clients and `World::scan` never need a login.
+    pub login: bool,
+}
+
+impl Default for WorldSettings {
+    fn default() -> Self {
+        let micros = Duration::from_micros;
+        Self {
+            latency: (micros(100), micros(2_000)),
+            disk: (micros(100), micros(8_000)),
+            work: (micros(10_000), micros(60_000)),
+            restart: (micros(200_000), micros(3_000_000)),
+            planted: None,
+            login: false,
+        }
+    }
+}
+
+#[must_use]
+pub fn host_settings() -> Settings {
+    Settings {
+        bcrypt_cost: 4,
+        disk_kept: true,
+        counted_limits: &[],
+        auth: false,
+        admin_password: Some("simulated".to_owned()),
+        listen: Vec::new(),
+        version: "simulated",
+        cluster: host::ClusterSettings::alone(),
+        naming: naming::Settings {
+            checks_at_once_max: naming::CHECKS_AT_ONCE_MAX,
+            ..naming::Settings::default()
+        },
+        // Small enough for several checkpoints in a run with large configs.
+        limits: host::Limits { log_bytes_max: 512 * 1024, ..host::Limits::default() },
+    }
+}
+
+/// Cluster settings of one of `machines` machines. Its `seeds` are the addresses of all of them.
+pub(super) fn cluster_settings(machine: usize, machines: usize) -> host::ClusterSettings {
+    let name = |machine, port| {
+        let text = machine_address(machine, port).to_string();
+        membership::Address::new(&text).expect("an address is plain text")
+    };
+    host::ClusterSettings {
+        name: None,
+        advertise: name(machine, PEER_PORT),
+        api: Some(name(machine, 8848)),
+        seeds: (0..machines).map(|machine| name(machine, PEER_PORT)).collect(),
+        expect: Some(machines as u32),
+        secret: Some(membership::Secret::new(&[7; 32]).expect("32 bytes are enough")),
+        token: None,
+        cache: false,
+        stores: false,
+    }
+}
+
+/// Random generator of a run.
+#[must_use]
+pub fn seeded(seed: u64) -> Rng {
+    let mut bytes = [0; 32];
+    bytes[..8].copy_from_slice(&seed.to_le_bytes());
+    Rng::from_seed(bytes)
+}

@@ -1,0 +1,169 @@
+//! Restores a backup: creates the disk of a node that is the only member of a new cluster.
+//!
+//! Clients of the old cluster can continue with the new one:
+//!
+//! * Log indexes continue above those of the old cluster. So fencing tokens and revisions are never repeated. A client that
+//!   asks for data at least as new as the log index of its last response is still served.
+//! * The hybrid clock continues above that of the old cluster. So subscribers accept the new service lists.
+//! * The key that signs login tokens stays the same, so existing tokens remain valid.
+//!
+//! The node has a new id and a new cluster, and no cluster secret. So nodes of the old cluster cannot connect.
+
+use super::CLOCK_VALUE;
+use crate::start::{clock_ceiling, random_node};
+use base::{HybridTime, LogIndex, NodeId, Now, Rng, Row};
+use membership::{ClusterId, Identity};
+use node::{BackupCheck, BackupCounts, consensus};
+use std::io::{self, Read};
+use storage::{BackupDecoder, BackupError, BackupHeader, BackupPart, Location, NewDisk};
+
+/// Upper bound for the number of log entries that a cluster writes per millisecond. A restore skips this many log indexes
+/// for each millisecond since the backup, because the old cluster may have used them.
+const ENTRIES_PER_MS_MAX: u64 = 100;
+/// Number of log indexes that every restore skips in addition, in case the clocks of the old and the new machine differ.
+const INDEX_GAP: u64 = 1 << 32;
+
+const CHUNK_BYTES: usize = 256 << 10;
+
+/// Header, counts and size of a checked backup.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BackupSummary {
+    pub header: BackupHeader,
+    pub counts: BackupCounts,
+    /// Size of the file.
+    pub bytes: u64,
+}
+
+/// The node and the cluster that a restore has created.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RestoredNode {
+    pub node: NodeId,
+    pub cluster: ClusterId,
+    /// Last log index of the restored state.
+    pub index: LogIndex,
+}
+
+/// Reason why a backup was not restored, or is invalid.
+#[derive(Debug, thiserror::Error)]
+pub enum RestoreError {
+    #[error("the backup cannot be read: {0}")]
+    Read(#[from] io::Error),
+    #[error("the backup cannot be used: {0}")]
+    Backup(#[from] BackupError),
+    /// The file is undamaged, but this version cannot restore its state.
+    #[error("the state in the backup cannot be used: {0}")]
+    State(String),
+    #[error(transparent)]
+    Disk(#[from] storage::Error),
+}
+
+/// Checks a backup completely.
+///
+/// # Errors
+/// If it is damaged, or this version cannot restore it.
+pub fn verify_backup(source: impl Read) -> Result<BackupSummary, RestoreError> {
+    let mut backup = BackupReader::new(source);
+    let header = backup.header()?;
+    backup.check(header, |_| Ok(()))
+}
+
+/// Creates the files of a node from a backup. If the restore is interrupted, a node refuses to start with the incomplete
+/// files, and the next restore replaces them.
+///
+/// # Errors
+/// As [`verify_backup`], and if the location contains other files or cannot be written.
+pub fn restore_backup(
+    source: impl Read,
+    place: Location,
+    now: Now,
+    rng: &mut Rng,
+) -> Result<(BackupSummary, RestoredNode), RestoreError> {
+    let mut backup = BackupReader::new(source);
+    let header = backup.header()?;
+    let disk = NewDisk::create(place)?;
+    let summary = backup.check(header, |rows| disk.put(rows))?;
+    let cluster = ClusterId::random(rng);
+    let index = index_after(&summary.header, now);
+    let restored = RestoredNode { node: random_node(rng), cluster, index };
+    let identity = Identity::fresh(restored.node).alone_in(cluster).encode();
+    let clock = clock_after(&summary.header, now).0.to_be_bytes();
+    let write = consensus::start_after(index, restored.node);
+    disk.finish(&identity, (CLOCK_VALUE, &clock), &write)?;
+    Ok((summary, restored))
+}
+
+/// Returns a log index above all indexes that the old cluster can have used by now.
+fn index_after(backup: &BackupHeader, now: Now) -> LogIndex {
+    let elapsed_ms = now.unix_ms.saturating_sub(backup.created_ms);
+    LogIndex(backup.index + INDEX_GAP + elapsed_ms * ENTRIES_PER_MS_MAX)
+}
+
+/// Returns a hybrid time later than all times that the old cluster can have issued by now. If the hybrid clock of the
+/// old cluster was ahead of the wall clock at the time of the backup, it is assumed to be still ahead by the same
+/// amount.
+fn clock_after(backup: &BackupHeader, now: Now) -> HybridTime {
+    let ahead_ms = HybridTime(backup.clock).unix_ms().saturating_sub(backup.created_ms);
+    clock_ceiling(HybridTime::from_unix_ms(now.unix_ms + ahead_ms), now)
+}
+
+/// Reads the parts of a backup from a file.
+struct BackupReader<R> {
+    source: R,
+    decoder: BackupDecoder,
+    chunk: Vec<u8>,
+    bytes: u64,
+}
+
+impl<R: Read> BackupReader<R> {
+    fn new(source: R) -> Self {
+        let chunk = vec![0; CHUNK_BYTES];
+        Self { source, decoder: BackupDecoder::default(), chunk, bytes: 0 }
+    }
+
+    /// Next part, or `None` at the end of a complete backup.
+    fn next_part(&mut self) -> Result<Option<BackupPart>, RestoreError> {
+        loop {
+            if let Some(part) = self.decoder.next_part()? {
+                return Ok(Some(part));
+            }
+            match self.source.read(&mut self.chunk) {
+                Ok(0) => {
+                    self.decoder.finish()?;
+                    return Ok(None);
+                }
+                Ok(length) => {
+                    self.bytes += length as u64;
+                    self.decoder.push(&self.chunk[..length]);
+                }
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+    }
+
+    fn header(&mut self) -> Result<BackupHeader, RestoreError> {
+        match self.next_part()? {
+            Some(BackupPart::Header(header)) => Ok(header),
+            Some(BackupPart::Rows(_)) | None => unreachable!("a backup starts with its header"),
+        }
+    }
+
+    /// Checks all rows, and passes them to `put`.
+    fn check(
+        mut self,
+        header: BackupHeader,
+        put: impl Fn(&[Row]) -> Result<(), storage::Error>,
+    ) -> Result<BackupSummary, RestoreError> {
+        let mut check = BackupCheck::default();
+        while let Some(part) = self.next_part()? {
+            let BackupPart::Rows(rows) = part else { unreachable!("there is one header") };
+            put(&rows)?;
+            check.restore(rows).map_err(RestoreError::State)?;
+        }
+        let counts = check.finish().map_err(RestoreError::State)?;
+        Ok(BackupSummary { header, counts, bytes: self.bytes })
+    }
+}
+
+#[cfg(test)]
+mod tests;

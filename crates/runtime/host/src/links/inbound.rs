@@ -1,0 +1,151 @@
+//! Connections that other nodes dialed.
+
+use crate::Signal;
+use base::Lane;
+use membership::{Introduction, LinkRefusal};
+use std::{collections::BTreeMap, sync::Arc, task::Waker};
+
+/// Maximum number of accepted connections: two from each of 64 nodes. The server reserves twice this number of file
+/// descriptors, because it needs as many again for the links that it dials.
+pub const INBOUNDS_LEN_MAX: usize = 128;
+
+/// Identifies an accepted connection from another node. Never reused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct InboundId(pub u64);
+
+/// Whether to continue reading from a connection, after a frame.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Flow {
+    /// Continue to read.
+    Go,
+    /// Stop reading until `Host::reading` allows it, because too much received data still waits to be processed.
+    Pause,
+}
+
+/// Whether a connection can be read now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reading {
+    /// Continue to read.
+    Go,
+    Pause,
+    /// Close the connection.
+    Closed,
+}
+
+/// Reason to reject a connection from another node. Nothing changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum AcceptError {
+    /// This node has not read its disk yet, or it halted.
+    #[error("the node is not there yet, or no more")]
+    NotRunning,
+    /// The cluster does not admit the other node.
+    #[error("refused: {0}")]
+    Refused(LinkRefusal),
+    /// The cluster is checking whether the single-use join token is still unused. Try again shortly.
+    #[error("the invitation is being checked")]
+    Undecided,
+    /// Another node used the join token, or the token was revoked.
+    #[error("the join token was used or revoked: `trine cluster join-token` makes another one")]
+    TokenUsed,
+    /// There are already `INBOUNDS_LEN_MAX` connections from other nodes.
+    #[error("there are {INBOUNDS_LEN_MAX} connections of other nodes")]
+    TooMany,
+}
+
+#[derive(Debug)]
+pub(crate) struct Inbound {
+    pub(crate) peer: Introduction,
+    lane: Lane,
+    /// Whether snapshot pieces on this connection are ignored. Set if another incoming snapshot is being stored instead,
+    /// because the node receives only one snapshot at a time.
+    ignores_pieces: bool,
+    pub(crate) signal: Arc<Signal>,
+}
+
+/// Open connections that other nodes dialed.
+#[derive(Debug, Default)]
+pub(crate) struct Inbounds {
+    last: u64,
+    open: BTreeMap<InboundId, Inbound>,
+}
+
+impl Inbounds {
+    /// Adds a connection, and returns its id and the connections that it replaces. It replaces a connection from the same
+    /// node if that connection has the same lane or belongs to an older generation of the node.
+    pub(crate) fn accept(
+        &mut self,
+        peer: &Introduction,
+        lane: Lane,
+    ) -> Result<(InboundId, Vec<InboundId>), AcceptError> {
+        let replaced: Vec<InboundId> = self
+            .open
+            .iter()
+            .filter(|(_, open)| {
+                open.peer.node == peer.node
+                    && (open.lane == lane || open.peer.generation < peer.generation)
+            })
+            .map(|(id, _)| *id)
+            .collect();
+        if self.open.len() - replaced.len() >= INBOUNDS_LEN_MAX {
+            return Err(AcceptError::TooMany);
+        }
+        self.last += 1;
+        let id = InboundId(self.last);
+        let (peer, signal) = (peer.clone(), Arc::default());
+        self.open.insert(id, Inbound { peer, lane, ignores_pieces: false, signal });
+        Ok((id, replaced))
+    }
+
+    pub(crate) fn get(&self, id: InboundId) -> Option<&Inbound> {
+        self.open.get(&id)
+    }
+
+    /// Closes a connection and wakes its reader. Returns `false` if it was already closed.
+    pub(crate) fn close(&mut self, id: InboundId) -> bool {
+        let closed = self.open.remove(&id);
+        if let Some(inbound) = &closed {
+            inbound.signal.raise();
+        }
+        closed.is_some()
+    }
+
+    /// Connections from nodes that the cluster no longer admits.
+    pub(crate) fn unwelcome(&self, welcome: impl Fn(&Introduction) -> bool) -> Vec<InboundId> {
+        let unwelcome = self.open.iter().filter(|(_, inbound)| !welcome(&inbound.peer));
+        unwelcome.map(|(id, _)| *id).collect()
+    }
+
+    /// Closes all connections.
+    pub(crate) fn end(&mut self) {
+        std::mem::take(&mut self.open).values().for_each(|inbound| inbound.signal.raise());
+    }
+
+    pub(crate) fn ignores_pieces(&self, id: InboundId) -> bool {
+        self.open.get(&id).is_some_and(|inbound| inbound.ignores_pieces)
+    }
+
+    pub(crate) fn set_ignores_pieces(&mut self, id: InboundId, ignores_pieces: bool) {
+        if let Some(inbound) = self.open.get_mut(&id) {
+            inbound.ignores_pieces = ignores_pieces;
+        }
+    }
+
+    pub(crate) fn wake(&self, id: InboundId) {
+        if let Some(inbound) = self.open.get(&id) {
+            inbound.signal.raise();
+        }
+    }
+
+    pub(crate) fn listen(&self, id: InboundId, waker: Waker) {
+        match self.open.get(&id) {
+            Some(inbound) => inbound.signal.listen(waker),
+            // The connection was closed in the meantime.
+            None => waker.wake(),
+        }
+    }
+
+    /// Wakes the readers of all connections, because the node's queue of peer messages has room again.
+    pub(crate) fn resume(&self) {
+        self.open.values().for_each(|inbound| inbound.signal.raise());
+    }
+}

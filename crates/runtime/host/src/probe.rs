@@ -1,0 +1,89 @@
+//! State of a node for a simulator. Reading it has no side effects.
+
+use crate::{Host, mutex::lock};
+use base::{LogIndex, NodeId, Term};
+use edge::Views;
+use std::{
+    fmt::{self, Write as _},
+    sync::Arc,
+};
+
+/// State of a node at one moment.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Probe {
+    pub node: NodeId,
+    /// Whether the node serves clients.
+    pub ready: bool,
+    pub term: Term,
+    /// Leader known to the node.
+    pub leader: Option<NodeId>,
+    /// Log index of the last applied entry.
+    pub applied: LogIndex,
+    /// Voters known to the node.
+    pub voters: Vec<NodeId>,
+    /// Peers to which the node has a link.
+    pub peers: Vec<NodeId>,
+    /// Whether the node has completely loaded its state tables. If `false`, the views are older than `applied`.
+    pub whole: bool,
+    /// The node's view of the cluster.
+    pub cluster: Option<Arc<membership::View>>,
+}
+
+impl Host {
+    /// Reads the state of the node. No other thread may step the node meanwhile.
+    #[must_use]
+    pub fn probe(&self) -> Probe {
+        let cell = lock(&self.node);
+        let status = cell.node.status();
+        Probe {
+            node: status.node,
+            ready: self.is_ready(),
+            term: status.term,
+            leader: status.leader,
+            applied: status.applied,
+            voters: status.voters,
+            peers: status.peers,
+            whole: cell.node.is_whole(),
+            cluster: self.views.cluster(),
+        }
+    }
+
+    /// Describes each published view that differs from one built from scratch. Returns `None` while the node loads its
+    /// tables or has halted. No other thread may step the node meanwhile.
+    #[must_use]
+    pub fn outdated_views(&self) -> Option<Vec<String>> {
+        let is_running = self.halted().is_none();
+        let cell = lock(&self.node);
+        let is_quiet = is_running && cell.node.is_whole();
+        is_quiet.then(|| self.views.differences(&cell.node.views_from_scratch()))
+    }
+
+    /// Hash of the configs and the access tables. Nodes that have applied the same entries have equal hashes.
+    #[must_use]
+    pub fn state_hash(&self) -> u64 {
+        let mut hash = Fnv(0xcbf2_9ce4_8422_2325);
+        for entry in self.views.all_configs() {
+            let (key, md5) = (&entry.key, &entry.md5);
+            writeln!(hash, "{key:?} {md5} {:?} {:?}", entry.revision, entry.created)
+                .expect("a sum");
+        }
+        let access = self.views.access();
+        writeln!(hash, "{:?} {:?}", access.revision, access.namespaces).expect("a sum");
+        for (name, roles) in &access.roles {
+            writeln!(hash, "{name} {roles:?}").expect("a sum");
+        }
+        hash.0
+    }
+}
+
+/// The hash function FNV-1a.
+struct Fnv(u64);
+
+impl fmt::Write for Fnv {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        for byte in text.bytes() {
+            self.0 = (self.0 ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+        }
+        Ok(())
+    }
+}

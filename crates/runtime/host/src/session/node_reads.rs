@@ -1,0 +1,86 @@
+//! Answers reads that another node has forwarded on behalf of its clients. Each read has its own session, which ends with
+//! the response.
+
+use super::{
+    connection::{Connection, ConnectionFacts, Sending},
+    slot::{AnySlot, HostedSession, Slot},
+};
+use crate::{Host, mutex::lock, work::RequestedRead};
+use base::{ConnectionId, NodeId, Now};
+use bytes::Bytes;
+use edge::{CallId, Login, NodeResponse};
+use node::{Input, QueryId, QueryReply};
+use std::{net::Ipv4Addr, sync::Arc};
+
+impl Host {
+    /// Runs a session that answers the read. Its response is passed to `end_node_read`.
+    pub(crate) fn answer_node_read(&self, now: Now, requested: RequestedRead) {
+        let RequestedRead { query, read, received } = requested;
+        if now.instant.since(received) >= node::REPLY_TIMEOUT {
+            // The node that forwarded the read no longer waits for the response.
+            return;
+        }
+        let nobody = (Ipv4Addr::UNSPECIFIED, 0).into();
+        // The other node has already authenticated the client.
+        let facts = ConnectionFacts {
+            accepted: now,
+            remote: nobody,
+            local: nobody,
+            login: Login::Required,
+            is_client: false,
+        };
+        let connection = Connection::of_node_read(facts, query);
+        let call = CallId(1);
+        if nacos::serves(&read.uri) {
+            self.run_once::<nacos::Session>(now, connection, nacos::Input::NodeRead { call, read });
+        } else {
+            self.run_once::<api::Session>(now, connection, api::Input::NodeRead { call, read });
+        }
+    }
+
+    /// Starts a session with its only request.
+    fn run_once<S: HostedSession>(&self, now: Now, connection: Connection, request: S::Input) {
+        let id = self.next_connection_id();
+        let session = S::begin(self, &connection, id);
+        let slot = Arc::new(Slot::new(id, Arc::new(connection), session));
+        slot.receive(request);
+        lock(&self.slots).insert(id, Arc::clone(&slot) as Arc<dyn AnySlot>);
+        self.run(now, &[slot]);
+    }
+
+    /// Sends a response to the client of a session, or to the node whose read the session answers.
+    pub(super) fn send_http(
+        &self,
+        slot: &dyn AnySlot,
+        call: CallId,
+        response: http::Response<Bytes>,
+    ) {
+        match slot.connection().answers {
+            Some(query) => self.end_node_read(slot.id(), query, &response),
+            None => {
+                let response = response.map(|body| slot.connection().hold(body));
+                slot.connection().send(Sending::Http { call, response });
+            }
+        }
+    }
+
+    /// Sends the response to the node that requested the read, and ends the session.
+    fn end_node_read(
+        &self,
+        session: ConnectionId,
+        (to, id): (NodeId, QueryId),
+        response: &http::Response<Bytes>,
+    ) {
+        lock(&self.slots).remove(&session);
+        let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
+        let headers = response.headers().iter();
+        let response = NodeResponse {
+            status: response.status().as_u16(),
+            headers: headers
+                .map(|(name, value)| (name.to_string(), text(value.as_bytes())))
+                .collect(),
+            body: text(response.body()),
+        };
+        self.push_input(Input::ClientsReply { to, id, reply: QueryReply::Response(response) });
+    }
+}

@@ -1,0 +1,585 @@
+//! Store of the views that sessions read without the node's lock. Each view is immutable and replaced as a whole. The
+//! store's own locks are held only briefly: to copy a pointer, or to read one batch of entries during a search.
+
+mod audit;
+mod credentials;
+mod dns_registry;
+mod freshness;
+mod past_lists;
+mod rendered;
+
+pub(crate) use credentials::Credentials;
+
+use crate::{Limits, NamespaceCounts, Settings, mutex::lock};
+use access::{PasswordDigest, View as AccessView};
+use base::{Consistency, Duration, Freshness, HybridTime, LogIndex, NodeId, Now};
+use bytes::Bytes;
+use config::{ConfigKey, Entry, Grays};
+use edge::{Format, NodePhase, OutputBudget, Page, ReadinessCheck, ServerInfo, Views};
+use membership::{Formation, Role, Stranger};
+use naming::{ClusterNames, ServiceKey, ServiceView, Switches};
+use node::{ReadStatus, ViewUpdate};
+use past_lists::PastLists;
+use rendered::RenderedBytes;
+use std::{
+    collections::{BTreeMap, BTreeSet, btree_map},
+    ops::Bound,
+    sync::{
+        Arc, Mutex, PoisonError, RwLock,
+        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
+    },
+};
+
+/// Number of entries that a search reads before it releases the lock, so that views can be replaced.
+const SEARCH_PIECE_ENTRIES_MAX: usize = 512;
+
+type ServiceNames = BTreeMap<(Arc<str>, Arc<str>), BTreeSet<Arc<str>>>;
+
+/// All data that can be read without the node's lock.
+pub(crate) struct ViewStore {
+    node: NodeId,
+    planes: PlaneViews,
+    read_status: RwLock<ReadStatus>,
+    draining: AtomicBool,
+    last_version: AtomicU64,
+    rendered: RenderedBytes,
+    output: OutputBudget,
+    pub(crate) credentials: Credentials,
+    server: ServerFacts,
+}
+
+/// The views that the planes have published. All are empty at the start.
+#[derive(Default)]
+struct PlaneViews {
+    services: RwLock<BTreeMap<ServiceKey, Arc<ServiceView>>>,
+    /// Past changes of `services`. This lock is taken before that of `services`, so that a reader sees changes and current
+    /// lists that are consistent with each other.
+    past_lists: Mutex<PastLists>,
+    names: RwLock<ServiceNames>,
+    switches: RwLock<Switches>,
+    configs: RwLock<BTreeMap<ConfigKey, Arc<Entry>>>,
+    config_counts: RwLock<BTreeMap<Arc<str>, usize>>,
+    grays: RwLock<BTreeMap<ConfigKey, Arc<Grays>>>,
+    access: RwLock<Arc<AccessView>>,
+    cluster: RwLock<Option<Arc<membership::View>>>,
+    locks: RwLock<BTreeMap<Arc<str>, Arc<lock::View>>>,
+}
+
+/// Static part of [`ServerInfo`], and the counter of open connections.
+pub(crate) struct ServerFacts {
+    fixed: ServerInfo,
+    connections: Arc<AtomicUsize>,
+    /// Whether clients need a login.
+    auth: AtomicBool,
+    /// Resident memory of the process in bytes; 0 while it is unknown.
+    memory_bytes: AtomicU64,
+}
+
+impl ServerFacts {
+    /// Creates the facts. `clock_high_water` is the upper bound of the hybrid times of earlier runs with this disk, and is
+    /// zero at the first start.
+    pub(crate) fn new(
+        settings: &Settings,
+        connections: Arc<AtomicUsize>,
+        clock_high_water: HybridTime,
+    ) -> Self {
+        let fixed = ServerInfo {
+            configs: 0,
+            connections: 0,
+            memory_bytes: None,
+            listen: settings.listen.clone(),
+            disk_kept: settings.disk_kept,
+            restarted: clock_high_water > HybridTime::default(),
+            auth: settings.auth,
+            version: settings.version,
+        };
+        let auth = AtomicBool::new(settings.auth);
+        Self { fixed, connections, auth, memory_bytes: AtomicU64::new(0) }
+    }
+
+    fn info(&self, configs: usize) -> ServerInfo {
+        let connections = self.connections.load(Ordering::Relaxed);
+        let memory_bytes = self.memory_bytes.load(Ordering::Relaxed);
+        let memory_bytes = Some(memory_bytes).filter(|bytes| *bytes > 0);
+        let auth = self.auth.load(Ordering::Relaxed);
+        ServerInfo { configs, connections, memory_bytes, auth, ..self.fixed.clone() }
+    }
+}
+
+impl ViewStore {
+    pub(crate) fn new(
+        node: NodeId,
+        boot: HybridTime,
+        credentials: Credentials,
+        limits: &Limits,
+        server: ServerFacts,
+    ) -> Self {
+        let read_status = ReadStatus::default();
+        Self {
+            node,
+            planes: PlaneViews::default(),
+            read_status: RwLock::new(read_status),
+            draining: AtomicBool::new(false),
+            // Starts at the boot time, which exceeds all list versions of earlier runs. This is necessary because an SDK
+            // ignores a service list whose version is older than that of its current list.
+            last_version: AtomicU64::new(boot.unix_ms()),
+            rendered: RenderedBytes::new(limits.rendered_bytes_max),
+            output: OutputBudget::new(limits.streams.all_bytes_max),
+            credentials,
+            server,
+        }
+    }
+
+    pub(crate) fn set_auth(&self, is_required: bool) {
+        self.server.auth.store(is_required, Ordering::Relaxed);
+    }
+
+    pub(crate) fn set_memory(&self, bytes: u64) {
+        self.server.memory_bytes.store(bytes, Ordering::Relaxed);
+    }
+
+    /// Updates a view. The caller holds the node's lock, so updates happen in the order in which the node published
+    /// them.
+    pub(crate) fn update(&self, now: Now, update: ViewUpdate) {
+        match update {
+            ViewUpdate::Naming(update) => self.update_naming(now, update),
+            ViewUpdate::Config(update) => self.update_config(update),
+            ViewUpdate::Access(view) => *write(&self.planes.access) = view,
+            ViewUpdate::Cluster(view) => *write(&self.planes.cluster) = Some(view),
+            ViewUpdate::Lock(lock::ViewUpdate::Held(view)) => {
+                write(&self.planes.locks).insert(view.key.clone(), view);
+            }
+            ViewUpdate::Lock(lock::ViewUpdate::Free(key)) => {
+                write(&self.planes.locks).remove(&key);
+            }
+            ViewUpdate::ReadStatus(read_status) => {
+                *write(&self.read_status) = read_status;
+                if read_status.ready {
+                    lock(&self.planes.past_lists).begin(now.unix_ms);
+                }
+            }
+        }
+    }
+
+    fn update_naming(&self, now: Now, update: naming::ViewUpdate) {
+        match update {
+            naming::ViewUpdate::Service(view) => self.swap_service(now, view),
+            naming::ViewUpdate::ServiceRemoved(key) => {
+                let mut past = lock(&self.planes.past_lists);
+                let former = write(&self.planes.services).remove(&key);
+                past.record(now.unix_ms, &key, former.as_deref(), None);
+                drop(past);
+                self.rendered.forget(&key);
+                let mut names = write(&self.planes.names);
+                let group = (key.namespace, key.group);
+                if let Some(set) = names.get_mut(&group) {
+                    set.remove(&key.name);
+                    if set.is_empty() {
+                        names.remove(&group);
+                    }
+                }
+            }
+            naming::ViewUpdate::Switches(switches) => *write(&self.planes.switches) = switches,
+        }
+    }
+
+    fn update_config(&self, update: config::ViewUpdate) {
+        match update {
+            config::ViewUpdate::Entry(entry) => {
+                let key = entry.key.clone();
+                let namespace = key.namespace.clone();
+                if write(&self.planes.configs).insert(key, entry).is_none() {
+                    *write(&self.planes.config_counts).entry(namespace).or_default() += 1;
+                }
+            }
+            config::ViewUpdate::Removed(key) => {
+                if write(&self.planes.configs).remove(&key).is_some()
+                    && let btree_map::Entry::Occupied(mut count) =
+                        write(&self.planes.config_counts).entry(key.namespace)
+                {
+                    *count.get_mut() -= 1;
+                    if *count.get() == 0 {
+                        count.remove();
+                    }
+                }
+            }
+            config::ViewUpdate::Grays(grays) if grays.versions.is_empty() => {
+                write(&self.planes.grays).remove(&grays.key);
+            }
+            config::ViewUpdate::Grays(grays) => {
+                write(&self.planes.grays).insert(grays.key.clone(), grays);
+            }
+        }
+    }
+
+    fn swap_service(&self, now: Now, view: Arc<ServiceView>) {
+        self.last_version.fetch_max(view.version, Ordering::Relaxed);
+        let key = view.key.clone();
+        let mut past = lock(&self.planes.past_lists);
+        let former = write(&self.planes.services).insert(key.clone(), Arc::clone(&view));
+        past.record(now.unix_ms, &key, former.as_deref(), Some(&view));
+        drop(past);
+        if former.is_none() {
+            let group = (key.namespace, key.group);
+            write(&self.planes.names).entry(group).or_default().insert(key.name);
+        }
+    }
+
+    /// Current view of the cluster; `None` before the node has published one.
+    pub(crate) fn cluster(&self) -> Option<Arc<membership::View>> {
+        read(&self.planes.cluster).clone()
+    }
+
+    pub(crate) fn drain(&self) {
+        self.draining.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn read_status(&self) -> ReadStatus {
+        *read(&self.read_status)
+    }
+
+    /// Numbers of services, instances and configs by namespace. The first `len_max` namespaces in alphabetical order are
+    /// listed separately, and the rest are combined under the name `other`. The services are read in batches, and the lock
+    /// is released in between, so that views can be replaced.
+    pub(crate) fn namespaces(&self, len_max: usize) -> BTreeMap<Arc<str>, NamespaceCounts> {
+        let mut all: BTreeMap<Arc<str>, NamespaceCounts> = BTreeMap::new();
+        for (namespace, configs) in read(&self.planes.config_counts).iter() {
+            all.entry(namespace.clone()).or_default().configs = *configs;
+        }
+        let mut from = Bound::Unbounded;
+        loop {
+            let piece: Vec<Arc<ServiceView>> = {
+                let services = read(&self.planes.services);
+                let views = services.range((from, Bound::Unbounded)).map(|(_, view)| view);
+                views.take(SEARCH_PIECE_ENTRIES_MAX).cloned().collect()
+            };
+            let Some(last) = piece.last() else { break };
+            from = Bound::Excluded(last.key.clone());
+            for view in piece {
+                let counts = all.entry(view.key.namespace.clone()).or_default();
+                let healthy = view.instances.iter().filter(|instance| instance.healthy).count();
+                counts.services += 1;
+                counts.healthy += healthy;
+                counts.unhealthy += view.instances.len() - healthy;
+            }
+        }
+        // A namespace can be named `other`, too.
+        let mut others = all.remove("other").unwrap_or_default();
+        while all.len() > len_max {
+            let (_, counts) = all.pop_last().expect("longer than a limit");
+            others.services += counts.services;
+            others.healthy += counts.healthy;
+            others.unhealthy += counts.unhealthy;
+            others.configs += counts.configs;
+        }
+        if others != NamespaceCounts::default() {
+            all.insert("other".into(), others);
+        }
+        all
+    }
+
+    /// All configs, in key order.
+    pub(crate) fn all_configs(&self) -> Vec<Arc<Entry>> {
+        read(&self.planes.configs).values().cloned().collect()
+    }
+
+    /// Number of configs in all namespaces.
+    pub(crate) fn configs_len(&self) -> usize {
+        read(&self.planes.configs).len()
+    }
+}
+
+/// Whether another node has refused the secret or join token of this node.
+fn is_key_refused(view: &membership::View) -> bool {
+    view.strangers.values().any(|stranger| *stranger == Stranger::RefusesKey)
+}
+
+/// Whether this node is a voter, or the cluster already has the maximum number of voters.
+fn has_vote(view: &membership::View) -> bool {
+    let voters = || view.members.iter().filter(|member| member.role == Role::Voter);
+    voters().any(|member| member.is_self) || voters().count() >= membership::VOTERS_MAX
+}
+
+impl Views for ViewStore {
+    fn state(&self) -> NodePhase {
+        if self.draining.load(Ordering::Relaxed) {
+            NodePhase::Draining
+        } else if self.read_status().ready {
+            NodePhase::Ready
+        } else {
+            NodePhase::Starting
+        }
+    }
+
+    fn is_caught_up(&self) -> bool {
+        self.read_status().caught_up
+    }
+
+    fn readiness(&self) -> Vec<ReadinessCheck> {
+        let read_status = self.read_status();
+        let check = |name, passed, good: &str, bad: &str| ReadinessCheck {
+            name,
+            passed,
+            detail: if passed { good } else { bad }.to_owned(),
+        };
+        let draining = self.draining.load(Ordering::Relaxed);
+        let cluster = Self::cluster(self);
+        let waits = match cluster.as_ref().map(|view| &view.formation) {
+            None => Some("its disk is not read yet"),
+            Some(Formation::Fresh) if cluster.as_deref().is_some_and(is_key_refused) => Some(
+                "another node does not know the secret or join token of this one: compare the secrets, or create a new \
+                 token with `trine cluster join-token`",
+            ),
+            Some(Formation::Fresh) => Some("waits for other nodes to form a cluster with"),
+            Some(Formation::Adopted { .. }) => Some("waits until all founders agree"),
+            Some(Formation::Joining { .. }) if !read_status.ready => {
+                Some("waits to be taken into the cluster, and for its state")
+            }
+            Some(Formation::Joining { .. } | Formation::Formed { .. }) => None,
+        };
+        vec![
+            check("cluster", waits.is_none(), "belongs to one", waits.unwrap_or_default()),
+            check(
+                "state",
+                read_status.ready,
+                "read and current",
+                "still being read from disk, or brought up to date by the leader",
+            ),
+            check(
+                "log",
+                read_status.caught_up
+                    || cluster.as_ref().is_none_or(|view| view.leader().is_none()),
+                "complete, or there is no leader",
+                "still lacks writes that the leader has",
+            ),
+            check(
+                "vote",
+                cluster.as_deref().is_some_and(has_vote),
+                "the node votes, or the cluster has enough voters",
+                "waits for its vote: until then, a restart of another node could end all writes",
+            ),
+            check("draining", !draining, "no", "the node is about to stop"),
+        ]
+    }
+
+    fn lock(&self, key: &str) -> Option<Arc<lock::View>> {
+        read(&self.planes.locks).get(key).cloned()
+    }
+
+    fn locks(&self, contains: &str, offset: usize, limit: usize) -> Page<Arc<lock::View>> {
+        let locks = read(&self.planes.locks);
+        let matching = locks.iter().filter(|(key, _)| key.contains(contains)).map(|(_, view)| view);
+        page(matching, offset, limit)
+    }
+
+    fn server(&self) -> ServerInfo {
+        self.server.info(self.configs_len())
+    }
+
+    fn service(&self, key: &ServiceKey) -> Option<Arc<ServiceView>> {
+        read(&self.planes.services).get(key).cloned()
+    }
+
+    fn service_at(&self, key: &ServiceKey, at_ms: u64) -> Result<Option<Arc<ServiceView>>, u64> {
+        let past = lock(&self.planes.past_lists);
+        let found = past.find(key, self.service(key), at_ms);
+        drop(past);
+        found.restore()
+    }
+
+    fn service_names(
+        &self,
+        namespace: &str,
+        group: &str,
+        offset: usize,
+        limit: usize,
+    ) -> Page<Arc<str>> {
+        let names = read(&self.planes.names);
+        let Some(set) = names.get(&(Arc::from(namespace), Arc::from(group))) else {
+            return Page::default();
+        };
+        Page { count: set.len(), items: set.iter().skip(offset).take(limit).cloned().collect() }
+    }
+
+    fn services(
+        &self,
+        namespace: Option<&str>,
+        matches: &dyn Fn(&ServiceView) -> bool,
+        offset: usize,
+        limit: usize,
+    ) -> Page<Arc<ServiceView>> {
+        let mut page = Page { count: 0, items: Vec::new() };
+        let none = || Arc::from("");
+        let first = ServiceKey {
+            namespace: namespace.map_or_else(none, Arc::from),
+            group: none(),
+            name: none(),
+        };
+        let mut from = Bound::Included(first);
+        loop {
+            let piece: Vec<Arc<ServiceView>> = {
+                let services = read(&self.planes.services);
+                let views = services.range((from, Bound::Unbounded)).map(|(_, view)| view);
+                views.take(SEARCH_PIECE_ENTRIES_MAX).cloned().collect()
+            };
+            let Some(last) = piece.last() else { return page };
+            from = Bound::Excluded(last.key.clone());
+            for view in piece {
+                if namespace.is_some_and(|namespace| *view.key.namespace != *namespace) {
+                    return page;
+                }
+                if matches(&view) {
+                    page.count += 1;
+                    if page.count > offset && page.items.len() < limit {
+                        page.items.push(view);
+                    }
+                }
+            }
+        }
+    }
+
+    fn switches(&self) -> Switches {
+        *read(&self.planes.switches)
+    }
+
+    fn config(&self, key: &ConfigKey) -> Option<Arc<Entry>> {
+        read(&self.planes.configs).get(key).cloned()
+    }
+
+    fn configs(
+        &self,
+        namespace: Option<&str>,
+        matches: &dyn Fn(&Entry) -> bool,
+        offset: usize,
+        limit: usize,
+    ) -> Page<Arc<Entry>> {
+        let mut page = Page { count: 0, items: Vec::new() };
+        let none = || Arc::from("");
+        let first = ConfigKey {
+            namespace: namespace.map_or_else(none, Arc::from),
+            group: none(),
+            data_id: none(),
+        };
+        let mut from = Bound::Included(first);
+        loop {
+            let piece: Vec<Arc<Entry>> = {
+                let configs = read(&self.planes.configs);
+                let entries = configs.range((from, Bound::Unbounded)).map(|(_, entry)| entry);
+                entries.take(SEARCH_PIECE_ENTRIES_MAX).cloned().collect()
+            };
+            let Some(last) = piece.last() else { return page };
+            from = Bound::Excluded(last.key.clone());
+            for entry in piece {
+                if namespace.is_some_and(|namespace| *entry.key.namespace != *namespace) {
+                    return page;
+                }
+                if matches(&entry) {
+                    page.count += 1;
+                    if page.count > offset && page.items.len() < limit {
+                        page.items.push(entry);
+                    }
+                }
+            }
+        }
+    }
+
+    fn grays(&self, key: &ConfigKey) -> Option<Arc<Grays>> {
+        read(&self.planes.grays).get(key).cloned()
+    }
+
+    fn config_count(&self, namespace: &str) -> usize {
+        read(&self.planes.config_counts).get(namespace).copied().unwrap_or(0)
+    }
+
+    fn occupied_namespaces(&self) -> BTreeSet<Arc<str>> {
+        let mut occupied: BTreeSet<_> = read(&self.planes.config_counts).keys().cloned().collect();
+        occupied.extend(read(&self.planes.grays).keys().map(|key| key.namespace.clone()));
+        occupied.extend(read(&self.planes.names).keys().map(|(namespace, _)| namespace.clone()));
+        occupied
+    }
+
+    fn access(&self) -> Arc<AccessView> {
+        read(&self.planes.access).clone()
+    }
+
+    fn cluster(&self) -> Option<Arc<membership::View>> {
+        Self::cluster(self)
+    }
+
+    fn freshness(&self, now: Now, wanted: Consistency, seen: LogIndex) -> Option<Freshness> {
+        let ReadStatus { sole_voter, applied, confirmed, .. } = self.read_status();
+        let (level, staleness) = if sole_voter {
+            (Consistency::Linearizable, Some(Duration::ZERO))
+        } else {
+            (Consistency::Stale, confirmed.map(|at| now.instant.since(at)))
+        };
+        Freshness { level, staleness, applied, served_by: self.node }.satisfy(wanted, seen)
+    }
+
+    fn registry_freshness(&self) -> Freshness {
+        let others = |view: Arc<membership::View>| {
+            let mut others = view.members.iter().filter(|member| !member.is_self);
+            others.any(|member| member.state != membership::State::Left)
+        };
+        let (level, staleness) = if Self::cluster(self).is_none_or(others) {
+            (Consistency::Stale, None)
+        } else {
+            (Consistency::Linearizable, Some(Duration::ZERO))
+        };
+        let applied = self.read_status().applied;
+        Freshness { level, staleness, applied, served_by: self.node }
+    }
+
+    fn password_digest(&self, user: &str, password: &str) -> PasswordDigest {
+        let access = self.access();
+        self.credentials.digest(access.login_hash(user), user, password)
+    }
+
+    fn is_verified(&self, password: &PasswordDigest) -> bool {
+        self.credentials.remembers(password)
+    }
+
+    fn output(&self) -> &OutputBudget {
+        &self.output
+    }
+
+    fn rendered(
+        &self,
+        view: &Arc<ServiceView>,
+        format: Format,
+        clusters: &ClusterNames,
+        make: &mut dyn FnMut() -> Bytes,
+    ) -> Bytes {
+        self.rendered.get(view, format, clusters, make)
+    }
+
+    fn last_version(&self) -> u64 {
+        self.last_version.load(Ordering::Relaxed)
+    }
+}
+
+/// One page of the matching items, with the total number of matches.
+fn page<'a, T: 'a>(
+    matching: impl Iterator<Item = &'a Arc<T>>,
+    offset: usize,
+    limit: usize,
+) -> Page<Arc<T>> {
+    let mut page = Page { count: 0, items: Vec::new() };
+    for item in matching {
+        page.count += 1;
+        if page.count > offset && page.items.len() < limit {
+            page.items.push(item.clone());
+        }
+    }
+    page
+}
+
+/// Locks for reading, even if a thread panicked while it held the lock. Each value is replaced as a whole, so it is
+/// always consistent.
+fn read<T>(lock: &RwLock<T>) -> std::sync::RwLockReadGuard<'_, T> {
+    lock.read().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn write<T>(lock: &RwLock<T>) -> std::sync::RwLockWriteGuard<'_, T> {
+    lock.write().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,257 @@
+//! Jobs for worker threads: bcrypt, config archives, comparisons of configs, parts of backups, and reads that other nodes
+//! have forwarded. Each job can take tens of milliseconds.
+
+use base::{ConnectionId, Instant, NodeId, RequestId};
+use bytes::Bytes;
+use edge::{Backup, ContentPair, HostReply, NodeRead};
+use node::{InitialSecrets, QueryId};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    net::IpAddr,
+    sync::Arc,
+};
+
+/// Default maximum number of jobs per client address that wait for a worker. Further jobs are rejected as overloaded. With
+/// one worker and 60 ms per job, the last job of a full queue waits about four seconds.
+pub const WORK_LEN_MAX: usize = 64;
+
+/// Default cost of new bcrypt hashes, about 60 ms each.
+pub const BCRYPT_COST: u32 = 10;
+
+/// Dummy hash with the cost [`BCRYPT_COST`]. If a user does not exist, the password is checked against this hash and the
+/// result is ignored. So a login takes equally long for known and unknown users.
+const NO_PASSWORD: &str = "$2b$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy";
+
+/// A job for a worker thread. `server` has one worker for every two cores.
+#[derive(Debug)]
+pub struct Work {
+    pub(crate) owner: WorkOwner,
+    pub(crate) task: Task,
+}
+
+/// Receiver of the result.
+#[derive(Debug)]
+pub(crate) enum WorkOwner {
+    /// Requests of sessions. Only a `Task::Verify` can have several.
+    Sessions(Vec<(ConnectionId, RequestId)>),
+    Node,
+}
+
+/// A password to compare with a user's hash.
+#[derive(PartialEq, Eq)]
+pub(crate) struct Candidate {
+    pub(crate) user: Arc<str>,
+    pub(crate) password: String,
+    pub(crate) hash: Option<Arc<str>>,
+}
+
+pub(crate) enum Task {
+    Verify(Candidate),
+    Hash { password: String, cost: u32, salt: [u8; 16], current: Option<Arc<str>> },
+    Inspect(Bytes),
+    Pack(Vec<(Arc<str>, Arc<str>)>),
+    ReadBackup(Backup),
+    Compare(Vec<ContentPair>),
+    Secrets { token_key: access::Secret, password: String, cost: u32, salt: [u8; 16] },
+    NodeRead(RequestedRead),
+}
+
+/// Read that another node has forwarded. The session that answers it runs on the worker thread, because a large response
+/// would delay heartbeats on the thread of the link.
+pub(crate) struct RequestedRead {
+    /// The other node, and its id for the query.
+    pub(crate) query: (NodeId, QueryId),
+    pub(crate) read: NodeRead,
+    pub(crate) received: Instant,
+}
+
+/// Queued jobs, with one queue per client address. The queues are served round-robin, so a flood of jobs from one address
+/// delays only that address.
+#[derive(Debug)]
+pub(crate) struct WorkQueue {
+    len_max: usize,
+    /// Queues by client address; `None` for the node itself. Invariant: no queue is empty.
+    queues: BTreeMap<Option<IpAddr>, VecDeque<Work>>,
+    /// Address whose job was started last.
+    last: Option<IpAddr>,
+}
+
+impl WorkQueue {
+    pub(crate) fn new(len_max: usize) -> Self {
+        Self { len_max, queues: BTreeMap::new(), last: None }
+    }
+
+    /// Queues a job, or adds its request to an equal check of a password. So all instances of an application can start at once
+    /// behind one address.
+    ///
+    /// # Errors
+    /// If too many jobs of this address wait. Jobs of the node itself are always accepted.
+    pub(crate) fn push(&mut self, source: Option<IpAddr>, work: Work) -> Result<(), ()> {
+        let queue = self.queues.entry(source).or_default();
+        if let (Task::Verify(candidate), WorkOwner::Sessions(new)) = (&work.task, &work.owner) {
+            let is_equal = |task: &Task| matches!(task, Task::Verify(other) if other == candidate);
+            let equal = queue.iter_mut().find(|waiting| is_equal(&waiting.task));
+            if let Some(Work { owner: WorkOwner::Sessions(requests), .. }) = equal {
+                requests.extend(new);
+                return Ok(());
+            }
+        }
+        if source.is_some() && queue.len() >= self.len_max {
+            return Err(());
+        }
+        queue.push_back(work);
+        Ok(())
+    }
+
+    pub(crate) fn pop(&mut self) -> Option<Work> {
+        let after = (std::ops::Bound::Excluded(self.last), std::ops::Bound::Unbounded);
+        let next = self.queues.range(after).next().or_else(|| self.queues.iter().next());
+        let source = *next?.0;
+        let queue = self.queues.get_mut(&source).expect("just found");
+        let work = queue.pop_front().expect("no queue is empty");
+        if queue.is_empty() {
+            self.queues.remove(&source);
+        }
+        self.last = source;
+        Some(work)
+    }
+}
+
+/// Result of a job, for `Host::work_done`.
+#[derive(Debug)]
+pub struct WorkResult {
+    pub(crate) owner: WorkOwner,
+    pub(crate) result: TaskResult,
+}
+
+pub(crate) enum TaskResult {
+    /// Reply for a session.
+    Reply(HostReply),
+    /// Secrets for the node.
+    Secrets(InitialSecrets),
+    /// Read for another node, which `Host::work_done` answers on the worker thread.
+    NodeRead(RequestedRead),
+}
+
+impl Work {
+    /// Runs the job. The duration depends on the cost of the hash or the size of the archive.
+    #[must_use]
+    pub fn run(self) -> WorkResult {
+        let result = match self.task {
+            Task::Verify(Candidate { password, hash, .. }) => {
+                let known = hash.is_some();
+                let hash = hash.as_deref().unwrap_or(NO_PASSWORD);
+                let right = bcrypt::verify(password.as_bytes(), hash).unwrap_or(false) && known;
+                TaskResult::Reply(HostReply::Verified(right))
+            }
+            Task::Hash { password, cost, salt, current } => {
+                let equal = current.filter(|hash| bcrypt::verify(&password, hash).unwrap_or(false));
+                let hash = equal.unwrap_or_else(|| hash_password(&password, cost, salt));
+                TaskResult::Reply(HostReply::Hashed(hash))
+            }
+            Task::Inspect(bytes) => {
+                TaskResult::Reply(HostReply::Inspected(archive::Archive::inspect(bytes)))
+            }
+            Task::Pack(files) => TaskResult::Reply(HostReply::Packed(archive::pack(&files))),
+            Task::ReadBackup(backup) => {
+                TaskResult::Reply(HostReply::BackupPart(backup.0.next_part()))
+            }
+            Task::Compare(pairs) => {
+                TaskResult::Reply(HostReply::Compared(api::compare_contents(&pairs)))
+            }
+            Task::Secrets { token_key, password, cost, salt } => {
+                let password_hash = Some(hash_password(&password, cost, salt));
+                TaskResult::Secrets(InitialSecrets { token_key, password_hash })
+            }
+            Task::NodeRead(read) => TaskResult::NodeRead(read),
+        };
+        WorkResult { owner: self.owner, result }
+    }
+}
+
+/// Bcrypt hash of a password.
+///
+/// # Panics
+/// If `cost` is outside 4..=31. Settings are checked for this earlier.
+pub fn hash_password(password: &str, cost: u32, salt: [u8; 16]) -> Arc<str> {
+    let parts = bcrypt::hash_with_salt(password.as_bytes(), cost, salt)
+        .expect("the cost was checked, and longer passwords are cut as everywhere");
+    parts.to_string().into()
+}
+
+impl std::fmt::Debug for Task {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Self::Verify(_) => "Verify(..)",
+            Self::Hash { .. } => "Hash(..)",
+            Self::Inspect(_) => "Inspect(..)",
+            Self::Pack(_) => "Pack(..)",
+            Self::ReadBackup(_) => "ReadBackup(..)",
+            Self::Compare(_) => "Compare(..)",
+            Self::Secrets { .. } => "Secrets(..)",
+            Self::NodeRead(_) => "NodeRead(..)",
+        })
+    }
+}
+
+impl std::fmt::Debug for TaskResult {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Self::Reply(HostReply::Verified(true)) => "Verified(true)",
+            Self::Reply(HostReply::Verified(false)) => "Verified(false)",
+            Self::Reply(_) => "Reply(..)",
+            Self::Secrets(_) => "Secrets(..)",
+            Self::NodeRead(_) => "NodeRead(..)",
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn hash(password: &str) -> Work {
+        let task =
+            Task::Hash { password: password.to_owned(), cost: 4, salt: [0; 16], current: None };
+        Work { owner: WorkOwner::Node, task }
+    }
+
+    fn of(work: Option<Work>) -> String {
+        match work.map(|work| work.task) {
+            Some(Task::Hash { password, .. }) => password,
+            other => format!("{other:?}"),
+        }
+    }
+
+    #[test]
+    fn unknown_user_costs_a_full_bcrypt_check() {
+        let parts: bcrypt::HashParts =
+            NO_PASSWORD.parse().expect("a hash, or its check ends at once");
+        assert_eq!(parts.get_cost(), BCRYPT_COST);
+        let verify = |hash: Option<&str>, password: &str| {
+            let (password, hash) = (password.to_owned(), hash.map(Into::into));
+            let task = Task::Verify(Candidate { user: "ann".into(), password, hash });
+            format!("{:?}", Work { owner: WorkOwner::Node, task }.run().result)
+        };
+        let four = hash_password("right", 4, [0; 16]);
+        assert_eq!(verify(Some(&four), "right"), "Verified(true)");
+        assert_eq!(verify(Some(&four), "wrong"), "Verified(false)");
+        assert_eq!(verify(None, "wrong"), "Verified(false)");
+    }
+
+    #[test]
+    fn work_queue_is_fair_between_addresses() {
+        let (flood, other) = (IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2]));
+        let mut works = WorkQueue::new(WORK_LEN_MAX);
+        for _ in 0..WORK_LEN_MAX {
+            works.push(Some(flood), hash("flood")).expect("below the limit");
+        }
+        assert!(works.push(Some(flood), hash("flood")).is_err());
+        works.push(Some(other), hash("other")).expect("another address");
+        works.push(None, hash("node")).expect("the node itself");
+        let order: Vec<String> = (0..4).map(|_| of(works.pop())).collect();
+        assert_eq!(order, ["flood", "other", "node", "flood"]);
+        while works.pop().is_some() {}
+        assert!(works.queues.is_empty());
+    }
+}

@@ -1,0 +1,111 @@
+//! Content of a backup: the replicated state without the parts that belong to the old cluster and its connections.
+
+use crate::{
+    Input, Node, Output, Recovered, Settings,
+    planes::{ListedPlane, table_of},
+};
+use base::{NodeId, Now, Rng, Row};
+
+/// Whether a state table belongs to a backup. Unknown tables, which a newer version wrote, belong to it.
+///
+/// Two kinds of tables are excluded. The tables of the cluster plane contain removed node ids and the secret keys of
+/// join tokens. The table of lock waiters contains requests that end with their connections.
+#[must_use]
+pub fn is_backed_up(table: u8) -> bool {
+    let (plane, table) = table_of(table);
+    plane != membership::Cluster::NUMBER
+        && (plane, table) != (lock::Lock::NUMBER, lock::WAITERS_TABLE)
+}
+
+/// Numbers of the items in a backup.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BackupCounts {
+    pub configs: usize,
+    pub gray_versions: usize,
+    /// Versions of configs in the history.
+    pub config_changes: usize,
+    pub users: usize,
+    /// Namespaces besides `public`.
+    pub namespaces: usize,
+    /// Services with settings or persistent instances.
+    pub services: usize,
+    pub persistent_instances: usize,
+    pub locks: usize,
+}
+
+/// Checks the rows of a backup by restoring them into a node, as at the start of a node.
+pub struct BackupCheck {
+    node: Node,
+    gray_versions: usize,
+    config_changes: usize,
+}
+
+impl Default for BackupCheck {
+    fn default() -> Self {
+        let address = membership::Address::new("127.0.0.1:7848").expect("plain text");
+        let settings = Settings {
+            cluster: membership::Settings::alone(membership::Identity::fresh(NodeId(1)), address),
+            journal_bytes_max: 0,
+            log_bytes_max: 0,
+            proposals_max: 0,
+            naming: naming::Settings::default(),
+            config: config::Settings::default(),
+            access: access::Settings::default(),
+        };
+        let node = Node::new(settings, Now::START, Rng::from_seed([0; 32]), Recovered::default());
+        Self { node, gray_versions: 0, config_changes: 0 }
+    }
+}
+
+impl BackupCheck {
+    /// Checks the next rows.
+    ///
+    /// # Errors
+    /// If a row is unreadable, or a newer version wrote it.
+    pub fn restore(&mut self, rows: Vec<Row>) -> Result<(), String> {
+        if let Some(row) = rows.iter().find(|row| !is_backed_up(row.table)) {
+            return Err(format!("state table {} does not belong to a backup", row.table));
+        }
+        let count = |table: u8| {
+            let table = (config::Config::NUMBER, table);
+            rows.iter().filter(|row| table_of(row.table) == table).count()
+        };
+        self.gray_versions += count(config::GRAYS_TABLE);
+        self.config_changes += count(config::HISTORY_TABLE);
+        self.step(Input::Restore(rows))
+    }
+
+    /// Checks that the rows do not contradict each other. Returns the number of items of each kind.
+    ///
+    /// # Errors
+    /// If the rows contradict each other.
+    pub fn finish(mut self) -> Result<BackupCounts, String> {
+        self.step(Input::Restored)?;
+        let Self { node, gray_versions, config_changes } = self;
+        let access = node.planes.access.view();
+        if access.token_key.is_none() {
+            return Err("the key of the login tokens is missing".to_owned());
+        }
+        let naming = node.planes.naming.counts();
+        Ok(BackupCounts {
+            configs: node.planes.config.entries_count(),
+            gray_versions,
+            config_changes,
+            users: access.users.len(),
+            namespaces: access.namespaces.len(),
+            services: naming.services,
+            persistent_instances: naming.responsible_instances,
+            locks: node.planes.lock.len().0,
+        })
+    }
+
+    fn step(&mut self, input: Input) -> Result<(), String> {
+        self.node.step(Now::START, input);
+        while let Some(output) = self.node.poll() {
+            if let Output::Halt(halt) = output {
+                return Err(halt.reason);
+            }
+        }
+        Ok(())
+    }
+}

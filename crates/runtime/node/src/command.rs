@@ -1,0 +1,66 @@
+//! Content of a Raft log entry: a command for one replicated plane, and its origin.
+
+use crate::planes::Command;
+use base::{HybridTime, NodeId, ProposalId};
+use membership::PROTOCOLS;
+use serde::{Deserialize, Serialize};
+
+/// First byte of an entry with a command of protocol version 1. Later protocol versions use greater values, so an older
+/// build halts at such an entry with a clear error.
+const FIRST_VERSION: u8 = 2;
+
+/// Origin of an entry. It lets a node recognize its own proposals in the log, whichever leader appended them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Origin {
+    /// Node that received the request.
+    pub(crate) node: NodeId,
+    /// Generation of that node, which tells entries of its current run from those of earlier runs.
+    pub(crate) generation: HybridTime,
+    /// The node's id for the proposal.
+    pub(crate) proposal: ProposalId,
+}
+
+/// Creates log entries that remove these nodes permanently, for the log of the stopped node `me`. The entries have
+/// generation 0, which no running node uses, so no client waits for their outcome.
+#[must_use]
+pub fn removals(me: NodeId, nodes: &[NodeId]) -> Vec<Vec<u8>> {
+    let origin = Origin { node: me, generation: HybridTime(0), proposal: ProposalId(0) };
+    let removal = |node: &NodeId| {
+        Entry { origin, command: Command::Cluster(membership::Command::Remove(*node)) }.encode()
+    };
+    nodes.iter().map(removal).collect()
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Entry {
+    pub(crate) origin: Origin,
+    pub(crate) command: Command,
+}
+
+impl Entry {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        postcard::to_extend(self, vec![version(self.command.protocol())])
+            .expect("a command is plain data and memory does not refuse it")
+    }
+
+    /// # Errors
+    /// If this build does not know the entry's version, or cannot decode the entry. Disk damage is
+    /// not the cause, because checksums detect it earlier.
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, String> {
+        match bytes.split_first() {
+            Some((found, rest)) if (FIRST_VERSION..=version(PROTOCOLS.max)).contains(found) => {
+                postcard::from_bytes(rest).map_err(|error| format!("log entry: {error}"))
+            }
+            Some((found, _)) => Err(format!(
+                "log entry of version {found}, this build reads {FIRST_VERSION} to {}: start the build that wrote it",
+                version(PROTOCOLS.max)
+            )),
+            None => Err("log entry without a version".to_owned()),
+        }
+    }
+}
+
+/// First byte of an entry whose command was introduced in `protocol`.
+fn version(protocol: u16) -> u8 {
+    u8::try_from(u16::from(FIRST_VERSION) + protocol - 1).expect("there are few protocol versions")
+}

@@ -1,0 +1,56 @@
+//! Work for the disk of a node.
+
+use base::{ConnectionId, HybridTime, LogIndex, LogWrite, NodeId, RequestId, Row};
+use consensus::WriteId;
+use naming::WarmStartPiece;
+
+/// Job for the disk. Jobs run in the order in which the node issued them, with two exceptions:
+/// `Persist` can overtake `Tables`, and `WarmStart` runs after the other waiting jobs.
+#[derive(Clone, Debug, PartialEq)]
+pub enum DiskJob {
+    /// Append to the Raft log. `Input::Persisted` follows when the write is durable.
+    Persist {
+        /// Id for `Input::Persisted`.
+        id: WriteId,
+        write: LogWrite,
+    },
+    /// Change the state tables. This need not be durable.
+    Tables {
+        /// Last log index that the rows contain.
+        applied: LogIndex,
+        rows: Vec<Row>,
+    },
+    /// Make the state tables durable. `Input::Checkpointed` follows.
+    Checkpoint,
+    /// Read rows in descending key order, from `from` down to `until`, both inclusive. `Input::Loaded` follows.
+    Load {
+        /// Id for `Input::Loaded`.
+        id: u64,
+        table: u8,
+        from: Vec<u8>,
+        until: Vec<u8>,
+        /// Maximum number of rows.
+        limit: usize,
+    },
+    /// Read the state tables, starting at `table`. `Input::Restore` follows for each batch of rows,
+    /// and `Input::Restored` after the last batch.
+    Restore {
+        /// Table to start with.
+        table: u8,
+        /// Last key that was already read; `None` to start at the first key.
+        after: Option<Vec<u8>>,
+    },
+    /// Open a snapshot of the state tables for a peer. `Input::SnapshotOpened` follows.
+    OpenSnapshot { to: NodeId },
+    /// Open the state tables for a backup, and reply to the client.
+    OpenBackup {
+        to: ConnectionId,
+        id: RequestId,
+        /// Upper bound of the hybrid times issued so far.
+        clock: HybridTime,
+    },
+    /// Persist the node's encoded `membership::Identity`. `Input::IdentityKept` follows.
+    Identity(Vec<u8>),
+    /// Write a piece of the warm-start snapshot. The node is not notified when it is written.
+    WarmStart(WarmStartPiece),
+}

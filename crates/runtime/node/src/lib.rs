@@ -1,0 +1,499 @@
+//! One node: connects the planes and the Raft log. This crate decides nothing itself; it passes values from the part
+//! that produces them to the part that needs them:
+//!
+//! ```text
+//!  Request ──┬─ Naming ──► naming ─┐
+//!            ├─ Config ──► config ─┤   plane::Output
+//!            ├─ Access ──► access ─┼─► Propose ─► consensus ─► Disk(Persist) … Persisted
+//!            ├─ Lock ────► lock ───┤   Publish · Reply · Event · Halt      │
+//!            └─ Cluster ─► cluster ┘   Effect: outputs of one plane only   │ Apply
+//!                                                                          ▼
+//!  naming, config, access, lock, cluster ◄──────────────── apply(index, command)
+//!                 └──► Publish, then Reply(outcome), then Disk(Tables)
+//! ```
+//!
+//! `planes.rs` handles all planes with the same code.
+//!
+//! # Peers
+//!
+//! Nodes exchange [`PeerMessage`]s over *links*, the connections between two nodes. The messages concern consensus,
+//! registry and cluster, forwarded writes, and queries to all nodes.
+//!
+//! A client can send a write to any node. This node forwards it to the leader, and replies when it
+//! has applied the entry itself, so the client reads its own write. If no leader is known, a write
+//! waits up to 2 s for one and then fails, before the SDK gives up after 3 s.
+//!
+//! After a snapshot was installed, the planes drop their state and read all rows again
+//! (`DiskJob::Restore`). While they read, outputs of consensus that concern the replicated state
+//! are delayed; messages and elections are not.
+//!
+//! # Order
+//!
+//! * A view is published before the reply that depends on it, so a client reads its own write.
+//! * The `host` crate executes disk jobs in order, with the exceptions that `DiskJob` lists. A checkpoint may be ahead
+//!   of the commit index in the stored hard state. This is harmless: an entry is only applied when it is committed and
+//!   on this disk, so `consensus` raises the commit index at the next start.
+//!
+//! # Phases
+//!
+//! 1. `Restoring`: reads the state tables and the warm-start snapshot. Requests are answered "starting".
+//! 2. `Forming`: belongs to no cluster yet, see [`cluster`]. Consensus does not run.
+//! 3. `Joining`: consensus runs. The node requests a read index and waits until it has applied the log up to there.
+//! 4. `Ready`: has caught up.
+//!
+//! A node that halts reports the reason once, and then produces no more output.
+//!
+//! The registry does not wait for Raft, so it also works without a quorum. A restarted node serves
+//! the registry as soon as the state tables are read, the key for login tokens exists, and its
+//! records match those of all reachable peers ([`naming::Naming::is_ready`]).
+//!
+//! Config reads wait until the node has caught up. If there is no leader for 2 s, they are answered
+//! from the local state and marked stale. In that case [`ReadStatus::caught_up`] is `false`, which
+//! tells the edges that a config missing here may exist on other nodes.
+//!
+//! # Invariants
+//!
+//! * Every `Input::Request` gets exactly one `Output::Reply`, unless its connection closes first.
+//! * At most [`Settings::proposals_max`] writes wait for their outcome, and at most as many wait for a leader. Every
+//!   proposal is answered within 5 s. Without a leader it is answered after 2 s, or 1.5 s after it was last sent to a
+//!   leader, whichever is later.
+//! * After its client was answered, a write no longer enters the log (`forward_age.rs`).
+#![forbid(unsafe_code)]
+// In this crate, a public item with a clear name needs no comment.
+#![allow(missing_docs)]
+
+mod agreement;
+mod backup;
+mod clock_watch;
+mod command;
+mod commit;
+mod disk_job;
+mod disk_latency;
+mod explain;
+mod forward_age;
+mod notice;
+mod peers;
+mod planes;
+mod proposals;
+mod protocol;
+mod queries;
+mod requests;
+mod rollouts;
+mod start;
+mod surface;
+
+pub use backup::{BackupCheck, BackupCounts, is_backed_up};
+pub use command::removals;
+pub use consensus;
+pub use disk_job::DiskJob;
+pub use notice::{MemberNotice, Notice};
+pub use peers::{PeerMessage, PeerPayload, ProposalMessage, ProposalRefusal};
+pub use planes::{RESTORED_TABLES, ViewUpdate};
+pub use proposals::PROPOSALS_MAX;
+pub use queries::{
+    ClientsQuery, NodeQuery, QUERIES_MAX, QueryId, QueryMessage, QueryReply, REPLY_TIMEOUT,
+};
+pub use start::{NO_CLIENT, Recovered, Settings};
+pub use surface::{Halt, InitialSecrets, Input, Output, ReadStatus};
+
+use base::{ConnectionId, HybridTime, Instant, LogIndex, NodeId, Now, ProposalId, RequestId, Row};
+use edge::{Notification, Reply, Unavailable};
+use journal::{Cause, Journal, Kind, Subject};
+use planes::{ListedPlane, NodeEvent, Planes, each_plane};
+use proposals::{ExpiredProposal, Proposals};
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    sync::Arc,
+};
+
+/// Startup phase of the node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    /// Reads its state tables.
+    Restoring,
+    /// Belongs to no cluster yet; consensus does not run.
+    Forming,
+    /// Consensus runs; the replicated state is not yet known to be current and initialized.
+    Joining,
+    /// The node has caught up: it has applied the log up to the read index that it requested while joining.
+    Ready,
+    /// Stopped by `Output::Halt`. Further inputs are ignored.
+    Halted,
+}
+
+/// Steps that must be done before a leaving node may stop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum LeaveStep {
+    /// The registry has handed off its registrations and written the warm-start snapshot, or has
+    /// timed out.
+    Registry,
+    /// The other members know that this node leaves.
+    Cluster,
+}
+
+/// One node, as a state machine with `step`, `poll` and `deadline`.
+pub struct Node {
+    id: NodeId,
+    /// Generation of this run. Distinguishes its proposals from those of earlier runs.
+    generation: HybridTime,
+    phase: Phase,
+    /// Whether the registry is served. Once true, it stays true.
+    serves: bool,
+    disk_latency: disk_latency::DiskLatency,
+    now: Now,
+    cause: Cause,
+    planes: Planes,
+    /// `None` until the state tables are restored and the node belongs to a cluster, because consensus replays the log
+    /// onto these tables.
+    consensus: Option<consensus::Consensus>,
+    /// Settings and recovered state for consensus, until it starts.
+    unstarted: Option<start::ConsensusStart>,
+    secrets: start::SecretsRequest,
+    journal: Journal,
+    /// Connections reported by `Input::Opened`.
+    clients: BTreeSet<ConnectionId>,
+    /// Nodes with a link to this one.
+    peers: BTreeSet<NodeId>,
+    /// Linked nodes whose hybrid time was ignored, because it was too far ahead. Each one is reported once.
+    clocks_ahead: BTreeSet<NodeId>,
+    clocks: clock_watch::ClockWatch,
+    /// Newest hybrid time received from each linked node.
+    received_times: BTreeMap<NodeId, HybridTime>,
+    /// Hybrid times of sent messages, and when they were sent.
+    sent_times: forward_age::SentTimes,
+    proposals: Proposals,
+    /// Forwarded writes that this node has proposed as leader. Maps the local proposal id to the sending node and that
+    /// node's proposal id.
+    forwarded: BTreeMap<ProposalId, (NodeId, ProposalId)>,
+    /// Delayed outputs of consensus that concern the replicated state, while the tables are read again after a
+    /// snapshot.
+    reloading: Option<VecDeque<consensus::Output>>,
+    /// Reads that wait for an entry to be applied.
+    reads: commit::Reads,
+    /// Requests that wait for replies of other nodes.
+    queries: queries::Queries,
+    agreements: agreement::Agreements,
+    /// Shutdown steps that were completed since `Input::Leave`.
+    left: BTreeSet<LeaveStep>,
+    read_status: ReadStatus,
+    /// The views contain at least everything that was committed before this time.
+    confirmed: Option<Instant>,
+    join: commit::JoinProgress,
+    started: Instant,
+    leader: Option<NodeId>,
+    /// Last known leader and its term; kept while there is no leader.
+    last_leader: Option<(base::Term, NodeId)>,
+    counters: edge::Counters,
+    /// Time since which no leader is known.
+    leaderless_since: Option<Instant>,
+    term: base::Term,
+    applied: LogIndex,
+    /// Term of the last entry applied in this run.
+    applied_term: base::Term,
+    /// Last log index whose rows were handed to the disk.
+    rows_flushed: LogIndex,
+    disk_full: bool,
+    rows: Vec<Row>,
+    outputs: VecDeque<Output>,
+}
+
+impl Node {
+    /// Processes one input. `poll` returns the outputs.
+    pub fn step(&mut self, now: Now, input: Input) {
+        // Handles the outputs of the previous input first, so that their events are recorded with the right cause. This
+        // is needed because the host may pass several inputs before it polls.
+        while self.phase != Phase::Halted && self.pump_planes() {}
+        if self.phase == Phase::Halted {
+            return;
+        }
+        self.now = now;
+        self.process(input);
+    }
+
+    fn process(&mut self, input: Input) {
+        let now = self.now;
+        match input {
+            Input::Opened(connection) => self.opened(connection),
+            Input::Activity(connection) => {
+                self.planes.naming.step(now, naming::Input::Activity(connection))
+            }
+            Input::Moving(connection) => {
+                self.planes.naming.step(now, naming::Input::Moving(connection))
+            }
+            Input::SlowClient(connection) => {
+                self.planes.naming.step(now, naming::Input::SlowClient(connection))
+            }
+            Input::Closed { connection, reason } => self.closed(connection, reason),
+            Input::Acknowledged { connection, service, version } => {
+                self.cause = Cause::Connection(connection);
+                self.planes
+                    .naming
+                    .step(now, naming::Input::Acknowledged { connection, service, version });
+            }
+            Input::RegistrationDenied { client, service, address, why } => {
+                self.registration_denied(client, &service, address, why);
+            }
+            Input::Request { from, id, request } => self.request(from, id, request),
+            Input::Restore(rows) => self.restore(rows),
+            Input::WarmStart(pieces) => {
+                self.cause = Cause::Start;
+                self.planes.naming.step(now, naming::Input::WarmStart(pieces));
+            }
+            Input::Restored => self.restored(),
+            Input::PeerUp { address, peer } => self.peer_up(address, peer),
+            Input::PeerDown(peer) => self.peer_down(peer),
+            Input::Peer { from, message } => self.peer_message(from, message),
+            Input::PeerRefused { address, why } => {
+                self.planes.membership.step(now, membership::Input::PeerRefused { address, why });
+            }
+            Input::MemberExpected { by } => {
+                self.planes.membership.step(now, membership::Input::MemberExpected { by });
+            }
+            Input::Welcome(secret) => {
+                self.planes.membership.step(now, membership::Input::SecretReceived(secret))
+            }
+            Input::Invited { token, node } => {
+                self.planes.membership.step(now, membership::Input::TokenUsed { token, node });
+            }
+            Input::IdentityKept => {
+                self.planes.membership.step(now, membership::Input::IdentityKept)
+            }
+            Input::Leave => self.leave(),
+            Input::SnapshotOpened { to, through } => self.snapshot_opened(to, through),
+            Input::SnapshotSent { to, ok } => {
+                self.step_consensus(consensus::Input::SnapshotSent { to, ok });
+            }
+            Input::ClientsReply { to, id, reply } => self.clients_reply(to, id, reply),
+            Input::Checked { id, healthy } => {
+                self.planes.naming.step(now, naming::Input::Checked { id, healthy });
+            }
+            Input::Persisted(id) => {
+                self.disk_latency.write_finished(id, now.instant);
+                self.step_consensus(consensus::Input::Persisted(id));
+            }
+            Input::Checkpointed(applied) => {
+                self.step_consensus(consensus::Input::Checkpointed { applied });
+            }
+            Input::Loaded { id, rows } => {
+                self.planes.config.step(now, config::Input::Loaded { id, rows });
+            }
+            Input::Secrets(initial) => self.secrets(initial),
+            Input::DiskFull(full) => self.set_disk_full(full),
+            Input::Wake => self.wake(),
+        }
+    }
+
+    /// Next output, in order. Inputs since the last call are batched: many proposals become one `Persist`.
+    pub fn poll(&mut self) -> Option<Output> {
+        if self.outputs.is_empty() && self.phase != Phase::Halted {
+            self.pump();
+        }
+        self.outputs.pop_front().map(|output| self.stamp(output))
+    }
+
+    /// Time at which the node needs `Input::Wake`, if nothing else happens before.
+    #[must_use]
+    pub fn deadline(&self) -> Option<Instant> {
+        if self.phase == Phase::Halted {
+            return None;
+        }
+        let own = [
+            self.consensus.as_ref().and_then(consensus::Consensus::deadline),
+            self.proposals.deadline(self.leader.is_some()),
+            self.queries.deadline(),
+            self.reads.deadline(),
+        ];
+        let mut first = own.into_iter().flatten().min();
+        each_plane!(P => first = first.into_iter().chain(P::of(self).deadline()).min());
+        first
+    }
+
+    /// Whether a snapshot from the leader is being installed: its rows have not replaced the state
+    /// tables yet, or the planes are still reading them.
+    #[must_use]
+    pub fn installs(&self) -> bool {
+        self.reloading.is_some()
+            || self.consensus.as_ref().is_some_and(consensus::Consensus::installs)
+    }
+
+    fn set_disk_full(&mut self, full: bool) {
+        self.disk_full = full;
+        self.report_disk_health();
+        self.initialize();
+    }
+
+    fn leave(&mut self) {
+        self.planes.naming.step(self.now, naming::Input::Leave);
+        self.planes.membership.step(self.now, membership::Input::Leave);
+    }
+
+    fn left(&mut self, done: LeaveStep) {
+        if self.left.insert(done)
+            && self.left.len() == [LeaveStep::Registry, LeaveStep::Cluster].len()
+        {
+            self.outputs.push_back(Output::Left);
+        }
+    }
+
+    fn registration_denied(
+        &mut self,
+        client: ConnectionId,
+        service: &naming::ServiceKey,
+        address: Arc<str>,
+        why: access::Denial,
+    ) {
+        self.cause = Cause::Connection(client);
+        let (namespace, service) = (service.namespace.clone(), service.grouped_name().into());
+        let subject = Subject::Instance { namespace, service, address };
+        self.file(Kind::Refused(why.text().into()), subject);
+    }
+
+    fn opened(&mut self, connection: ConnectionId) {
+        self.cause = Cause::Connection(connection);
+        if self.clients.insert(connection) {
+            self.file(Kind::Opened, Subject::Connection(connection));
+        }
+        self.planes.naming.step(self.now, naming::Input::Opened(connection));
+    }
+
+    fn closed(&mut self, connection: ConnectionId, reason: &'static str) {
+        self.cause = Cause::Connection(connection);
+        // Only connections from `Input::Opened` are recorded in the journal. Other connections are short-lived and too
+        // numerous.
+        if self.clients.remove(&connection) {
+            self.file(Kind::Closed(reason.into()), Subject::Connection(connection));
+            self.planes.naming.step(self.now, naming::Input::Closed(connection));
+        }
+        self.notify_planes(NodeEvent::Closed(connection));
+    }
+
+    fn wake(&mut self) {
+        self.cause = Cause::Timer;
+        let now = self.now;
+        // Proposals expire before the planes wake up, so that the lock plane does not answer a request a second time.
+        while let Some(expired) = self.proposals.expire(now.instant, self.leader.is_some()) {
+            let (waiter, why) = match expired {
+                ExpiredProposal::Held(waiter) => (waiter, Unavailable::NoLeader),
+                ExpiredProposal::Sent(waiter) => (waiter, Unavailable::OutcomeUnknown),
+            };
+            self.reply(waiter.to, waiter.id, Reply::Unavailable(why));
+        }
+        each_plane!(P => P::of_mut(self).step(now, P::WAKE));
+        self.report_disk_health();
+        self.step_consensus(consensus::Input::Wake);
+        self.catch_up();
+        self.expire_reads();
+        self.expire_queries();
+    }
+
+    /// Steps consensus, if it runs already.
+    fn step_consensus(&mut self, input: consensus::Input) {
+        if let Some(consensus) = &mut self.consensus {
+            consensus.step(self.now, input);
+        }
+    }
+
+    /// Carries out the outputs of the planes and of consensus until there are none left.
+    fn pump(&mut self) {
+        while self.pump_planes() || self.pump_engine() {}
+        self.flush_tables();
+        self.publish_read_status();
+    }
+
+    fn reply(&mut self, to: ConnectionId, id: RequestId, reply: Reply) {
+        if to != NO_CLIENT {
+            if let Reply::Unavailable(why) = reply {
+                let maybe_written = why == Unavailable::OutcomeUnknown;
+                self.notify_planes(NodeEvent::Unanswered { connection: to, id, maybe_written });
+            }
+            self.counters.count(&reply);
+            self.outputs.push_back(Output::Reply { to, id, reply });
+        }
+    }
+
+    fn file(&mut self, kind: Kind, subject: Subject) {
+        if let (Kind::Refused(why), Subject::Node) = (&kind, &subject) {
+            self.notice(Notice::Warning(Arc::clone(why)));
+        }
+        self.record(kind, subject);
+    }
+
+    fn notify(&mut self, to: ConnectionId, notification: Notification) {
+        self.outputs.push_back(Output::Notify { to, notification });
+    }
+
+    fn disk(&mut self, job: DiskJob) {
+        self.outputs.push_back(Output::Disk(job));
+    }
+
+    /// Writes an event to the log that operators read.
+    fn notice(&mut self, notice: Notice) {
+        self.outputs.push_back(Output::Notice(notice));
+    }
+
+    /// Writes an event to the journal only.
+    fn record(&mut self, kind: Kind, subject: Subject) {
+        self.count(&kind);
+        self.journal.record(self.now, self.planes.naming.clock(), self.cause, kind, subject);
+    }
+
+    fn count(&mut self, kind: &Kind) {
+        let counter = match kind {
+            Kind::ConnectionLost => &mut self.counters.lost_connections,
+            Kind::Expired => &mut self.counters.expired,
+            Kind::OrphanHidden => &mut self.counters.orphans_hidden,
+            Kind::Pushed { .. } => &mut self.counters.pushed,
+            // All nodes apply the registration of a persistent instance. Only the leader counts it.
+            Kind::Registered
+                if !matches!(self.cause, Cause::Log(_)) || self.leader == Some(self.id) =>
+            {
+                &mut self.counters.registered
+            }
+            Kind::BecameLeader { .. } => &mut self.counters.leader_changes,
+            Kind::Registered
+            | Kind::Deregistered
+            | Kind::BecameUnhealthy
+            | Kind::BecameHealthy
+            | Kind::Orphaned
+            | Kind::Adopted
+            | Kind::Listed { .. }
+            | Kind::Subscribed(_)
+            | Kind::Unsubscribed(_)
+            | Kind::Refused(_)
+            | Kind::Notified(_)
+            | Kind::AccessChanged
+            | Kind::Opened
+            | Kind::Closed(_)
+            | Kind::Published { .. }
+            | Kind::Removed { .. }
+            | Kind::Started
+            | Kind::Ready
+            | Kind::Halted(_)
+            | Kind::Edited
+            | Kind::Replaced(_)
+            | Kind::Granted { .. }
+            | Kind::Queued(_)
+            | Kind::WaitEnded(_)
+            | Kind::Released { .. }
+            | Kind::LeaseEnded { .. }
+            | Kind::LeaseAbandoned { .. }
+            | Kind::GrayPublished { .. }
+            | Kind::GrayRemoved { .. }
+            | Kind::RolloutStarted { .. }
+            | Kind::RolloutPublished { .. }
+            | Kind::RolloutReplaced { .. }
+            | Kind::RolledBack { .. }
+            | Kind::InstanceEdited { .. } => return,
+        };
+        *counter += 1;
+    }
+
+    fn halt(&mut self, halt: Halt) {
+        self.file(Kind::Halted(halt.reason.as_str().into()), Subject::Node);
+        self.phase = Phase::Halted;
+        self.outputs.push_back(Output::Halt(halt));
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,104 @@
+//! The list of all planes, and the code that is generated from the list.
+
+use super::{ListedPlane, Plane, PlaneOutput, PlaneStart};
+use crate::{Node, ReadStatus};
+use base::{LogIndex, Row};
+use edge::Reply;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// Defines everything that has one field, variant or match arm for each plane. The list is at the end of this file.
+macro_rules! planes {
+    ($($number:literal: $name:ident::$Type:ident, $View:ty;)*) => {
+        /// All planes of a node. Each field is named after its crate.
+        pub(crate) struct Planes {
+            $(pub(crate) $name: $name::$Type,)*
+        }
+
+        impl Planes {
+            pub(crate) fn new(start: &PlaneStart<'_>) -> Self {
+                Self { $($name: Plane::create(start),)* }
+            }
+        }
+
+        /// A changed view. Sessions read views without a request to the node.
+        #[derive(Clone, Debug, PartialEq)]
+        pub enum ViewUpdate {
+            $($Type($View),)*
+            ReadStatus(ReadStatus),
+        }
+
+        /// Command for a replicated plane.
+        #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+        pub(crate) enum Command {
+            $($Type($name::Command),)*
+        }
+
+        impl Command {
+            /// Protocol version that introduced the command.
+            pub(crate) fn protocol(&self) -> u16 {
+                match self {
+                    $(Self::$Type(command) => $name::$Type::command_protocol(command),)*
+                }
+            }
+
+            /// Applies the command to its plane.
+            pub(super) fn apply(self, node: &mut Node, index: LogIndex) -> Option<Reply> {
+                match self {
+                    $(Self::$Type(command) => node.apply_to::<$name::$Type>(index, command),)*
+                }
+            }
+        }
+
+        $(impl ListedPlane for $name::$Type {
+            type Input = $name::Input;
+            type Command = $name::Command;
+            type Reply = $name::Reply;
+            type View = $View;
+
+            const NUMBER: u8 = $number;
+            const COMMAND: fn(Self::Command) -> Command = Command::$Type;
+            const REPLY: fn(Self::Reply) -> Reply = Reply::$Type;
+            const VIEW: fn(Self::View) -> ViewUpdate = ViewUpdate::$Type;
+
+            const WAKE: Self::Input = $name::Input::Wake;
+            const RESET: Self::Input = $name::Input::Reset;
+            const RESTORE: fn(Vec<Row>) -> Self::Input = $name::Input::Restore;
+
+            fn of(node: &Node) -> &Self {
+                &node.planes.$name
+            }
+
+            fn of_mut(node: &mut Node) -> &mut Self {
+                &mut node.planes.$name
+            }
+
+            fn next_output(&mut self) -> Option<PlaneOutput<Self>> {
+                self.poll()
+            }
+        })*
+
+        /// Evaluates `$body` once for each plane, with `$plane` as an alias of the plane's type.
+        macro_rules! each_plane {
+            ($plane:ident => $body:expr) => {{
+                $({
+                    type $plane = ::$name::$Type;
+                    $body;
+                })*
+            }};
+        }
+        pub(crate) use each_plane;
+    };
+}
+
+// Each line gives the number of a plane, its main type, and the type of its published views.
+//
+// Numbers and order must never change, so add a new plane at the end. The number is part of the table numbers on disk,
+// and the position is the variant index of `Command` in the log.
+planes! {
+    1: config::Config, config::ViewUpdate;
+    2: access::Access, Arc<access::View>;
+    3: naming::Naming, naming::ViewUpdate;
+    4: membership::Cluster, Arc<membership::View>;
+    5: lock::Lock, lock::ViewUpdate;
+}

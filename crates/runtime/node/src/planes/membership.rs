@@ -1,0 +1,90 @@
+//! Connects the cluster membership to the node.
+
+use super::{NodeEvent, Plane, PlaneStart};
+use crate::{DiskJob, Halt, LeaveStep, Node, PeerPayload};
+use base::{LogIndex, MemberChange};
+use membership::{Cluster, Command, Effect, Input, Reply};
+
+impl Plane for Cluster {
+    type Effect = Effect;
+
+    fn create(start: &PlaneStart<'_>) -> Self {
+        let (settings, rng) = (start.settings.cluster.clone(), start.cluster_rng.clone());
+        Self::new(settings, start.now, start.generation, rng)
+            .expect("the host checks the settings of the cluster")
+    }
+
+    fn command_protocol(command: &Command) -> u16 {
+        match command {
+            Command::MakeToken { .. }
+            | Command::EndTokens(_)
+            | Command::Remove(_)
+            | Command::MakeSingleToken { .. }
+            | Command::UseToken { .. } => 1,
+            Command::ClaimCache(_)
+            | Command::ReleaseCache(_)
+            | Command::Name { .. }
+            | Command::RunStores { .. } => 2,
+        }
+    }
+
+    fn apply_command(
+        &mut self,
+        index: LogIndex,
+        command: Command,
+    ) -> plane::Applied<Option<Reply>> {
+        let plane::Applied { outcome, rows } = self.apply(index, &command);
+        plane::Applied { outcome: Some(Reply::Outcome(outcome)), rows }
+    }
+
+    fn input_for(event: NodeEvent) -> Option<Input> {
+        match event {
+            NodeEvent::Leader { leader, is_self } => Some(Input::Leader { leader, is_self }),
+            NodeEvent::Applied(index) => Some(Input::Applied(index)),
+            // The plane needs `Input::Restored` only at startup, but this event also follows each
+            // snapshot. So `Node::restored` sends that input directly.
+            NodeEvent::Restored => None,
+            NodeEvent::Closed(_) | NodeEvent::Unanswered { .. } => None,
+        }
+    }
+
+    fn carry_out(node: &mut Node, effect: Effect) {
+        let now = node.now;
+        match effect {
+            Effect::KeepIdentity(identity) => node.disk(DiskJob::Identity(identity.encode())),
+            Effect::StartConsensus { voters } => node.begin(voters),
+            Effect::Links(addresses) => node.outputs.push_back(crate::Output::Links(addresses)),
+            Effect::Peer { to, message } => node.send(to, PeerPayload::Cluster(message)),
+            Effect::NodeAlive { node: peer, generation } => {
+                let alive = naming::Input::NodeAlive { node: peer, generation };
+                node.planes.naming.step(now, alive);
+            }
+            Effect::NodeGone { node: peer, last_seen } => {
+                if node.was_stopped(peer) {
+                    node.agreements.stopped(peer);
+                }
+                node.planes.naming.step(now, naming::Input::NodeGone { node: peer, last_seen });
+            }
+            Effect::Change(changes) => node.change_members(changes),
+            Effect::TransferLeader(to) => {
+                node.step_consensus(consensus::Input::TransferLeader { to })
+            }
+            Effect::Left => node.left(LeaveStep::Cluster),
+            Effect::Restart(reason) => node.halt(Halt { reason, restart_helps: true }),
+        }
+    }
+}
+
+impl Node {
+    /// Proposes a membership change. No reply is needed: the cluster plane observes the members and tries again.
+    fn change_members(&mut self, changes: Vec<MemberChange>) {
+        let id = self.proposals.next_id();
+        self.step_consensus(consensus::Input::ChangeMembers { id, changes });
+    }
+
+    /// Introduction that this node sends on every new link.
+    #[must_use]
+    pub fn introduction(&self) -> &membership::Introduction {
+        self.planes.membership.introduction()
+    }
+}

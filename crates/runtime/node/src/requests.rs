@@ -1,0 +1,199 @@
+//! Passes requests to their planes, and reports the status of the node.
+
+use crate::{
+    DiskJob, Node, Phase, ViewUpdate,
+    agreement::Member,
+    command::{Entry, Origin},
+    planes::Command,
+    proposals::Waiter,
+    surface::{Output, ReadStatus},
+};
+use base::{ConnectionId, RequestId};
+use edge::{Counters, Reply, Request, RequestKind, Status, Unavailable};
+use journal::Cause;
+use membership::State;
+
+impl Node {
+    pub(crate) fn request(&mut self, from: ConnectionId, id: RequestId, request: Request) {
+        self.cause = Cause::Connection(from);
+        if !self.serves && needs_ready(&request) {
+            return self.reply(from, id, Reply::Unavailable(Unavailable::Starting));
+        }
+        let now = self.now;
+        match request {
+            Request::Naming(request) => {
+                self.planes.naming.step(now, naming::Input::Request { from, id, request });
+            }
+            Request::Config(request) => {
+                self.planes.config.step(now, config::Input::Request { from, id, request });
+            }
+            Request::Access(request) => {
+                self.planes.access.step(now, access::Input::Request { from, id, request });
+            }
+            Request::Cluster(request) => {
+                self.planes.membership.step(now, membership::Input::Request { from, id, request });
+            }
+            Request::Lock(request) => {
+                self.planes.lock.step(now, lock::Input::Request { from, id, request });
+            }
+            Request::Fresh(level) => self.read(from, id, level),
+            Request::Explain { by, subject, limit, until_ms } => {
+                self.query_events((from, id, by), subject, limit, until_ms);
+            }
+            Request::Journal { after, limit } => {
+                let (events, has_gap) = self.journal.after(after, limit);
+                self.reply(from, id, Reply::Journal { events, has_gap });
+            }
+            Request::Read { by, from: node, read } => self.query_read((from, id, by), node, &read),
+            Request::Agreement => self.report_agreement(from, id),
+            Request::CountClients { by } => self.count_clients((from, id, by)),
+            Request::Rebalance { by, moves } => self.rebalance((from, id, by), &moves),
+            Request::Status => {
+                let status = self.status();
+                self.reply(from, id, Reply::Status(Box::new(status)));
+            }
+            Request::Backup => {
+                // Flush first, because the backup must contain the rows of all applied entries.
+                self.flush_tables();
+                let clock = self.clock_high_water();
+                self.disk(DiskJob::OpenBackup { to: from, id, clock });
+            }
+            Request::Host(_) => unreachable!("the host carries these out"),
+        }
+    }
+
+    /// Proposes a command, or replies with the reason for refusing it. A command is refused while the disk is full,
+    /// because the append would wait until there is space. It is also refused if an older member cannot read it,
+    /// because that member would halt.
+    pub(crate) fn propose(&mut self, to: ConnectionId, id: RequestId, command: Command) {
+        if self.disk_full {
+            return self.reply(to, id, Reply::Unavailable(Unavailable::DiskFull));
+        }
+        if let Some(why) = self.refusal_of(&command) {
+            return self.reply(to, id, Reply::Unavailable(why));
+        }
+        let proposal = self.proposals.next_id();
+        let origin = Origin { node: self.id, generation: self.generation, proposal };
+        let entry = Entry { origin, command }.encode();
+        self.send_proposal(proposal, self.now.instant, Waiter { to, id }, entry);
+    }
+
+    /// Status of the node. It is available in every phase.
+    #[must_use]
+    pub fn status(&self) -> Status {
+        Status {
+            node: self.id,
+            ready: self.serves,
+            cluster: self.planes.membership.view().clone(),
+            term: self.term,
+            leader: self.leader,
+            // At least `applied`, because applied entries are committed even if the hard state on
+            // disk does not say so yet.
+            commit: self
+                .consensus
+                .as_ref()
+                .map_or(self.applied, |engine| engine.durable_commit().max(self.applied)),
+            applied: self.applied,
+            uptime: self.now.instant.since(self.started),
+            voters: self.consensus.as_ref().map_or_else(Vec::new, |e| e.members().voters.to_vec()),
+            disk_full: self.disk_full,
+            peers: self.peers.iter().copied().collect(),
+            lags: self
+                .peers
+                .iter()
+                .filter_map(|peer| Some((*peer, self.registry_lag(*peer).0?)))
+                .collect(),
+            round_trips: self.planes.membership.round_trips().collect(),
+            behind: self.consensus.as_ref().map_or_else(Vec::new, consensus::Consensus::behind),
+            counts: self.planes.naming.counts(),
+            proposals_pending: self.proposals.len(),
+            counters: Box::new(self.counters()),
+        }
+    }
+
+    /// Lag of a linked node's registry: time since its records last matched the local ones (`None` if never), and
+    /// number of records still to be sent to it.
+    #[must_use]
+    pub fn registry_lag(&self, peer: base::NodeId) -> (Option<base::Duration>, usize) {
+        let (agreed_at, unsent) = self.planes.naming.replication_status(peer);
+        (agreed_at.map(|at| self.now.instant.since(at)), unsent)
+    }
+
+    fn report_agreement(&mut self, to: ConnectionId, id: RequestId) {
+        let members = self.planes.membership.view().members.iter().filter(|member| !member.is_self);
+        let others = members.map(|member| Member {
+            node: member.node,
+            started_ms: member.started_ms,
+            is_stopped: member.state == State::Left,
+        });
+        let agreement = self.agreements.with_members(self.now, others);
+        self.reply(to, id, Reply::Agreement(agreement));
+    }
+
+    /// Whether the planes have the complete applied state: their tables are read, and no snapshot is being loaded.
+    #[must_use]
+    pub fn is_whole(&self) -> bool {
+        self.phase != Phase::Restoring && self.reloading.is_none()
+    }
+
+    /// Counters since the start of the node.
+    #[must_use]
+    pub fn counters(&self) -> Counters {
+        Counters {
+            config_listeners: self.planes.config.listeners_len(),
+            journal_bytes: self.journal.bytes(),
+            journal_events: self.journal.len(),
+            journal_dropped: self.journal.dropped(),
+            journal_oldest_unix_ms: self.journal.oldest().map(|event| event.unix_ms),
+            ..self.counters.clone()
+        }
+    }
+
+    /// Publishes the read status if it changed.
+    pub(crate) fn publish_read_status(&mut self) {
+        self.serves |= self.may_serve();
+        let read_status = ReadStatus {
+            ready: self.serves && self.phase != Phase::Halted,
+            caught_up: self.phase == Phase::Ready,
+            sole_voter: self.is_sole_voter(),
+            applied: self.applied,
+            confirmed: self.confirmed,
+        };
+        if read_status != self.read_status {
+            self.read_status = read_status;
+            self.outputs.push_back(Output::Publish(ViewUpdate::ReadStatus(read_status)));
+        }
+    }
+
+    /// Whether the registry can be served. A sole voter must have caught up. In a cluster, the access tables must be
+    /// initialized, and the registry must have caught up with the reachable peers.
+    fn may_serve(&self) -> bool {
+        let Some(members) = self.consensus.as_ref().map(consensus::Consensus::members) else {
+            return false;
+        };
+        let caught_up = self.phase == Phase::Ready;
+        if members.is_sole_voter(self.id) {
+            return caught_up;
+        }
+        let known = caught_up || self.phase == Phase::Joining;
+        known
+            && self.reloading.is_none()
+            && self.planes.access.view().token_key.is_some()
+            && !self.planes.naming.is_restoring()
+            && self.planes.naming.is_ready(members.voters.len() + members.learners.len())
+    }
+
+    fn is_sole_voter(&self) -> bool {
+        self.leader == Some(self.id)
+            && self.consensus.as_ref().is_some_and(|engine| engine.members().is_sole_voter(self.id))
+    }
+}
+
+/// Whether the request must be refused until the node serves clients. Requests about status, journal and clients are
+/// exempt, because operators need them most when a node does not serve.
+fn needs_ready(request: &Request) -> bool {
+    match request.kind() {
+        RequestKind::KeepAlive | RequestKind::Plane | RequestKind::Read => true,
+        RequestKind::Membership | RequestKind::Diagnostic | RequestKind::Host => false,
+    }
+}

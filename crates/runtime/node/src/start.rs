@@ -1,0 +1,226 @@
+//! Start of a node: it restores the state tables, replays the Raft log, and writes the secrets at the first start of a
+//! cluster.
+
+use crate::{
+    Halt, InitialSecrets, Node, Output, Phase, ReadStatus,
+    commit::{JoinProgress, Reads},
+    disk_latency::DiskLatency,
+    planes::{Command, NodeEvent, PlaneStart, Planes},
+    proposals::Proposals,
+};
+use base::{
+    ConnectionId, HybridClock, HybridTime, NodeId, Now, RecoveredLog, RequestId, Rng, Row, Term,
+};
+use edge::Counters;
+use journal::{Cause, Journal, Kind, Subject};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// Placeholder for the client in proposals that the node makes itself. No real connection has this
+/// id, because connection counters begin at 1.
+pub const NO_CLIENT: ConnectionId =
+    ConnectionId { node: NodeId(0), boot: HybridTime(0), counter: 0 };
+
+/// Upper limit for the size of an entry, however large the log may be. It is needed because an
+/// entry must fit into one message between peers.
+const ENTRY_BYTES_MAX: usize = 16 << 20;
+
+/// Number of possible generations per millisecond. A starting node chooses among them at random, so two starts rarely
+/// get the same generation.
+const GENERATIONS_PER_MS: u64 = 1 << 15;
+
+#[derive(Clone, Debug)]
+pub struct Settings {
+    /// Identity of the node, and addresses of other nodes.
+    pub cluster: membership::Settings,
+    /// Approximate maximum size of the journal, in bytes.
+    pub journal_bytes_max: usize,
+    /// Maximum size of the Raft log between two checkpoints, in bytes. An entry may take a quarter of it.
+    pub log_bytes_max: usize,
+    /// Maximum number of writes that wait for their outcome. Further ones are answered "overloaded".
+    pub proposals_max: usize,
+    pub naming: naming::Settings,
+    pub config: config::Settings,
+    pub access: access::Settings,
+}
+
+/// State that an earlier run left on disk.
+#[derive(Clone, Debug, Default)]
+pub struct Recovered {
+    pub log: RecoveredLog,
+    /// Upper bound of the hybrid times that earlier runs may have issued.
+    pub clock_high_water: HybridTime,
+}
+
+/// Settings and recovered state of consensus, kept until the state tables are restored.
+pub(crate) struct ConsensusStart {
+    pub(crate) settings: consensus::Settings,
+    pub(crate) log: RecoveredLog,
+}
+
+/// Whether this node has requested the initial secrets of a new cluster from the `host` crate (`Output::NeedSecrets`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SecretsRequest {
+    NotSent,
+    Sent,
+}
+
+/// Next step of a joining node towards `Phase::Ready`.
+pub(crate) enum Initialization {
+    /// Wait for a leader or a log entry.
+    Waits,
+    /// Request the secrets from the `host` crate.
+    NeedSecrets,
+    Done,
+}
+
+/// Issues the generation of this run: the current hybrid time plus a random part below one
+/// millisecond. The random part tells apart two nodes that run on copies of one data directory.
+/// Their clocks continue from the same stored time, so they could otherwise get the same
+/// generation.
+fn new_generation(clock: &mut HybridClock, now: Now, rng: &mut Rng) -> HybridTime {
+    let generation = HybridTime(clock.tick(now).0 + rng.below(GENERATIONS_PER_MS));
+    clock.raise(generation);
+    generation
+}
+
+impl Node {
+    /// Creates a node that waits for its stored state. Pass it the inputs `Restore`, `WarmStart`
+    /// and `Restored`, in this order.
+    #[must_use]
+    pub fn new(settings: Settings, now: Now, mut rng: Rng, recovered: Recovered) -> Self {
+        let mut clock = HybridClock::above(recovered.clock_high_water);
+        let id = settings.cluster.identity.node;
+        let applied = recovered.log.applied;
+        let consensus = consensus::Settings {
+            log_bytes_max: settings.log_bytes_max,
+            entry_bytes_max: (settings.log_bytes_max / 4).min(ENTRY_BYTES_MAX),
+            ..consensus::Settings::new(id, Vec::new(), rng.next_u64())
+        };
+        let cluster_rng = rng.fork();
+        let generation = new_generation(&mut clock, now, &mut rng);
+        let start = PlaneStart { settings: &settings, now, generation, clock, cluster_rng };
+        let mut node = Self {
+            id,
+            generation,
+            phase: Phase::Restoring,
+            serves: false,
+            disk_latency: DiskLatency::default(),
+            now,
+            cause: Cause::Start,
+            planes: Planes::new(&start),
+            consensus: None,
+            unstarted: Some(ConsensusStart { settings: consensus, log: recovered.log }),
+            secrets: SecretsRequest::NotSent,
+            journal: Journal::new(id, settings.journal_bytes_max),
+            clients: BTreeSet::new(),
+            peers: BTreeSet::new(),
+            clocks_ahead: BTreeSet::new(),
+            clocks: crate::clock_watch::ClockWatch::default(),
+            received_times: BTreeMap::new(),
+            sent_times: crate::forward_age::SentTimes::default(),
+            proposals: Proposals::new(settings.proposals_max, generation),
+            forwarded: BTreeMap::new(),
+            reloading: None,
+            reads: Reads::default(),
+            queries: crate::queries::Queries::default(),
+            agreements: crate::agreement::Agreements::new(now),
+            left: BTreeSet::new(),
+            read_status: ReadStatus::default(),
+            confirmed: None,
+            join: JoinProgress::NotRequested,
+            started: now.instant,
+            leader: None,
+            last_leader: None,
+            counters: Counters::default(),
+            leaderless_since: Some(now.instant),
+            term: Term(0),
+            applied,
+            applied_term: Term(0),
+            rows_flushed: applied,
+            disk_full: false,
+            rows: Vec::new(),
+            outputs: VecDeque::new(),
+        };
+        node.file(Kind::Started, Subject::Node);
+        node
+    }
+
+    pub(crate) fn restore(&mut self, rows: Vec<Row>) {
+        let expected = self.phase == Phase::Restoring || self.reloading.is_some();
+        assert!(expected, "rows come before `Restored`, or after a snapshot");
+        self.cause = Cause::Start;
+        self.restore_planes(rows);
+    }
+
+    pub(crate) fn restored(&mut self) {
+        self.notify_planes(NodeEvent::Restored);
+        if let Some(held) = self.reloading.take() {
+            return self.reloaded(held);
+        }
+        self.phase = Phase::Forming;
+        self.planes.membership.step(self.now, membership::Input::Restored);
+    }
+
+    /// Starts consensus, because the node now belongs to a cluster.
+    pub(crate) fn begin(&mut self, voters: Vec<NodeId>) {
+        let ConsensusStart { settings, log } =
+            self.unstarted.take().expect("the plane says so once, after `Restored`");
+        let settings = consensus::Settings { voters, ..settings };
+        match consensus::Consensus::recover(settings, self.now, log) {
+            Ok(consensus) => {
+                self.consensus = Some(consensus);
+                self.phase = Phase::Joining;
+            }
+            Err(error) => {
+                self.halt(Halt::permanent(format!("the Raft log on disk cannot be used: {error}")));
+            }
+        }
+    }
+
+    pub(crate) fn initialization(&mut self) -> Initialization {
+        if !matches!(self.join, JoinProgress::Until(index) if index <= self.applied) {
+            return Initialization::Waits;
+        }
+        if self.planes.access.view().token_key.is_some() {
+            return Initialization::Done;
+        }
+        // A follower waits for the leader's secrets. A leader proposes them once.
+        if self.leader != Some(self.id) {
+            return Initialization::Waits;
+        }
+        match self.secrets {
+            SecretsRequest::Sent => Initialization::Waits,
+            SecretsRequest::NotSent => Initialization::NeedSecrets,
+        }
+    }
+
+    /// Proposes the initial secrets of a new cluster.
+    pub(crate) fn secrets(&mut self, initial: InitialSecrets) {
+        if self.disk_full {
+            self.secrets = SecretsRequest::NotSent; // requested again when there is room
+            return;
+        }
+        let InitialSecrets { token_key, password_hash } = initial;
+        let change = access::Change::Initialize { token_key, password_hash };
+        let at_ms = self.now.unix_ms;
+        let command = Command::Access(access::Command { change, at_ms });
+        self.propose(NO_CLIENT, RequestId(0), command);
+    }
+
+    /// Halts the node after a disk failure, and discards its pending outputs. Returns
+    /// `Output::Halt`, or `None` if the node had halted already.
+    pub fn stop(&mut self, now: Now, reason: &str) -> Option<Output> {
+        self.now = now;
+        if self.phase == Phase::Halted {
+            return None;
+        }
+        self.outputs.clear();
+        self.halt(Halt { reason: reason.to_owned(), restart_helps: true });
+        self.outputs.pop_front()
+    }
+
+    /// Upper bound of the hybrid times issued so far, to be stored on disk.
+    pub fn clock_high_water(&mut self) -> HybridTime {
+        self.planes.naming.clock_high_water()
+    }
+}

@@ -1,0 +1,233 @@
+//! Inputs, outputs and views of a whole node.
+
+use crate::{ClientsQuery, DiskJob, Notice, PeerMessage, QueryId, QueryReply, ViewUpdate};
+use base::{ConnectionId, Instant, LogIndex, NodeId, RequestId, Row};
+use edge::{NodeRead, Notification, Reply, Request};
+use membership::{Address, Introduction};
+use naming::ServiceKey;
+use std::{net::IpAddr, sync::Arc};
+
+/// Secrets that the first start of a cluster writes to the log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct InitialSecrets {
+    /// Key that signs login tokens.
+    pub token_key: access::Secret,
+    /// Password hash of the first administrator.
+    pub password_hash: Option<Arc<str>>,
+}
+
+/// Input of a node. The `host` crate queues inputs, and passes them to `Node::step` while it holds
+/// the node's lock.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Input {
+    /// A client that can own instances and subscriptions has connected.
+    Opened(ConnectionId),
+    /// A client sent something on this connection.
+    Activity(ConnectionId),
+    /// The client was asked to connect to another node. So when this connection closes, the client
+    /// is assumed to be moving, not gone.
+    Moving(ConnectionId),
+    /// The client needs long to register again after it has lost its node, see `naming::Input::SlowClient`.
+    SlowClient(ConnectionId),
+    /// A connection closed, whether it was `Opened` or not.
+    Closed {
+        connection: ConnectionId,
+        /// Reason for closing, written to the journal.
+        reason: &'static str,
+    },
+    /// A subscriber confirmed a push.
+    Acknowledged {
+        connection: ConnectionId,
+        service: ServiceKey,
+        /// Version of the pushed view.
+        version: u64,
+    },
+    /// The registration of an instance was denied, because its client has no valid login or no permission.
+    RegistrationDenied {
+        client: ConnectionId,
+        service: ServiceKey,
+        /// Address of the instance, as `ip:port`.
+        address: Arc<str>,
+        why: access::Denial,
+    },
+    /// A request. It gets exactly one `Output::Reply`.
+    Request {
+        from: ConnectionId,
+        /// Unique within the connection.
+        id: RequestId,
+        request: Request,
+    },
+    /// Rows of the state tables, at start or after `DiskJob::Restore`.
+    Restore(Vec<Row>),
+    /// The warm-start snapshot: its pieces, oldest first.
+    WarmStart(Vec<Vec<u8>>),
+    /// All rows of the state tables were passed in by `Restore`. The node now joins its cluster, or continues after
+    /// `DiskJob::Restore`.
+    Restored,
+    /// A link to a peer is up. It may replace an earlier link, or be an additional one.
+    PeerUp {
+        /// Address that was dialed.
+        address: Address,
+        peer: Introduction,
+    },
+    /// The last link to this peer is down. Messages in flight may be lost.
+    PeerDown(NodeId),
+    /// This node or the other one refused a link.
+    PeerRefused {
+        /// Address that was dialed, or the address of the node that dialed this one.
+        address: Address,
+        why: membership::LinkRefusal,
+    },
+    /// Another node dialed this address and expected a member of its cluster. This node has no cluster secret, so it
+    /// could not authenticate that node.
+    MemberExpected { by: IpAddr },
+    /// The cluster secret, received from the node that accepted this node's join token.
+    Welcome(membership::Secret),
+    /// Another node has used a join token at this node.
+    Invited { token: membership::TokenId, node: NodeId },
+    /// The newest `DiskJob::Identity` is durable.
+    IdentityKept,
+    /// A message from a peer.
+    Peer {
+        /// The sender, authenticated by the link.
+        from: NodeId,
+        message: PeerMessage,
+    },
+    /// Reply to `DiskJob::OpenSnapshot`.
+    SnapshotOpened {
+        /// The peer that needs the snapshot.
+        to: NodeId,
+        /// Last log index that the snapshot contains, or `None` if it could not be opened.
+        through: Option<LogIndex>,
+    },
+    /// Reply to `Output::SendSnapshot`: the link has accepted the whole snapshot, or sending failed.
+    SnapshotSent {
+        to: NodeId,
+        /// Whether everything was handed to the link.
+        ok: bool,
+    },
+    /// Reply to `Output::QueryClients` or `Output::Read`.
+    ClientsReply {
+        /// `from` of the output.
+        to: NodeId,
+        /// `id` of the output.
+        id: QueryId,
+        /// This node's part of the merged reply.
+        reply: QueryReply,
+    },
+    /// Result of an `Output::Check`.
+    Checked {
+        id: u64,
+        /// Whether the instance answered correctly and in time.
+        healthy: bool,
+    },
+    /// A `DiskJob::Persist` is durable.
+    Persisted(consensus::WriteId),
+    /// The state tables are durable up to this log index.
+    Checkpointed(LogIndex),
+    /// Reply to `DiskJob::Load`.
+    Loaded {
+        id: u64,
+        /// Rows, or the reason why they could not be read.
+        rows: config::LoadedRows,
+    },
+    /// Reply to `Output::NeedSecrets`.
+    Secrets(InitialSecrets),
+    /// Whether the disk is too full for writes.
+    DiskFull(bool),
+    /// Prepare to stop: transfer leadership, hand over the registrations of HTTP clients, and notify the other members.
+    /// `Output::Left` follows.
+    Leave,
+    /// The deadline has passed.
+    Wake,
+}
+
+/// Read status of the node. It determines the freshness of reads from the views.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ReadStatus {
+    /// Whether the node serves clients. Reads of configs may still have to wait, or be stale.
+    pub ready: bool,
+    /// Whether the node has caught up once since its start. If so, a config that is missing here does not exist, or is
+    /// very new.
+    pub caught_up: bool,
+    /// Whether the node leads as the only voter, so nothing newer than its views can exist.
+    pub sole_voter: bool,
+    /// Last log index that the views contain.
+    pub applied: LogIndex,
+    /// The views contain at least everything that was committed before this time.
+    pub confirmed: Option<Instant>,
+}
+
+/// Output of a node. The `host` crate starts to carry out outputs in order, and does not wait for their completion.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Output {
+    /// Update a view, before any later output.
+    Publish(ViewUpdate),
+    /// Reply to `Input::Request`.
+    Reply {
+        to: ConnectionId,
+        id: RequestId,
+        reply: Reply,
+    },
+    /// Notify a session of a change.
+    Notify {
+        to: ConnectionId,
+        notification: Notification,
+    },
+    Disk(DiskJob),
+    /// Send a message to a peer, in order within its lane. If the link breaks, the message may be lost.
+    Peer {
+        to: NodeId,
+        message: PeerMessage,
+    },
+    /// Count or move the clients of this node. `Input::ClientsReply` follows.
+    QueryClients {
+        from: NodeId,
+        id: QueryId,
+        query: ClientsQuery,
+    },
+    /// Answer a client's request that a node (possibly this one) has forwarded. `Input::ClientsReply` follows.
+    Read {
+        /// Node that sent the query.
+        from: NodeId,
+        /// That node's id for the query.
+        id: QueryId,
+        read: NodeRead,
+    },
+    /// Keep links to exactly these addresses. Each list replaces the previous one.
+    Links(Vec<Address>),
+    /// The preparations for `Input::Leave` are complete, and the process may end.
+    Left,
+    /// Send the opened snapshot, then the message. `Input::SnapshotSent` follows.
+    SendSnapshot {
+        to: NodeId,
+        /// Last log index that the snapshot contains.
+        through: LogIndex,
+        /// Message to send after the last piece.
+        message: PeerMessage,
+    },
+    /// Check the health of an instance. Exactly one `Input::Checked` follows.
+    Check(naming::Check),
+    /// Write an event to the log that operators read.
+    Notice(Notice),
+    /// First start of a cluster: create a token key and the first administrator's password hash. `Input::Secrets`
+    /// follows.
+    NeedSecrets,
+    /// This node must stop. No output follows.
+    Halt(Halt),
+}
+
+/// Reason why a node stops by itself.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Halt {
+    /// The reason in words, and what to do next.
+    pub reason: String,
+    /// Whether a restart can help. Otherwise the node halts again until an operator changes something.
+    pub restart_helps: bool,
+}
+
+impl Halt {
+    pub(crate) fn permanent(reason: String) -> Self {
+        Self { reason, restart_helps: false }
+    }
+}

@@ -1,0 +1,37 @@
+//! Recorded encodings: log entries, and messages between nodes.
+
+use crate::{PeerMessage, PeerPayload, command::Entry};
+use base::HybridTime;
+use testkit::{Format, samples};
+
+const DIRECTORY: &str = env!("CARGO_MANIFEST_DIR");
+
+#[test]
+fn log_entries_keep_their_encoding() {
+    let format: Format<Entry> =
+        Format { name: "log-entries", version_at: 0, encode: Entry::encode, decode: Entry::decode };
+    format.check(DIRECTORY, &samples());
+}
+
+/// Covers only one Raft and one cluster message, because the crates `consensus` and `cluster` test their own encodings.
+#[test]
+fn peer_messages_keep_their_encoding() {
+    let format: Format<PeerMessage> = Format {
+        name: "peer-messages",
+        version_at: 0,
+        encode: PeerMessage::encode,
+        decode: PeerMessage::decode,
+    };
+    let mut payloads: Vec<PeerPayload> = samples().into_iter().map(PeerPayload::Naming).collect();
+    payloads.extend(samples().into_iter().map(PeerPayload::Query));
+    payloads.extend(samples().into_iter().map(PeerPayload::Proposal));
+    payloads.push(PeerPayload::Consensus(samples().remove(0)));
+    payloads.push(PeerPayload::Cluster(membership::Message {
+        generation: HybridTime(1),
+        address: super::address(1),
+        body: membership::Body::Removed,
+        sent_ms: None,
+    }));
+    let message = |payload| PeerMessage { time: HybridTime(0x0102_0304_0506_0708), payload };
+    format.check(DIRECTORY, &payloads.into_iter().map(message).collect::<Vec<_>>());
+}

@@ -1,0 +1,331 @@
+//! Listeners of a server, and the addresses that it advertises.
+
+use crate::{
+    CacheCluster, CacheSettings, Settings, SettingsSource, StartError,
+    http::listener::HttpListener,
+    name_server::NameServer,
+    peer::Tls,
+    resp::CacheListener,
+    server::random_seed,
+    settings::cluster::{Advertise, PEER_PORT, format_address},
+    settings::stores::StoreNumber,
+    udp::Udp,
+};
+use edge::ListenerKind;
+use membership::{Address, Secret};
+use std::{
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    time::Duration,
+};
+use tokio::net::{TcpListener, UdpSocket, lookup_host};
+
+/// Connections that may wait to be accepted. The kernel lowers it to `net.core.somaxconn`.
+const BACKLOG: i32 = 4096;
+
+/// Raises the backlog of a listener for clients. With the default of 128, a fleet that reconnects at once loses connection
+/// attempts, and repeats them only after seconds.
+pub(crate) fn raise_backlog<'a>(listener: impl Into<socket2::SockRef<'a>>) -> std::io::Result<()> {
+    listener.into().listen(BACKLOG)
+}
+
+/// Number of attempts to find two free ports that are 1000 apart, for the API and for gRPC.
+const PORT_PAIR_TRIES: u32 = 64;
+/// Timeout for DNS lookups while a node determines its own address.
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
+/// An address that is reserved for documentation (RFC 5737). The node looks up the route to it, to
+/// learn the address of its own outgoing interface. Nothing is sent.
+const EXTERNAL_ADDRESS: SocketAddr =
+    SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1)), PEER_PORT);
+
+/// A server whose listeners are open, but which has not started yet. New connections wait in the
+/// backlog of the sockets.
+pub struct BoundServer {
+    /// Settings of the server. They can still be changed, except for the listen addresses.
+    pub settings: Settings,
+    /// Source from which a reload reads the settings again. If `None`, a reload only reads the
+    /// certificates.
+    pub source: Option<SettingsSource>,
+    pub(crate) api: Option<HttpListener>,
+    pub(crate) grpc: Option<HttpListener>,
+    pub(crate) metrics: Option<HttpListener>,
+    pub(crate) console: Option<HttpListener>,
+    pub(crate) udp: Option<Udp>,
+    pub(crate) dns: Option<NameServer>,
+    pub(crate) peer: Option<TcpListener>,
+    pub(crate) cache: Vec<CacheListener>,
+}
+
+/// Opens the listeners of a server, so that their addresses are known before it starts.
+///
+/// # Errors
+/// If a listener cannot be opened. None stays open then.
+pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
+    let (api, grpc) = open_http_listeners(&settings).await?;
+    let metrics =
+        open(settings.listen.metrics, ListenerKind::Metrics).await?.map(HttpListener::for_metrics);
+    let console = open(settings.listen.console, ListenerKind::Console)
+        .await?
+        .map(HttpListener::for_nacos_console);
+    let udp = match &api {
+        Some(api) => Some(open_udp(api.address).await?),
+        None => None,
+    };
+    let dns = open_dns(&settings).await?;
+    let mut peer = match settings.listen.peer {
+        Some(address) if settings.cluster.is_configured() || address.port() == 0 => {
+            Some(TcpListener::bind(address).await.map_err(|source| StartError::Listen {
+                address,
+                kind: ListenerKind::Peer,
+                source,
+            })?)
+        }
+        Some(_) | None => None,
+    };
+    if !settings.cluster.is_configured()
+        && let Some(socket) = peer.take()
+    {
+        // No cluster is configured, so the peer listener is closed again. Its address is kept, because the node advertises it.
+        settings.listen.peer = socket.local_addr().ok();
+    }
+    let cache = open_cache(&settings.cache)?;
+    Ok(BoundServer { settings, source: None, api, grpc, metrics, console, udp, dns, peer, cache })
+}
+
+/// Opens the listeners of each store.
+fn open_cache(settings: &CacheSettings) -> Result<Vec<CacheListener>, StartError> {
+    let first = settings.listen.filter(|_| settings.cluster != CacheCluster::Off);
+    let Some(first) = first else { return Ok(Vec::new()) };
+    let stores = StoreNumber::all(settings.stores);
+    match stores.map(|store| open_store(settings, first, store)).collect() {
+        Err(StartError::Listen { address, kind: ListenerKind::Redis, source })
+            if settings.is_optional =>
+        {
+            tracing::warn!(%address, error = %source, "no cache: its port cannot be opened");
+            Ok(Vec::new())
+        }
+        opened => opened,
+    }
+}
+
+fn open_store(
+    settings: &CacheSettings,
+    first: SocketAddr,
+    store: StoreNumber,
+) -> Result<CacheListener, StartError> {
+    let mut address = first;
+    address.set_port(store.port(first.port()));
+    let listener = CacheListener::bind(address).map_err(|source| StartError::Listen {
+        address,
+        kind: ListenerKind::Redis,
+        source,
+    })?;
+    if settings.cluster != CacheCluster::Manual {
+        return Ok(listener);
+    }
+    address.set_port(store.port(settings.bus.port));
+    let listener = listener.with_bus(address.port());
+    listener.map_err(|source| StartError::Listen { address, kind: ListenerKind::Bus, source })
+}
+
+/// Opens the listeners of servers that bootstrap a cluster together. Adds a newly generated cluster
+/// secret and the addresses of all these servers to the settings of each.
+///
+/// # Errors
+/// If a listener cannot be opened. None stays open then.
+///
+/// # Panics
+/// If one of the servers has no peer listener.
+pub async fn bind_cluster(nodes: Vec<Settings>) -> Result<Vec<BoundServer>, StartError> {
+    let secret = Secret::new(&random_seed()?).expect("32 bytes are enough");
+    let mut bound = Vec::new();
+    for mut settings in nodes {
+        settings.cluster.secret = Some(secret.clone());
+        bound.push(bind(settings).await?);
+    }
+    let mut addresses = Vec::new();
+    for node in &bound {
+        addresses.push(node.cluster_settings().await?.advertise);
+    }
+    for node in &mut bound {
+        assert!(node.peer.is_some(), "nodes of a cluster need a peer port");
+        node.settings.cluster.join = addresses.clone();
+        node.settings.cluster.expect = u32::try_from(addresses.len()).ok();
+    }
+    Ok(bound)
+}
+
+impl BoundServer {
+    /// Address of the peer listener, if it is open.
+    #[must_use]
+    pub fn peer(&self) -> Option<SocketAddr> {
+        self.peer.as_ref()?.local_addr().ok()
+    }
+
+    /// Addresses of the open listeners, as the status of the node reports them.
+    pub(crate) fn listen_addresses(&self) -> Vec<edge::ListenAddress> {
+        let api = self.api.as_ref().map(|listener| (ListenerKind::Api, listener.address));
+        let grpc = self.grpc.as_ref().map(|listener| (ListenerKind::Grpc, listener.address));
+        let peer = self.peer().map(|address| (ListenerKind::Peer, address));
+        let metrics =
+            self.metrics.as_ref().map(|listener| (ListenerKind::Metrics, listener.address));
+        let dns = self.dns.as_ref().map(|server| (ListenerKind::Dns, server.address));
+        let cache = self.cache.iter().map(|listener| (ListenerKind::Redis, listener.address));
+        let console =
+            self.console.as_ref().map(|listener| (ListenerKind::Console, listener.address));
+        let open = [api, grpc, peer, metrics, console, dns].into_iter().flatten().chain(cache);
+        open.map(|(kind, address)| edge::ListenAddress { kind, address }).collect()
+    }
+
+    pub(crate) fn tls(&self) -> Result<Tls, StartError> {
+        let tls = if let Some(files) = &self.settings.cluster.certificates {
+            Tls::with_certificates(files)
+        } else {
+            Tls::with_new_key(random_seed()?)
+        };
+        tls.map_err(StartError::PeerTls)
+    }
+
+    /// Cluster settings for `Host`, with the address to advertise.
+    pub(crate) async fn cluster_settings(&self) -> Result<host::ClusterSettings, StartError> {
+        let settings = &self.settings.cluster;
+        let listen = self.peer().or(self.settings.listen.peer);
+        let detect = || async {
+            let host = detect_own_ip(listen, &settings.join).await.to_string();
+            Advertise { host, port: None }
+        };
+        let Advertise { host, port } = match &settings.advertise {
+            Some(advertise) => advertise.clone(),
+            None => detect().await,
+        };
+        let listen_port = listen.map(|address| address.port()).filter(|port| *port != 0);
+        let port = port.or(listen_port).unwrap_or(PEER_PORT);
+        let address = |host: &str, port| {
+            Address::new(&format_address(host, port)).map_err(|error| StartError::System {
+                resource: "an address for other nodes",
+                problem: format!("{host}: {error}"),
+            })
+        };
+        let api = self.api.as_ref().map(|listener| match listener.address.ip() {
+            // An API on a loopback address is not reachable at the advertised host, so the loopback address is used.
+            ip if ip.is_loopback() => address(&ip.to_string(), listener.address.port()),
+            // The detected host belongs to the peer listener, which may use another interface.
+            ip if !ip.is_unspecified() && settings.advertise.is_none() => {
+                address(&ip.to_string(), listener.address.port())
+            }
+            _ => address(&host, listener.address.port()),
+        });
+        Ok(host::ClusterSettings {
+            name: settings.name.clone(),
+            advertise: address(&host, port)?,
+            api: api.transpose()?,
+            seeds: settings.join.clone(),
+            expect: settings.expect,
+            secret: settings.secret.clone(),
+            token: settings.token.clone(),
+            cache: self.settings.cache.cluster == CacheCluster::Single && !self.cache.is_empty(),
+            stores: self.settings.cache.cluster == CacheCluster::Manual,
+        })
+    }
+}
+
+/// IP address to advertise: the listen address, or the address of the interface that reaches the other nodes.
+async fn detect_own_ip(listen: Option<SocketAddr>, join: &[Address]) -> IpAddr {
+    if let Some(listen) = listen.filter(|listen| !listen.ip().is_unspecified()) {
+        return listen.ip();
+    }
+    let found = async {
+        for other in join {
+            let Ok(addresses) = lookup_host(other.as_str()).await else { continue };
+            for address in addresses {
+                if let Ok(own) = local_ip_toward(address).await {
+                    return Some(own);
+                }
+            }
+        }
+        None
+    };
+    if let Ok(Some(own)) = tokio::time::timeout(RESOLVE_TIMEOUT, found).await {
+        return own;
+    }
+    if let Ok(own) = local_ip_toward(EXTERNAL_ADDRESS).await {
+        return own;
+    }
+    if !join.is_empty() {
+        tracing::warn!(
+            "own address unknown, other nodes receive 127.0.0.1: set it with --advertise"
+        );
+    }
+    Ipv4Addr::LOCALHOST.into()
+}
+
+async fn local_ip_toward(other: SocketAddr) -> std::io::Result<IpAddr> {
+    let any = match other {
+        SocketAddr::V4(_) => "0.0.0.0:0",
+        SocketAddr::V6(_) => "[::]:0",
+    };
+    let socket = UdpSocket::bind(any).await?;
+    socket.connect(other).await?;
+    Ok(socket.local_addr()?.ip())
+}
+
+async fn open_http_listeners(
+    settings: &Settings,
+) -> Result<(Option<HttpListener>, Option<HttpListener>), StartError> {
+    let listen = &settings.listen;
+    if let Some(api) = listen.api
+        && api.port() == 0
+        && listen.grpc == listen.api
+    {
+        let (api, grpc) = bind_port_pair(api).await?;
+        return Ok((Some(api), Some(grpc)));
+    }
+    Ok((open(listen.api, ListenerKind::Api).await?, open(listen.grpc, ListenerKind::Grpc).await?))
+}
+
+async fn open(
+    address: Option<SocketAddr>,
+    kind: ListenerKind,
+) -> Result<Option<HttpListener>, StartError> {
+    match address {
+        None => Ok(None),
+        Some(address) => HttpListener::bind(address)
+            .await
+            .map(Some)
+            .map_err(|source| StartError::Listen { address, kind, source }),
+    }
+}
+
+async fn open_dns(settings: &Settings) -> Result<Option<NameServer>, StartError> {
+    let Some(address) = settings.listen.dns else { return Ok(None) };
+    let server = NameServer::bind(address, settings.dns.clone()).await;
+    server.map(Some).map_err(|source| StartError::Listen {
+        address,
+        kind: ListenerKind::Dns,
+        source,
+    })
+}
+
+async fn open_udp(api: SocketAddr) -> Result<Udp, StartError> {
+    let address = SocketAddr::new(api.ip(), 0);
+    Udp::bind(address.ip()).await.map_err(|source| StartError::Listen {
+        address,
+        kind: ListenerKind::Api,
+        source,
+    })
+}
+
+/// Finds two free ports, the second 1000 above the first, because SDKs compute the gRPC port this way.
+async fn bind_port_pair(address: SocketAddr) -> Result<(HttpListener, HttpListener), StartError> {
+    for _ in 0..PORT_PAIR_TRIES {
+        let api = HttpListener::bind(address).await.map_err(|source| StartError::Listen {
+            address,
+            kind: ListenerKind::Api,
+            source,
+        })?;
+        let Some(port) = api.address.port().checked_add(1000) else { continue };
+        if let Ok(grpc) = HttpListener::bind(SocketAddr::new(address.ip(), port)).await {
+            return Ok((api, grpc));
+        }
+    }
+    Err(StartError::NoPorts)
+}

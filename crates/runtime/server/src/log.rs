@@ -1,0 +1,207 @@
+//! Log lines for operators: one per event, in the past tense, with the same key for the same kind
+//! of value. `node` and `name` are id and name of the node that writes the line; `member` and
+//! `member_name` are those of another node. Lines have ids, too, because names can change.
+
+use crate::{phase::Phase, waker};
+use access::Denial;
+use base::NodeId;
+use host::{Denials, Host, MemberNotice, Notice, Signal};
+use membership::Names;
+use std::{
+    os::unix::fs::{MetadataExt, PermissionsExt},
+    path::Path,
+    sync::Arc,
+    time::Duration,
+};
+use tokio::sync::{Notify, watch};
+
+/// Minimum interval between two batches of logged notices, which are events such as a leader
+/// change. The number of warnings per batch is limited, so that an attacker cannot fill the log.
+const NOTICES_INTERVAL: Duration = Duration::from_millis(250);
+const WARNINGS_PER_INTERVAL: usize = 1;
+/// Interval at which denied requests are logged. Identical requests within an interval share one
+/// line.
+const DENIALS_INTERVAL: Duration = Duration::from_secs(10);
+const DENIALS_PER_INTERVAL: usize = 20;
+
+/// Returns the mode of a directory if it gives any access to its group or to other users.
+pub(crate) fn accessible_to_others(directory: &Path) -> Option<u32> {
+    let mode = std::fs::metadata(directory).ok()?.permissions().mode() & 0o7777;
+    (mode & 0o077 != 0).then_some(mode)
+}
+
+/// Logs a line if other users can access the data directory, or could before the node started to use it. `before` holds the
+/// earlier permissions, if they gave other users access.
+pub(crate) fn log_permissions(directory: &Path, before: Option<u32>) {
+    let path = directory.display();
+    if let Some(bits) = accessible_to_others(directory) {
+        let mode = format!("{bits:o}");
+        let owner = std::fs::metadata(directory).map_or(0, |meta| meta.uid());
+        if is_managed_by_owner(owner, rustix::process::geteuid().as_raw(), bits) {
+            tracing::info!(%path, mode, owner, "data directory belongs to another user: only its files are private");
+        } else {
+            tracing::warn!(%path, mode, "data directory is accessible to other users: restrict its permissions");
+        }
+    } else if let Some(before) = before {
+        let mode = format!("{before:o}");
+        tracing::warn!(%path, mode, "data directory was accessible to other users: permissions restricted");
+    }
+}
+
+/// Whether the permissions of the directory are left to its owner: it belongs to another user, and not everybody can
+/// write to it. For example, a Kubernetes volume belongs to root and is shared with the server through its group.
+fn is_managed_by_owner(owner: u32, own: u32, mode: u32) -> bool {
+    owner != own && mode & 0o002 == 0
+}
+
+/// Logs the notices of a node until the node has stopped.
+pub(crate) async fn run_notices(host: Arc<Host>, phase: watch::Receiver<Phase>) {
+    let write = || log_notices(host.take_notices(), &host.names());
+    run(&host.notice_signal, NOTICES_INTERVAL, phase, write).await;
+}
+
+/// Adds the current name of the node to `span`, until the node has stopped.
+pub(crate) async fn follow_name(
+    host: Arc<Host>,
+    state_changed: Arc<Notify>,
+    span: tracing::Span,
+    mut phase: watch::Receiver<Phase>,
+) {
+    loop {
+        let changed = state_changed.notified();
+        if let Some(name) = host.names().get(host.id()) {
+            span.record("name", name);
+        }
+        tokio::select! {
+            biased;
+            () = Phase::Stopped.reached(&mut phase) => return,
+            () = changed => {}
+        }
+    }
+}
+
+/// Logs denied requests until the node has stopped.
+pub(crate) async fn run_denials(host: Arc<Host>, phase: watch::Receiver<Phase>) {
+    let write = || log_denials(host.take_denials());
+    run(&host.denial_signal, DENIALS_INTERVAL, phase, write).await;
+}
+
+/// Calls `write` immediately after the first signal, then at most once per interval.
+async fn run(
+    signal: &Signal,
+    interval: Duration,
+    mut phase: watch::Receiver<Phase>,
+    write: impl Fn(),
+) {
+    let (notify, waker) = waker::notify_one();
+    signal.listen(waker);
+    // Logs the items that were queued before the waker was registered.
+    write();
+    loop {
+        tokio::select! {
+            biased;
+            () = Phase::Stopped.reached(&mut phase) => return write(),
+            () = notify.notified() => write(),
+        }
+        tokio::select! {
+            biased;
+            () = Phase::Stopped.reached(&mut phase) => {}
+            () = tokio::time::sleep(interval) => {}
+        }
+    }
+}
+
+fn log_notices(notices: Vec<Notice>, names: &Names) {
+    let mut warnings_count = 0;
+    for notice in notices {
+        if let Notice::Warning(reason) = notice {
+            warnings_count += 1;
+            if warnings_count <= WARNINGS_PER_INTERVAL {
+                tracing::warn!(%reason, "cluster warning");
+            }
+        } else {
+            log_notice(notice, names);
+        }
+    }
+    if warnings_count > WARNINGS_PER_INTERVAL {
+        let count = warnings_count - WARNINGS_PER_INTERVAL;
+        tracing::warn!(count, "further warnings suppressed");
+    }
+}
+
+fn log_notice(notice: Notice, names: &Names) {
+    match notice {
+        Notice::Ready => tracing::info!("node ready"),
+        Notice::LeaderChanged { term, leader, previous } => {
+            let previous = previous.map(tracing::field::display);
+            tracing::info!(term = term.0, %leader, leader_name = names.get(leader), previous, "leader changed");
+        }
+        Notice::MemberChanged { member, change } => log_member(member, names.get(member), change),
+        Notice::DiskFull => tracing::warn!("disk full: writes are refused"),
+        Notice::DiskFree => tracing::info!("disk has space again: writes are accepted"),
+        Notice::ClockDiffers { member, ahead_s } => {
+            tracing::warn!(%member, member_name = names.get(member), ahead_s, "clocks differ: correct the clock of this member or of this node");
+        }
+        Notice::ClockAgrees { member } => {
+            tracing::info!(%member, member_name = names.get(member), "clock correct again")
+        }
+        Notice::Warning(reason) => tracing::warn!(%reason, "cluster warning"),
+    }
+}
+
+fn log_member(member: NodeId, member_name: Option<&str>, change: MemberNotice) {
+    match change {
+        MemberNotice::Joined => tracing::info!(%member, member_name, "member joined"),
+        MemberNotice::Promoted => tracing::info!(%member, member_name, "member became voter"),
+        MemberNotice::Alive => tracing::info!(%member, member_name, "member alive"),
+        MemberNotice::Suspected => tracing::info!(%member, member_name, "member suspected"),
+        MemberNotice::Down => tracing::warn!(%member, member_name, "member down"),
+        MemberNotice::Left => tracing::info!(%member, member_name, "member left"),
+        MemberNotice::Removed => tracing::warn!(%member, member_name, "member removed for good"),
+        MemberNotice::Replaced(successor) => {
+            tracing::warn!(%member, member_name, %successor, "member removed for good: replaced by a new node at its address");
+        }
+    }
+}
+
+fn log_denials(denials: Denials) {
+    let mut requests = denials.requests.into_iter();
+    let of_users = denials.of_users.into_values();
+    for (denied, count) in of_users.chain(requests.by_ref().take(DENIALS_PER_INTERVAL)) {
+        let (user, client, request) = (&*denied.user, &*denied.address, &*denied.request);
+        let reason = denied.why.label();
+        match denied.why {
+            Denial::WrongPassword | Denial::TooManyFailures => {
+                tracing::warn!(user, client, reason, request, count, "login refused");
+            }
+            Denial::NoCredential
+            | Denial::TokenExpired
+            | Denial::TokenInvalid
+            | Denial::NoRight => {
+                tracing::warn!(user, client, reason, request, count, "request denied");
+            }
+        }
+    }
+    let count = requests.map(|(_, count)| count).sum::<u64>() + denials.others_count;
+    if count > 0 {
+        tracing::warn!(count, "further denied requests suppressed");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn permissions_of_foreign_directory_cause_no_warning() {
+        for (owner, mode, is_managed) in [
+            (0, 0o2775, true),
+            (0, 0o2770, true),
+            (0, 0o777, false),
+            (0, 0o1777, false),
+            (1_000, 0o755, false),
+        ] {
+            assert_eq!(is_managed_by_owner(owner, 1_000, mode), is_managed, "{owner} {mode:o}");
+        }
+    }
+}

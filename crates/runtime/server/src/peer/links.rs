@@ -1,0 +1,244 @@
+//! Outgoing links to other nodes. A link consists of two connections, one per lane (urgent and
+//! bulk), on which this node sends the frames of `Host`.
+
+use super::{
+    PeerContext, PeerError, Step,
+    frames::FrameWriter,
+    introduction::{self, Refusal, Reply},
+    proof, socket,
+};
+use crate::{phase::Phase, spawn::spawn_in, waker};
+use base::Lane;
+use bytes::Bytes;
+use host::{Dial, KeyName, LinkId};
+use membership::{Address, Introduction, LinkRefusal, Secret};
+use std::collections::BTreeMap;
+use tokio::{
+    io::{AsyncReadExt, ReadHalf, split},
+    net::{TcpStream, lookup_host},
+    sync::{oneshot, watch},
+    task::JoinSet,
+    time::Instant,
+};
+use tokio_rustls::TlsStream;
+use tracing::Instrument;
+
+type Stream = TlsStream<TcpStream>;
+
+/// Opens and closes links at the request of `Host`, until the server has stopped. Signals `secret_known` once this node
+/// knows the cluster secret and can therefore authenticate other nodes.
+pub(crate) async fn run(
+    peers: PeerContext,
+    secret_known: oneshot::Sender<()>,
+    mut phase: watch::Receiver<Phase>,
+) {
+    let (links_changed, waker) = waker::notify_one();
+    peers.host.link_signal.listen(waker);
+    let mut secret_known = Some(secret_known);
+    let mut close_senders: BTreeMap<LinkId, oneshot::Sender<()>> = BTreeMap::new();
+    let mut tasks = JoinSet::new();
+    loop {
+        // The peer listener also waits until the node has read its disk. Until then, the node would
+        // refuse all other nodes.
+        let may_open = || peers.host.cluster().is_some() && peers.key(KeyName::Cluster).is_some();
+        if secret_known.is_some() && may_open() {
+            let known = secret_known.take().expect("just seen");
+            if known.send(()).is_err() {
+                tracing::warn!("no other node can connect to this one: --listen-peer is \"\"");
+            }
+        }
+        for dial in peers.host.take_dials() {
+            let (close_sender, close) = oneshot::channel();
+            close_senders.insert(dial.link, close_sender);
+            spawn_in(&mut tasks, link(peers.clone(), dial, close).in_current_span());
+        }
+        for link in peers.host.take_hangups() {
+            close_senders.remove(&link);
+        }
+        tokio::select! {
+            biased;
+            () = Phase::Stopped.reached(&mut phase) => break,
+            Some(ended) = tasks.join_next() => {
+                // A task that panicked has dropped its `LinkGuard`, which notified `Host`.
+                if let Ok(link) = ended {
+                    close_senders.remove(&link);
+                }
+            }
+            () = links_changed.notified() => {}
+        }
+    }
+    tasks.shutdown().await;
+}
+
+/// A link that `Host` has requested. Dropping it reports the end of the link to `Host`.
+struct LinkGuard<'a> {
+    peers: &'a PeerContext,
+    link: LinkId,
+    address: &'a Address,
+    was_open: bool,
+    error: Option<PeerError>,
+}
+
+impl LinkGuard<'_> {
+    /// Whether the node at this address has announced that it stops.
+    fn has_left(&self) -> bool {
+        let view = self.peers.host.cluster();
+        let mut members = view.iter().flat_map(|view| &view.members);
+        members.any(|member| {
+            member.peer.as_ref() == Some(self.address) && member.state == membership::State::Left
+        })
+    }
+}
+
+impl Drop for LinkGuard<'_> {
+    fn drop(&mut self) {
+        let error = self.error.take().unwrap_or(PeerError::ClosedHere);
+        if self.was_open {
+            self.peers.count_rejection(&error);
+        }
+        let has_left = self.has_left();
+        self.peers.peer_log.record_link_end(self.address, self.was_open, has_left, &error);
+        let now = self.peers.clock.now();
+        match error {
+            PeerError::Refused(Refusal { kind: Some(refusal), .. }) => {
+                self.peers.host.link_refused(now, self.link, refusal);
+            }
+            PeerError::KeyRefused => {
+                self.peers.host.link_refused(now, self.link, LinkRefusal::UnknownKey);
+            }
+            _ => self.peers.host.link_closed(now, self.link, error.to_string()),
+        }
+    }
+}
+
+/// Runs one link, from connecting to its end.
+async fn link(peers: PeerContext, dial: Dial, close: oneshot::Receiver<()>) -> LinkId {
+    let Dial { link, address, .. } = &dial;
+    let mut guard = LinkGuard { peers: &peers, link: *link, address, was_open: false, error: None };
+    let error = tokio::select! {
+        biased;
+        // `Host` has closed the link.
+        _ = close => PeerError::ClosedHere,
+        error = serve(&peers, &dial, &mut guard.was_open) => error,
+    };
+    guard.error = Some(error);
+    drop(guard);
+    dial.link
+}
+
+async fn serve(peers: &PeerContext, dial: &Dial, was_open: &mut bool) -> PeerError {
+    let deadline = Instant::now() + peers.handshake_timeout;
+    // The lanes are connected one after the other. If the peer refuses the first, the second is not
+    // tried, so there is only one refusal.
+    let connecting = Box::pin(async {
+        let urgent = connect(peers, dial, Lane::Urgent, deadline).await?;
+        Ok((urgent, connect(peers, dial, Lane::Bulk, deadline).await?))
+    });
+    let (urgent, bulk) = match connecting.await {
+        Ok(both) => both,
+        Err(error) => return error,
+    };
+    if (urgent.peer.node, urgent.peer.generation) != (bulk.peer.node, bulk.peer.generation) {
+        return PeerError::InvalidIntroduction(
+            "two different nodes respond at this address".to_owned(),
+        );
+    }
+    let secret = urgent.secret.or(bulk.secret);
+    *was_open = true;
+    let node = urgent.peer.node;
+    peers.host.link_opened(peers.clock.now(), dial.link, urgent.peer, secret);
+    if peers.host.is_link_up(dial.link) {
+        peers.peer_log.record_link(&dial.address, node);
+    }
+    let mut lanes = JoinSet::new();
+    for (lane, stream) in [(Lane::Urgent, urgent.stream), (Lane::Bulk, bulk.stream)] {
+        spawn_in(&mut lanes, send_frames(peers.clone(), dial.link, lane, stream));
+    }
+    match lanes.join_next().await {
+        Some(Ok(error)) => error,
+        Some(Err(_)) | None => PeerError::ClosedHere,
+    }
+}
+
+/// A connection that has completed the handshake.
+struct PeerConnection {
+    stream: Stream,
+    peer: Introduction,
+    /// Cluster secret, if this node joined with a token.
+    secret: Option<Secret>,
+}
+
+async fn connect(
+    peers: &PeerContext,
+    dial: &Dial,
+    lane: Lane,
+    deadline: Instant,
+) -> Result<PeerConnection, PeerError> {
+    let mut step = Step::Connect;
+    let handshake = async {
+        let addresses = lookup_host(dial.address.as_str()).await.map_err(PeerError::Unresolved)?;
+        let socket = socket::connect(addresses).await.map_err(PeerError::at(Step::Connect))?;
+        socket::configure(&socket, peers.stall_timeout);
+        step = Step::Tls;
+        let host = host_of(&dial.address);
+        let (mut stream, binding) = peers.tls.connect(socket, host).await?;
+        step = Step::Proof;
+        let key = peers.key(dial.key).ok_or(PeerError::UnknownKey)?;
+        let nonce = peers.nonce()?;
+        proof::dial(&mut stream, binding, lane, dial.key, key.expose(), nonce).await?;
+        step = Step::Introduction;
+        let own = peers.host.introduction().ok_or(PeerError::ClosedHere)?;
+        introduction::send(&mut stream, &own.encode()).await?;
+        let reply = Reply::decode(&introduction::receive(&mut stream).await?)?;
+        let secret = reply.result.map_err(PeerError::Refused)?;
+        let peer = Introduction::decode(&reply.introduction)
+            .map_err(|error| PeerError::InvalidIntroduction(error.to_string()))?;
+        let secret = match &secret[..] {
+            [] => None,
+            bytes => Some(Secret::new(bytes).map_err(PeerError::InvalidIntroduction)?),
+        };
+        Ok(PeerConnection { stream, peer, secret })
+    };
+    match tokio::time::timeout_at(deadline, handshake).await {
+        Ok(connected) => connected,
+        Err(_) => Err(PeerError::Timeout(step)),
+    }
+}
+
+/// Host part of an address, without port and brackets.
+fn host_of(address: &Address) -> &str {
+    let text = address.as_str();
+    let host = text.rsplit_once(':').map_or(text, |(host, _)| host);
+    host.trim_start_matches('[').trim_end_matches(']')
+}
+
+/// Sends the frames of one lane of a link until the connection fails.
+async fn send_frames(peers: PeerContext, link: LinkId, lane: Lane, stream: Stream) -> PeerError {
+    let (source, sink) = split(stream);
+    let (frames_ready, waker) = waker::notify_one();
+    peers.host.listen_link(link, lane, waker);
+    let mut writer = FrameWriter::new(sink, peers.stall_timeout);
+    let next = || -> Option<Bytes> { peers.host.take_frame(link, lane) };
+    let sending = async {
+        loop {
+            if let Err(error) = writer.write(next).await {
+                return error;
+            }
+            frames_ready.notified().await;
+        }
+    };
+    tokio::select! {
+        biased;
+        error = until_closed(source) => error,
+        error = sending => error,
+    }
+}
+
+/// Waits for the end of a dialed connection. The acceptor never sends anything on it.
+async fn until_closed(mut source: ReadHalf<Stream>) -> PeerError {
+    match source.read(&mut [0]).await {
+        Ok(0) => PeerError::ClosedByPeer,
+        Ok(_) => PeerError::InvalidFrame("the accepting side sent data".to_owned()),
+        Err(source) => PeerError::Io { step: Step::Frames, source },
+    }
+}

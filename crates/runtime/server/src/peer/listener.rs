@@ -1,0 +1,311 @@
+//! Listener for other nodes: the socket, handshakes in progress, and the frames of accepted connections.
+
+use super::{
+    PeerContext, PeerError, Step,
+    frames::FrameReader,
+    introduction::{self, Refusal, Reply},
+    proof, socket,
+};
+use crate::{
+    accept::{ACCEPT_BACKOFF, FailureLog},
+    phase::Phase,
+    spawn::spawn_in,
+    waker,
+};
+use host::{AcceptError, FRAME_BYTES_MAX, Flow, InboundId, KeyName, Reading};
+use membership::{Introduction, LinkRefusal};
+use std::{
+    collections::BTreeMap,
+    net::SocketAddr,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+use tokio::{
+    net::{TcpListener, TcpStream},
+    sync::{oneshot, watch},
+    task::JoinSet,
+    time::Instant,
+};
+use tokio_rustls::TlsStream;
+use tracing::Instrument;
+
+type Stream = TlsStream<TcpStream>;
+
+/// While the cluster verifies a single-use join token, the connection asks `Host` for the decision
+/// at this interval.
+const UNDECIDED_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The listener for other nodes.
+pub(crate) enum PeerListener {
+    Open(TcpListener),
+    /// Address on which to listen once this node knows the cluster secret.
+    Closed(SocketAddr),
+}
+
+/// After its start, a node without a cluster secret keeps its peer port open for this long.
+/// Incoming connections reveal whether another cluster expects a member at this address. If so, the
+/// port stays open for another period of this length.
+const STRANGER_WATCH: Duration = Duration::from_secs(60);
+/// Maximum number of `STRANGER_WATCH` periods. Without a limit, anybody could keep the port open by
+/// connecting to it.
+const STRANGER_WATCHES_MAX: u32 = 60;
+
+/// Accepts other nodes until the server has stopped. Accepting starts when this node knows the cluster secret, because no
+/// node can be authenticated earlier. Until then, an `Open` listener leaves connections in the socket's queue, and a
+/// `Closed` listener opens its port only for [`watch_strangers`].
+pub(crate) async fn run(
+    peers: PeerContext,
+    listener: PeerListener,
+    secret_known: oneshot::Receiver<()>,
+    phase: watch::Receiver<Phase>,
+) {
+    let mut stopped = phase.clone();
+    let strangers = async {
+        if let PeerListener::Closed(address) = &listener {
+            watch_strangers(&peers, *address, phase.clone()).await;
+        }
+        std::future::pending::<()>().await;
+    };
+    tokio::select! {
+        biased;
+        () = Phase::Stopped.reached(&mut stopped) => return,
+        known = secret_known => if known.is_err() {
+            return;
+        },
+        () = strangers => {}
+    }
+    let socket = match listener {
+        PeerListener::Open(socket) => socket,
+        PeerListener::Closed(address) => match TcpListener::bind(address).await {
+            Ok(socket) => socket,
+            Err(error) => {
+                return tracing::error!(%address, %error, "peer port could not be opened: no other node can join");
+            }
+        },
+    };
+    if let Ok(address) = socket.local_addr() {
+        tracing::info!(%address, "peer port open");
+    }
+    accept(peers, socket, phase).await;
+}
+
+/// Refuses all nodes, but reports those whose cluster expects a member at this address. Such nodes connect if this node
+/// has lost its disk and then formed a new cluster, because its settings lack `join`.
+async fn watch_strangers(peers: &PeerContext, address: SocketAddr, phase: watch::Receiver<Phase>) {
+    // If another server already uses the port, no connection can reach this node, so there is nothing to watch.
+    let Ok(socket) = TcpListener::bind(address).await else { return };
+    let mut accepting = Box::pin(accept(peers.clone(), socket, phase));
+    let are_known = || peers.host.cluster().is_some_and(|view| !view.strangers.is_empty());
+    for _ in 0..STRANGER_WATCHES_MAX {
+        let has_stopped = tokio::time::timeout(STRANGER_WATCH, &mut accepting).await.is_ok();
+        if has_stopped || !are_known() {
+            return;
+        }
+    }
+}
+
+async fn accept(peers: PeerContext, socket: TcpListener, mut phase: watch::Receiver<Phase>) {
+    let mut connections = JoinSet::new();
+    let mut errors = FailureLog::default();
+    let handshakes = Arc::new(Handshakes::default());
+    loop {
+        tokio::select! {
+            biased;
+            () = Phase::Stopped.reached(&mut phase) => break,
+            Some(_) = connections.join_next() => {}
+            accepted = socket.accept() => match accepted {
+                Ok((socket, from)) => {
+                    let handshake = handshakes.begin(peers.handshakes_max);
+                    let serving = serve(peers.clone(), socket, from, handshake);
+                    spawn_in(&mut connections, serving.in_current_span());
+                }
+                Err(error) => {
+                    if let Some(count) = errors.record() {
+                        tracing::warn!(%error, count, "connections could not be accepted");
+                    }
+                    tokio::time::sleep(ACCEPT_BACKOFF).await;
+                }
+            },
+        }
+    }
+    connections.shutdown().await;
+}
+
+/// Unauthenticated connections. Above the limit, the oldest one is closed. It is unlikely to belong
+/// to a real node, because a real node authenticates within milliseconds.
+#[derive(Default)]
+struct Handshakes(Mutex<HandshakeTable>);
+
+#[derive(Default)]
+struct HandshakeTable {
+    last_number: u64,
+    /// Dropping a sender closes its connection.
+    senders: BTreeMap<u64, oneshot::Sender<()>>,
+}
+
+/// An unauthenticated connection, counted until this value is dropped.
+struct Handshake {
+    handshakes: Arc<Handshakes>,
+    number: u64,
+    /// Completes when the connection must be closed to make room.
+    displaced: oneshot::Receiver<()>,
+}
+
+impl Handshakes {
+    fn begin(self: &Arc<Self>, len_max: usize) -> Handshake {
+        let mut table = self.table();
+        while table.senders.len() >= len_max.max(1) {
+            table.senders.pop_first();
+        }
+        table.last_number += 1;
+        let number = table.last_number;
+        let (sender, displaced) = oneshot::channel();
+        table.senders.insert(number, sender);
+        Handshake { handshakes: self.clone(), number, displaced }
+    }
+
+    fn table(&self) -> MutexGuard<'_, HandshakeTable> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Handshake {
+    fn drop(&mut self) {
+        self.handshakes.table().senders.remove(&self.number);
+    }
+}
+
+/// Serves one connection from its first byte to its end.
+async fn serve(peers: PeerContext, socket: TcpStream, from: SocketAddr, mut handshake: Handshake) {
+    let authenticated = tokio::select! {
+        biased;
+        _ = &mut handshake.displaced => Err(PeerError::Displaced),
+        authenticated = Box::pin(authenticate(&peers, socket)) => authenticated,
+    };
+    drop(handshake);
+    let (stream, inbound) = match authenticated {
+        Ok(authenticated) => authenticated,
+        Err(error) => {
+            peers.count_rejection(&error);
+            if matches!(error, PeerError::NoSecret) {
+                peers.host.member_expected(peers.clock.now(), from.ip());
+            }
+            return peers.peer_log.record_rejection(from, &error);
+        }
+    };
+    let error = receive_frames(&peers, inbound.id, stream).await;
+    drop(inbound);
+    peers.count_rejection(&error);
+    peers.peer_log.record_inbound_end(from, &error);
+}
+
+/// A connection that `Host` has accepted. Dropping it notifies `Host`.
+struct InboundGuard {
+    peers: PeerContext,
+    id: InboundId,
+}
+
+impl Drop for InboundGuard {
+    fn drop(&mut self) {
+        self.peers.host.inbound_closed(self.peers.clock.now(), self.id);
+    }
+}
+
+/// Runs the handshake of an accepted connection, up to the reply to the introduction.
+async fn authenticate(
+    peers: &PeerContext,
+    socket: TcpStream,
+) -> Result<(Stream, InboundGuard), PeerError> {
+    let deadline = Instant::now() + peers.handshake_timeout;
+    let mut step = Step::Tls;
+    let handshake = async {
+        socket::configure(&socket, peers.stall_timeout);
+        let (mut stream, binding) = peers.tls.accept(socket).await?;
+        step = Step::Proof;
+        let nonce = peers.nonce()?;
+        let find_key = |name| peers.key(name).map(|key| key.expose().to_vec());
+        let (lane, key) = proof::accept(&mut stream, binding, find_key, nonce).await?;
+        step = Step::Introduction;
+        let peer = introduction::receive(&mut stream).await?;
+        let peer = Introduction::decode(&peer)
+            .map_err(|error| PeerError::InvalidIntroduction(error.to_string()))?;
+        let own = peers.host.introduction().map_or_else(Vec::new, |own| own.encode());
+        let accepted = loop {
+            match peers.host.accept(peers.clock.now(), &peer, lane, key) {
+                Err(AcceptError::Undecided) => tokio::time::sleep(UNDECIDED_INTERVAL).await,
+                decided => break decided,
+            }
+        };
+        let inbound = match accepted {
+            Ok(id) => InboundGuard { peers: peers.clone(), id },
+            Err(not_accepted) => {
+                let refusal = refusal(&not_accepted);
+                let reply = Reply { result: Err(refusal.clone()), introduction: own };
+                introduction::send(&mut stream, &reply.encode()).await?;
+                return Err(PeerError::Refused(refusal));
+            }
+        };
+        let secret = match key {
+            KeyName::Cluster => Vec::new(),
+            // A node with a valid join token receives the cluster secret.
+            KeyName::Token(_) => {
+                peers.key(KeyName::Cluster).map_or_else(Vec::new, |secret| secret.expose().to_vec())
+            }
+        };
+        let reply = Reply { result: Ok(secret), introduction: own };
+        introduction::send(&mut stream, &reply.encode()).await?;
+        Ok((stream, inbound))
+    };
+    match tokio::time::timeout_at(deadline, handshake).await {
+        Ok(result) => result,
+        Err(_) => Err(PeerError::Timeout(step)),
+    }
+}
+
+fn refusal(not_accepted: &AcceptError) -> Refusal {
+    let kind = match not_accepted {
+        AcceptError::Refused(refusal) => Some(*refusal),
+        AcceptError::TokenUsed => Some(LinkRefusal::UnknownKey),
+        AcceptError::NotRunning | AcceptError::TooMany | AcceptError::Undecided => None,
+    };
+    Refusal { kind, reason: not_accepted.to_string() }
+}
+
+/// Passes the frames of a connection to `Host` until the connection ends.
+async fn receive_frames(peers: &PeerContext, id: InboundId, stream: Stream) -> PeerError {
+    let (flow_changed, waker) = waker::notify_one();
+    peers.host.listen_inbound(id, waker);
+    let mut reader = FrameReader::new(stream, FRAME_BYTES_MAX);
+    // Whether to check with `Host` before reading the next frame. Starts as true, because `Host`
+    // may have paused or closed the connection before the waker was registered.
+    let mut must_check = true;
+    loop {
+        if must_check {
+            match peers.host.reading(id) {
+                Reading::Closed => return PeerError::ClosedHere,
+                Reading::Pause => {
+                    flow_changed.notified().await;
+                    continue;
+                }
+                Reading::Go => must_check = false,
+            }
+        }
+        let frame = tokio::select! {
+            biased;
+            () = flow_changed.notified() => {
+                must_check = true;
+                continue;
+            }
+            frame = reader.next() => frame,
+        };
+        match frame {
+            Ok(None) => return PeerError::ClosedByPeer,
+            Err(error) => return error,
+            Ok(Some(frame)) => match peers.host.peer_frame(peers.clock.now(), id, frame) {
+                Ok(Flow::Go) => {}
+                Ok(Flow::Pause) => must_check = true,
+                Err(error) => return PeerError::InvalidFrame(error.to_string()),
+            },
+        }
+    }
+}

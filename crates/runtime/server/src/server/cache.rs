@@ -1,0 +1,127 @@
+//! Start of the cache.
+
+use super::RunningServer;
+use crate::{
+    Settings,
+    accept::ConnectionPermits,
+    phase::Phase,
+    resp::{
+        CacheListener, CacheMetrics, CacheState, CacheTask, FileSettings, StoreContext,
+        StoreSettings, pass_operator_requests,
+    },
+    settings::stores::StoreNumber,
+    spawn::spawn,
+    tls::acceptor::ClientTls,
+};
+use std::{net::SocketAddr, sync::Arc, time::Duration};
+use store::Facts;
+use tokio::{sync::watch, task::JoinHandle};
+use tracing::Instrument;
+
+/// Redis version with which the cache is compatible. Clients use it to decide which features are
+/// available.
+const REDIS_VERSION: &str = "7.2.4";
+/// Longest time to wait until the cluster has decided which node runs the cache, or has named this node.
+pub(super) const DECISION_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// A store of a running server.
+pub(super) struct StoreHandle {
+    address: SocketAddr,
+    state: watch::Receiver<CacheState>,
+    pub(super) task: JoinHandle<Option<crate::resp::StoreThread>>,
+    pub(super) metrics: Arc<CacheMetrics>,
+}
+
+impl RunningServer {
+    /// Starts one task per store. A task runs its store once the cluster has assigned the cache to this node.
+    /// Returns the channel that passes reloaded settings to the stores.
+    pub(super) fn start_cache(
+        &mut self,
+        listeners: Vec<CacheListener>,
+        settings: &Settings,
+        tls: &Option<Arc<ClientTls>>,
+        permits: &Arc<ConnectionPermits>,
+        phase: &watch::Receiver<Phase>,
+    ) -> watch::Sender<StoreSettings> {
+        let (settings_sender, store_settings) = watch::channel(StoreSettings::of(settings));
+        let mut stores = Vec::new();
+        for (listener, number) in listeners.into_iter().zip(StoreNumber::all(settings.cache.stores))
+        {
+            let address = listener.address;
+            let context = self.store_context(number, address.port(), settings, tls, permits);
+            let (state, metrics) = (context.state.subscribe(), context.metrics.clone());
+            let bus = settings.cache.bus.of_store(number);
+            let (task, access) =
+                CacheTask::new(number, listener, context, store_settings.clone(), bus);
+            stores.push(access);
+            let span = match settings.cache.stores {
+                1 => self.span.clone(),
+                _ => tracing::error_span!(parent: &self.span, "store", store = %number),
+            };
+            let task = spawn(task.run(phase.clone()).instrument(span));
+            self.stores.push(StoreHandle { address, state, task, metrics });
+        }
+        if !stores.is_empty() {
+            let task = pass_operator_requests(self.host.clone(), self.clock, stores, phase.clone());
+            self.tasks.push(spawn(task));
+        }
+        settings_sender
+    }
+
+    fn store_context(
+        &mut self,
+        number: StoreNumber,
+        port: u16,
+        settings: &Settings,
+        tls: &Option<Arc<ClientTls>>,
+        permits: &Arc<ConnectionPermits>,
+    ) -> StoreContext {
+        let directory = settings.data.as_ref().map(|data| number.directory(data));
+        let persist = settings.cache.persist;
+        StoreContext {
+            host: self.host.clone(),
+            clock: self.clock,
+            facts: Facts {
+                port,
+                run_id: String::new(),
+                redis_version: REDIS_VERSION,
+                version: env!("CARGO_PKG_VERSION"),
+                process_id: std::process::id(),
+                login: true,
+            },
+            settings: StoreSettings::of(settings),
+            rng: self.rng.fork(),
+            tls: tls.clone(),
+            permits: permits.clone(),
+            close_timeout: settings.limits.close_timeout,
+            metrics: Arc::default(),
+            cluster: None,
+            files: directory.map(|directory| FileSettings { directory, persist }),
+            primary_login: settings.cache.primary_login.clone(),
+            state: watch::Sender::new(CacheState::Undecided),
+        }
+    }
+
+    /// Listen address of the first store whose port is open. `None` if there is no cache, or if another node of the
+    /// cluster runs it.
+    #[must_use]
+    pub fn redis(&self) -> Option<SocketAddr> {
+        self.store_addresses().next()
+    }
+
+    /// Listen addresses of all stores whose ports are open.
+    pub fn store_addresses(&self) -> impl Iterator<Item = SocketAddr> {
+        let open = self.stores.iter().filter(|store| *store.state.borrow() != CacheState::Closed);
+        open.map(|store| store.address)
+    }
+
+    /// Waits until it is known whether this node runs the cache, but only for a few seconds.
+    pub async fn cache_decided(&self) {
+        let decided = async {
+            for store in &self.stores {
+                let _ = store.state.clone().wait_for(|state| *state != CacheState::Undecided).await;
+            }
+        };
+        let _ = tokio::time::timeout(DECISION_TIMEOUT, decided).await;
+    }
+}

@@ -1,0 +1,387 @@
+//! Settings for the connection to other nodes: their addresses, the credentials, and the advertised address.
+
+use crate::{PeerCertificates, SettingsError};
+use membership::{Address, JoinToken, Secret};
+use std::{
+    collections::BTreeSet,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+/// Default port for connections between nodes.
+pub(crate) const PEER_PORT: u16 = 7848;
+/// Maximum size of a secret file. A larger one is probably the wrong file.
+const SECRET_FILE_BYTES_MAX: usize = 64 * 1024;
+
+/// Settings for the connection to other nodes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ClusterSettings {
+    /// Name that the node requests. With `None`, the node is known by its id.
+    pub name: Option<Arc<str>>,
+    /// Address that other nodes connect to; detected if `None`.
+    pub advertise: Option<Advertise>,
+    /// Addresses at which other nodes may be found.
+    pub join: Vec<Address>,
+    /// Number of nodes that bootstrap the cluster together.
+    pub expect: Option<u32>,
+    /// Shared secret with which the nodes of the cluster authenticate each other.
+    pub secret: Option<Secret>,
+    /// Join token for an existing cluster.
+    pub token: Option<JoinToken>,
+    /// Certificates for mutual TLS.
+    pub certificates: Option<PeerCertificates>,
+}
+
+/// Address that other nodes connect to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Advertise {
+    /// Host name or IP address. An IPv6 address has no brackets.
+    pub host: String,
+    /// Port for other nodes. The port of the peer listener if `None`.
+    pub port: Option<u16>,
+}
+
+/// Unchecked cluster settings from flags, environment variables and the settings file.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ClusterInput {
+    pub(crate) name: Option<String>,
+    pub(crate) advertise: Option<String>,
+    pub(crate) join: Vec<String>,
+    pub(crate) expect: Option<u32>,
+    pub(crate) secret_file: Option<PathBuf>,
+    pub(crate) secret: Option<Secret>,
+    pub(crate) token: Option<String>,
+    pub(crate) token_file: Option<PathBuf>,
+    pub(crate) certificate: Option<PathBuf>,
+    pub(crate) key: Option<PathBuf>,
+    pub(crate) authority: Option<PathBuf>,
+}
+
+impl ClusterSettings {
+    /// Whether the settings mention a cluster. The peer listener then opens at the start.
+    #[must_use]
+    pub fn is_configured(&self) -> bool {
+        !self.join.is_empty()
+            || self.secret.is_some()
+            || self.token.is_some()
+            || self.certificates.is_some()
+    }
+}
+
+/// Checks the given values. `restarted` means that the data directory is not empty, so it may contain the secret.
+pub(crate) fn resolve(
+    input: ClusterInput,
+    restarted: bool,
+) -> Result<ClusterSettings, SettingsError> {
+    let certificates = certificates(&input)?;
+    let secret = match &input.secret_file {
+        Some(path) => Some(read_secret(path)?),
+        None => input.secret.or_else(|| certificates.as_ref().map(|_| placeholder_secret())),
+    };
+    let token_setting = if input.token.is_some() { "token" } else { "token-file" };
+    let token = match (input.token, input.token_file) {
+        (Some(token), _) => Some(token.parse::<JoinToken>()),
+        // The token file may be missing after a restart, because a node that has joined needs no
+        // token.
+        (None, Some(path)) if restarted && !path.exists() => None,
+        (None, Some(path)) => Some(read_token(&path)),
+        (None, None) => None,
+    };
+    let settings = ClusterSettings {
+        name: name(input.name)?,
+        advertise: input.advertise.map(|text| advertise(&text)).transpose()?,
+        join: input.join.iter().map(|text| join(text)).collect::<Result<_, _>>()?,
+        expect: input.expect,
+        secret,
+        token: token.transpose().map_err(|problem| invalid(token_setting, problem))?,
+        certificates,
+    };
+    check(&settings, token_setting, restarted)?;
+    Ok(settings)
+}
+
+/// The given name, or else the first label of the host name, if that is a valid name.
+fn name(given: Option<String>) -> Result<Option<Arc<str>>, SettingsError> {
+    if let Some(name) = given {
+        membership::check_name(&name)
+            .map_err(|rule| invalid("name", format!("`{name}`: {rule}")))?;
+        return Ok(Some(name.into()));
+    }
+    let system = rustix::system::uname();
+    let label = system.nodename().to_str().ok().and_then(|host| host.split('.').next());
+    Ok(label.filter(|label| membership::check_name(label).is_ok()).map(Arc::from))
+}
+
+fn read_token(path: &Path) -> Result<JoinToken, String> {
+    let failed = |problem: String| format!("{}: {problem}", path.display());
+    let text = files::read_to_string(path).map_err(|error| failed(error.to_string()))?;
+    text.parse().map_err(failed)
+}
+
+fn check(
+    settings: &ClusterSettings,
+    token_setting: &'static str,
+    restarted: bool,
+) -> Result<(), SettingsError> {
+    let has_key = settings.secret.is_some() || settings.token.is_some();
+    if !settings.join.is_empty() && !has_key && !restarted {
+        let problem = "other nodes cannot authenticate this one: add --cluster-secret-file, or --token-file with a \
+                       token of `trine cluster join-token`";
+        return Err(invalid("join", problem.to_owned()));
+    }
+    if settings.token.is_some() && settings.join.is_empty() {
+        let problem = "a join token needs the address of a running node: add --join";
+        return Err(invalid(token_setting, problem.to_owned()));
+    }
+    let Some(expect) = settings.expect else { return Ok(()) };
+    if expect == 1 && settings.join.is_empty() {
+        return Ok(());
+    }
+    if settings.join.is_empty() {
+        let problem = "the nodes cannot find each other: add --join for each of them".to_owned();
+        return Err(invalid("expect", problem));
+    }
+    if settings.token.is_some() {
+        let problem =
+            "a join token is for an existing cluster, --expect for a new one: remove one of them";
+        return Err(invalid("expect", problem.to_owned()));
+    }
+    if settings.secret.is_none() && !restarted {
+        let problem = "the nodes cannot authenticate each other: give all of them the same --cluster-secret-file";
+        return Err(invalid("expect", problem.to_owned()));
+    }
+    let addresses = settings.join.iter().collect::<BTreeSet<_>>().len();
+    let expected = expect as usize;
+    if expected * 2 <= addresses {
+        let problem = format!(
+            "{expect} of {addresses} addresses in --join could form two clusters: choose more than half of them"
+        );
+        return Err(invalid("expect", problem));
+    }
+    // One more node than addresses is allowed, because `join` may omit the node's own address.
+    if expected > addresses + 1 {
+        let problem = format!(
+            "{expect} nodes need as many --join, but there are only {addresses}: add the missing ones"
+        );
+        return Err(invalid("expect", problem));
+    }
+    Ok(())
+}
+
+/// Stands in for the cluster secret if nodes authenticate by certificates. The value is public, so the module `peer` accepts it
+/// only after TLS has verified the certificates of both sides.
+pub(crate) fn placeholder_secret() -> Secret {
+    Secret::new(b"certificates of both sides, checked by TLS").expect("long enough")
+}
+
+fn certificates(input: &ClusterInput) -> Result<Option<PeerCertificates>, SettingsError> {
+    match (&input.certificate, &input.key, &input.authority) {
+        (None, None, None) => Ok(None),
+        (Some(certificate), Some(key), Some(authority)) => Ok(Some(PeerCertificates {
+            certificate: certificate.clone(),
+            key: key.clone(),
+            authority: authority.clone(),
+        })),
+        _ => {
+            let problem = "--peer-tls-cert, --peer-tls-key and --peer-tls-ca must be set together";
+            Err(invalid("peer-tls-cert", problem.to_owned()))
+        }
+    }
+}
+
+fn read_secret(path: &Path) -> Result<Secret, SettingsError> {
+    let failed =
+        |problem: String| invalid("cluster-secret-file", format!("{}: {problem}", path.display()));
+    let bytes = files::read(path).map_err(|error| failed(error.to_string()))?;
+    let size = bytes.len();
+    if size > SECRET_FILE_BYTES_MAX {
+        return Err(failed(format!(
+            "the file has {size} bytes, a secret has at most {SECRET_FILE_BYTES_MAX}: is it the right file?"
+        )));
+    }
+    // Editors and `echo` append a newline, which must not make the secret differ between nodes.
+    let trimmed = bytes.strip_suffix(b"\n").unwrap_or(&bytes);
+    let trimmed = trimmed.strip_suffix(b"\r").unwrap_or(trimmed);
+    Secret::new(trimmed).map_err(failed)
+}
+
+fn join(text: &str) -> Result<Address, SettingsError> {
+    let (host, port) = host_and_port(text).map_err(|problem| invalid("join", problem))?;
+    let address = format_address(&host, port.unwrap_or(PEER_PORT));
+    Address::new(&address).map_err(|error| invalid("join", format!("`{text}`: {error}")))
+}
+
+fn advertise(text: &str) -> Result<Advertise, SettingsError> {
+    let invalid = |problem| invalid("advertise", problem);
+    let (host, port) = host_and_port(text).map_err(invalid)?;
+    let unspecified = host.parse().is_ok_and(|ip: std::net::IpAddr| ip.is_unspecified());
+    if unspecified {
+        let problem = format!(
+            "other nodes cannot connect to `{text}`: use a host name or an IP address of this machine"
+        );
+        return Err(invalid(problem));
+    }
+    // The address is sent to every peer, so it must be a valid `Address`. If the port is not known yet, the check uses
+    // 65535, which gives the longest text.
+    Address::new(&format_address(&host, port.unwrap_or(u16::MAX)))
+        .map_err(|error| invalid(format!("`{text}`: {error}")))?;
+    Ok(Advertise { host, port })
+}
+
+/// Parses `HOST`, `HOST:PORT`, `::1` or `[::1]:PORT`.
+fn host_and_port(text: &str) -> Result<(String, Option<u16>), String> {
+    let problem = || format!("`{text}` is not an address: write HOST or HOST:PORT");
+    if let Ok(address) = text.parse::<SocketAddr>() {
+        let port = Some(address.port()).filter(|port| *port != 0).ok_or_else(problem)?;
+        return Ok((address.ip().to_string(), Some(port)));
+    }
+    let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
+    if bare.parse::<std::net::Ipv6Addr>().is_ok() {
+        return Ok((bare.to_owned(), None));
+    }
+    let (host, port) = match text.split_once(':') {
+        None => (text, None),
+        Some((host, port)) => (host, Some(port)),
+    };
+    let port: Option<u16> = port.map(str::parse).transpose().map_err(|_| problem())?;
+    let plain = host.chars().all(|c| c.is_alphanumeric() || matches!(c, '.' | '-' | '_'));
+    if host.is_empty() || !plain || port == Some(0) {
+        return Err(problem());
+    }
+    Ok((host.to_owned(), port))
+}
+
+/// Formats an address from host and port.
+pub(crate) fn format_address(host: &str, port: u16) -> String {
+    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+}
+
+fn invalid(name: &'static str, problem: String) -> SettingsError {
+    SettingsError::Value { name, problem }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECRET: &str = "a secret of more than 32 bytes, all of it printable";
+
+    fn input(join: &[&str], secret: Option<&Path>) -> ClusterInput {
+        ClusterInput {
+            join: join.iter().map(|text| (*text).to_owned()).collect(),
+            secret_file: secret.map(Path::to_owned),
+            ..ClusterInput::default()
+        }
+    }
+
+    fn secret_file(text: &str) -> tempfile::NamedTempFile {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        std::fs::write(file.path(), text).expect("written");
+        file
+    }
+
+    #[test]
+    fn peer_address_gets_default_port() {
+        for (text, address) in [
+            ("a", "a:7848"),
+            ("a.b-c:1", "a.b-c:1"),
+            ("10.0.0.1", "10.0.0.1:7848"),
+            ("::1", "[::1]:7848"),
+            ("[::1]", "[::1]:7848"),
+            ("[::1]:9", "[::1]:9"),
+        ] {
+            assert_eq!(join(text).expect(text).as_str(), address);
+        }
+        for text in ["", ":1", "a:", "a:b", "a:0", "a:70000", "a b", "http://a:1", "[::1]:0", "a/b"]
+        {
+            let error = join(text).expect_err(text).to_string();
+            assert!(error.contains("write HOST or HOST:PORT"), "{error}");
+        }
+        assert!(advertise("0.0.0.0:7848").is_err() && advertise("::").is_err());
+        let named = advertise("node-1.trine:7000").expect("valid");
+        assert_eq!(named, Advertise { host: "node-1.trine".to_owned(), port: Some(7000) });
+        assert!(advertise(&"a".repeat(200)).is_err());
+    }
+
+    #[test]
+    fn secret_file_is_read_without_newline() {
+        let bare = read_secret(secret_file(SECRET).path()).expect("valid");
+        for end in ["\n", "\r\n"] {
+            let file = secret_file(&format!("{SECRET}{end}"));
+            assert_eq!(read_secret(file.path()).expect("valid"), bare);
+        }
+        let error = read_secret(secret_file("short\n").path()).expect_err("short").to_string();
+        assert!(error.contains("this one has 5") && !error.contains("short"), "{error}");
+        assert!(
+            read_secret(Path::new("/nowhere")).expect_err("none").to_string().contains("/nowhere")
+        );
+        assert!(!format!("{bare:?}").contains("printable"));
+    }
+
+    #[test]
+    fn contradicting_cluster_settings_are_explained() {
+        let file = secret_file(SECRET);
+        let secret = Some(file.path());
+        let five = ["a", "b", "c", "d", "e"];
+        let token = "trine-0000000000000abc-".to_owned() + &"07".repeat(32);
+        for (input, expected) in [
+            (
+                ClusterInput { name: Some("a/b".into()), ..input(&[], None) },
+                "--name: `a/b`: a name",
+            ),
+            (input(&["a"], None), "--join: other nodes cannot authenticate"),
+            (
+                ClusterInput { expect: Some(3), ..input(&[], secret) },
+                "--expect: the nodes cannot find",
+            ),
+            (ClusterInput { expect: Some(2), ..input(&five, secret) }, "2 of 5 addresses"),
+            (ClusterInput { expect: Some(7), ..input(&five, secret) }, "7 nodes need"),
+            (ClusterInput { expect: Some(0), ..input(&["a"], secret) }, "--expect: 0 of 1"),
+            (ClusterInput { expect: Some(2), ..input(&["a", "a"], secret) }, ""),
+            (
+                ClusterInput { token: Some(token.clone()), ..input(&[], None) },
+                "--token: a join token needs",
+            ),
+            (
+                ClusterInput { token: Some("x".to_owned()), ..input(&["a"], None) },
+                "--token: this is no",
+            ),
+            (
+                ClusterInput { token_file: Some(file.path().into()), ..input(&["a"], None) },
+                "--token-file: /",
+            ),
+            (
+                ClusterInput { token: Some(token.clone()), expect: Some(1), ..input(&["a"], None) },
+                "--expect: a join token is for",
+            ),
+            (ClusterInput { token: Some(token.clone()), ..input(&["a"], None) }, ""),
+            (ClusterInput { expect: Some(3), ..input(&["a", "b", "c"], secret) }, ""),
+            (ClusterInput { expect: Some(3), ..input(&["a", "b"], secret) }, ""),
+            (ClusterInput { expect: Some(1), ..input(&[], None) }, ""),
+            (ClusterInput { key: Some("k".into()), ..input(&[], None) }, "set together"),
+        ] {
+            let shown = format!("{input:?}");
+            match resolve(input, false) {
+                Ok(_) => assert_eq!(expected, "", "{shown}"),
+                Err(error) => {
+                    let error = error.to_string();
+                    assert!(!expected.is_empty() && error.contains(expected), "{shown}: {error}");
+                }
+            }
+        }
+        // After a restart, no secret is required, because the data directory may contain it.
+        resolve(input(&["a"], None), true).expect("taken");
+        resolve(ClusterInput { expect: Some(3), ..input(&["a", "b", "c"], None) }, true)
+            .expect("taken");
+    }
+
+    #[test]
+    fn cluster_settings_open_peer_listener() {
+        let file = secret_file(SECRET);
+        let is_configured = |input| resolve(input, true).expect("valid").is_configured();
+        assert!(!is_configured(input(&[], None)));
+        assert!(is_configured(input(&[], Some(file.path()))));
+        assert!(is_configured(input(&["a"], None)));
+    }
+}

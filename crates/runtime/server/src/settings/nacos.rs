@@ -1,0 +1,138 @@
+//! Nacos settings: the environment variables of the Nacos container image, and the keys of `application.properties`.
+//!
+//! The module `names` has a table of all setting names. The matching row parses a value and stores it in `NacosSettings`.
+//! `NacosSettings` then sets the fields of `Flags` that are still unset. So Trine's own flags and variables override
+//! Nacos settings, and Nacos settings override Trine's settings file.
+
+mod names;
+mod properties;
+#[cfg(test)]
+mod tests;
+
+use super::{Auth, Flags, SettingsError, dns::DNS_PORT};
+use membership::Secret;
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    path::Path,
+};
+
+/// The peer port is this much below the API port, in Nacos and by default in Trine.
+const PEER_PORT_OFFSET: u16 = 1000;
+const API_PORT: u16 = 8848;
+
+/// Values that were read from Nacos settings.
+#[derive(Debug, Default)]
+struct NacosSettings {
+    is_standalone: bool,
+    /// Addresses of the cluster's nodes, each with its peer port.
+    members: Vec<String>,
+    api_port: Option<u16>,
+    address: Option<String>,
+    auth: Option<Auth>,
+    /// Key with which Nacos signs tokens. Trine uses it as the cluster secret, and signs its own tokens with a different key.
+    token_key: Option<String>,
+    dns: NacosDns,
+}
+
+/// Values of the keys `nacos.naming.dns.*`.
+#[derive(Debug, Default)]
+struct NacosDns {
+    is_enabled: bool,
+    ip: Option<IpAddr>,
+    port: Option<u16>,
+    domain: Option<String>,
+    namespace: Option<String>,
+    group: Option<String>,
+    ttl: Option<String>,
+}
+
+impl NacosDns {
+    fn fill(self, flags: &mut Flags) {
+        let ip = self.ip.unwrap_or(Ipv4Addr::LOCALHOST.into());
+        let address = SocketAddr::new(ip, self.port.unwrap_or(DNS_PORT));
+        flags.listen_dns = flags.listen_dns.take().or(self.is_enabled.then(|| address.to_string()));
+        flags.dns_domain = flags.dns_domain.take().or(self.domain);
+        flags.dns_namespace = flags.dns_namespace.take().or(self.namespace);
+        flags.dns_group = flags.dns_group.take().or(self.group);
+        flags.dns_ttl = flags.dns_ttl.take().or(self.ttl);
+    }
+}
+
+/// Reads environment variables and `application.properties`, and sets the fields of `flags` that
+/// are still unset. Returns the names of the given Nacos settings that have no effect in Trine.
+///
+/// # Errors
+/// If the file cannot be read, or a value is invalid or refused.
+pub(super) fn fill(
+    flags: &mut Flags,
+    properties: Option<&Path>,
+    variables: &BTreeMap<String, String>,
+) -> Result<Vec<String>, SettingsError> {
+    let mut settings = NacosSettings::default();
+    let mut unused = Vec::new();
+    if let Some(path) = properties {
+        for (name, value) in properties::read(path, variables)? {
+            if !settings.apply(&name, &value)? {
+                unused.push(name);
+            }
+        }
+    }
+    // Variables are applied after the file, because they override it. Unknown variables belong to other programs: skip them.
+    for (name, value) in variables.iter().filter(|(name, _)| names::find(name).is_some()) {
+        if !settings.apply(name, value)? {
+            unused.push(name.clone());
+        }
+    }
+    settings.fill(flags)?;
+    Ok(unused)
+}
+
+fn invalid(name: &str, problem: String) -> SettingsError {
+    SettingsError::Nacos { name: name.to_owned(), problem }
+}
+
+impl NacosSettings {
+    /// Stores a value. Returns whether the name has an effect.
+    fn apply(&mut self, name: &str, value: &str) -> Result<bool, SettingsError> {
+        let Some(apply) = names::find(name).and_then(|row| row.apply) else { return Ok(false) };
+        let value = value.trim();
+        if !value.is_empty() {
+            apply(self, value).map_err(|problem| invalid(name, problem))?;
+        }
+        Ok(true)
+    }
+
+    fn fill(self, flags: &mut Flags) -> Result<(), SettingsError> {
+        flags.auth = flags.auth.or(self.auth);
+        self.dns.fill(flags);
+        if let Some(port) = self.api_port {
+            flags.listen_api.get_or_insert_with(|| format!("0.0.0.0:{port}"));
+            let peer_port = port.saturating_sub(PEER_PORT_OFFSET);
+            flags.listen_peer.get_or_insert_with(|| format!("0.0.0.0:{peer_port}"));
+        }
+        flags.advertise = flags.advertise.take().or(self.address);
+        if self.is_standalone || self.members.len() < 2 || !flags.join.is_empty() {
+            return Ok(());
+        }
+        flags.expect = flags.expect.or(u32::try_from(self.members.len()).ok());
+        flags.join = self.members;
+        if flags.cluster_secret_file.is_none() {
+            flags.cluster_secret = self.token_key.as_deref().map(cluster_secret).transpose()?;
+        }
+        Ok(())
+    }
+}
+
+/// Prefixes of the example keys in the Nacos manuals. These keys are refused, because anyone could use them to join the cluster.
+const PUBLIC_KEYS: [&str; 2] = ["SecretKey0123456789", "VGhpc0lzTXlDdXN0b21TZWNyZXRLZXkw"];
+
+fn cluster_secret(key: &str) -> Result<Secret, SettingsError> {
+    let invalid = |problem| invalid("NACOS_AUTH_TOKEN or token.secret.key", problem);
+    if PUBLIC_KEYS.iter().any(|public| key.starts_with(public)) {
+        let problem = "this key is public, and would admit everybody to the cluster: create another one with \
+                       `openssl rand -base64 32`, the same for all nodes";
+        return Err(invalid(problem.to_owned()));
+    }
+    Secret::new(key.as_bytes()).map_err(invalid)
+}

@@ -1,0 +1,139 @@
+//! A node without a host, for targets that test what a node reads from its disk.
+
+use base::{
+    ConnectionId, Duration, HybridTime, LogIndex, LogWrite, NodeId, Now, RecoveredLog, RequestId,
+    Rng, Row,
+};
+use membership::{Address, Identity};
+use edge::{Reply, Request};
+use node::{DiskJob, Input, Node, Output, Recovered, Settings};
+
+const ID: NodeId = NodeId(1);
+const ASKER: ConnectionId = ConnectionId { node: ID, boot: HybridTime(1), counter: 1 };
+/// Maximum number of wakes; more than an election needs.
+const WAKES_MAX: usize = 32;
+
+/// A node that is the only one of its cluster.
+pub struct LoneNode {
+    node: Node,
+    now: Now,
+    applied: LogIndex,
+    /// All log writes so far.
+    pub writes: Vec<LogWrite>,
+    /// Rows that are returned when the node reads from disk.
+    history: Vec<Row>,
+    halted: bool,
+}
+
+impl LoneNode {
+    /// Starts a node with recovered data, and waits until it is ready or has halted.
+    #[must_use]
+    pub fn start(log: RecoveredLog, rows: Vec<Row>) -> Self {
+        // Same record that a node writes when it starts as a cluster of its own.
+        let identity = Identity::decode(&[&[1], &ID.0.to_be_bytes()[..]].concat());
+        let identity = identity.expect("a record of version 1");
+        let address = Address::new("10.0.0.2:7848").expect("plain text");
+        let settings = Settings {
+            cluster: membership::Settings::alone(identity, address),
+            journal_bytes_max: 1 << 20,
+            log_bytes_max: host::LOG_BYTES_MAX,
+            proposals_max: node::PROPOSALS_MAX,
+            naming: naming::Settings::default(),
+            config: config::Settings::default(),
+            access: access::Settings::default(),
+        };
+        let now = Now { unix_ms: 1_790_000_000_000, ..Now::START };
+        let clock_high_water = HybridTime::from_unix_ms(now.unix_ms);
+        let recovered = Recovered { log, clock_high_water };
+        let node = Node::new(settings, now, Rng::from_seed([7; 32]), recovered);
+        let history = rows.clone();
+        let mut lone =
+            Self { node, now, applied: LogIndex(0), writes: Vec::new(), history, halted: false };
+        lone.step(Input::Restore(rows));
+        lone.step(Input::Restored);
+        for _ in 0..WAKES_MAX {
+            if lone.halted {
+                break;
+            }
+            let Some(due) = lone.node.deadline() else { break };
+            lone.now = lone.now.after(due.since(lone.now.instant)).after(Duration::from_nanos(1));
+            lone.step(Input::Wake);
+        }
+        lone
+    }
+
+    /// Whether the node halted because of the data it read. This is a correct reaction to damage.
+    #[must_use]
+    pub fn halted(&self) -> bool {
+        self.halted
+    }
+
+    /// Sends a request and returns the replies.
+    pub fn ask(&mut self, request: Request) -> Vec<Reply> {
+        self.step(Input::Request { from: ASKER, id: RequestId(1), request })
+    }
+
+    fn step(&mut self, input: Input) -> Vec<Reply> {
+        let mut replies = Vec::new();
+        let mut inputs = vec![input];
+        while let Some(input) = inputs.pop() {
+            if self.halted {
+                break;
+            }
+            self.node.step(self.now, input);
+            while let Some(output) = self.node.poll() {
+                match output {
+                    Output::Disk(job) => {
+                        if let Some(done) = self.disk(job) {
+                            inputs.insert(0, done);
+                        }
+                    }
+                    Output::Reply { reply, .. } => replies.push(reply),
+                    Output::Halt(_) => self.halted = true,
+                    Output::Publish(_)
+                    | Output::Notify { .. }
+                    | Output::Check(_)
+                    | Output::Peer { .. }
+                    | Output::Links(_)
+                    | Output::Left
+                    | Output::SendSnapshot { .. }
+                    | Output::QueryClients { .. }
+                    | Output::Read { .. }
+                    | Output::Notice(_)
+                    | Output::NeedSecrets => {}
+                }
+            }
+        }
+        replies
+    }
+
+    /// Executes a disk job at once. Returns its completion.
+    fn disk(&mut self, job: DiskJob) -> Option<Input> {
+        match job {
+            DiskJob::Persist { id, write } => {
+                self.writes.push(write);
+                Some(Input::Persisted(id))
+            }
+            DiskJob::Tables { applied, rows: _ } => {
+                self.applied = applied;
+                None
+            }
+            DiskJob::Checkpoint => Some(Input::Checkpointed(self.applied)),
+            DiskJob::Load { id, table, from, until, limit } => {
+                let found = self.history.iter();
+                let found = found
+                    .filter(|row| row.table == table && row.key >= until && row.key <= from)
+                    .map(|row| (row.key.clone(), row.value.clone().unwrap_or_default()));
+                let mut rows: Vec<_> = found.collect();
+                rows.sort_by(|a, b| b.cmp(a));
+                rows.truncate(limit);
+                Some(Input::Loaded { id, rows: Ok(rows) })
+            }
+            DiskJob::Identity(_) => Some(Input::IdentityKept),
+            DiskJob::Restore { .. }
+            | DiskJob::OpenSnapshot { .. }
+            | DiskJob::OpenBackup { .. }
+            | DiskJob::WarmStart(_) => None,
+        }
+    }
+}

@@ -1,0 +1,35 @@
+// What permissions allow, by the rules of the server in `crates/planes/access`.
+
+import type { Permission } from '../api/types'
+
+export type Kind = 'naming' | 'config'
+
+/** Patterns that start with `:` are about the default namespace, as in Nacos. */
+const patterns = (permissions: Permission[]) =>
+  permissions.filter(({ action }) => action.includes('w')).map(({ resource }) => (resource.startsWith(':') ? `public${resource}` : resource))
+
+/** Whether a pattern, in which `*` stands for any text, matches the whole text. */
+function matches(pattern: string, text: string): boolean {
+  const [start, ...parts] = pattern.split('*')
+  const end = parts.pop()
+  if (end === undefined) return pattern === text
+  if (!text.startsWith(start)) return false
+  let at = start.length
+  for (const part of parts) {
+    const found = text.indexOf(part, at)
+    if (found < 0) return false
+    at = found + part.length
+  }
+  return text.length - end.length >= at && text.endsWith(end)
+}
+
+/** Whether a service or config may be changed. */
+export const allowsChange = (permissions: Permission[], namespace: string, group: string, kind: Kind, name: string): boolean =>
+  patterns(permissions).some((pattern) => matches(pattern, `${namespace}:${group}:${kind}/${name}`))
+
+/** Whether any service or config may be changed, in one namespace or in all. */
+export const allowsSomeChange = (permissions: Permission[], kind: Kind, namespace?: string): boolean =>
+  patterns(permissions).some((pattern) => {
+    const [of, , names = '*'] = pattern.split(':')
+    return (namespace === undefined || matches(of, namespace)) && (names.startsWith('*') || names.startsWith(`${kind}/`))
+  })

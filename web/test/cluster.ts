@@ -1,0 +1,107 @@
+// Three real server processes that require a login, and applications that use them.
+
+import { type ChildProcess, spawn } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { address, createNetworks, inside, removeNetworks } from './network'
+
+const BINARY = process.env.TRINE_BIN ?? join(process.env.CARGO_TARGET_DIR ?? '../target', 'debug/trine')
+/** Has the SDK for `application.py`. */
+const PYTHON = '../tests/conformance/python/.venv/bin/python'
+const NODES = 3
+export const PASSWORD = 'Pa55-of-this-test-only'
+
+interface Registration {
+  namespace?: string
+  group?: string
+  /** Name of the service. */
+  name: string
+  address?: string
+}
+
+export class Cluster {
+  #token = ''
+  #directory = mkdtempSync(join(tmpdir(), 'trine-console-'))
+  #processes: ChildProcess[] = []
+
+  static async start(): Promise<Cluster> {
+    const cluster = new Cluster()
+    createNetworks(NODES)
+    cluster.#write('password', PASSWORD)
+    cluster.#write('secret', 'a secret of this test, long enough')
+    await Promise.all(Array.from({ length: NODES }, (_, node) => cluster.#startNode(node)))
+    const login = await cluster.call('POST', 'v1/login', { username: 'nacos', password: PASSWORD })
+    cluster.#token = login.token
+    return cluster
+  }
+
+  #path = (name: string) => join(this.#directory, name)
+  #write = (name: string, content: string) => writeFileSync(this.#path(name), content, { mode: 0o600 })
+
+  /** Starts a program in the network of a node. Returns the lines that it prints. */
+  #run(node: number, command: string[]) {
+    const [program, ...options] = [...inside(node), ...command]
+    const env = { ...process.env, PASSWORD, SCRATCH: this.#directory }
+    const child = spawn(program, options, { env, stdio: ['ignore', 'pipe', process.env.VERBOSE ? 'inherit' : 'ignore'] })
+    this.#processes.push(child)
+    return createInterface({ input: child.stdout! })
+  }
+
+  async #startNode(node: number) {
+    const founders = Array.from({ length: NODES }, (_, node) => ['--join', address(node)]).flat()
+    const files = ['--cluster-secret-file', this.#path('secret'), '--admin-password-file', this.#path('password')]
+    const cache = node === 0 ? ['--cache-cluster', 'single'] : []
+    const lines = this.#run(node, [BINARY, 'server', '--name', `n${node + 1}`, '--memory', '--expect', `${NODES}`, ...founders, ...files, ...cache])
+    await new Promise<void>((resolve, reject) => {
+      lines.on('line', (line) => line.trim().startsWith('ready') && resolve())
+      lines.on('close', () => reject(new Error(`${BINARY} did not start`)))
+    })
+  }
+
+  get url() {
+    return `http://${address(0)}:8848/`
+  }
+
+  /** Sends a request to the first node. Text is sent as it is, everything else as JSON. */
+  async call(method: string, path: string, body?: unknown) {
+    const headers = this.#token ? { authorization: `Bearer ${this.#token}` } : undefined
+    const response = await fetch(this.url + path, { method, headers, body: typeof body === 'string' ? body : JSON.stringify(body) })
+    const text = await response.text()
+    if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${text}`)
+    return text.startsWith('{') ? JSON.parse(text) : text
+  }
+
+  /** Registers a persistent instance. */
+  register({ namespace = 'public', group = 'DEFAULT_GROUP', name, address }: Registration) {
+    const [ip, port] = address!.split(':')
+    const service = { namespaceId: namespace, groupName: group, serviceName: name }
+    const query = new URLSearchParams({ ...service, ip, port, ephemeral: 'false' })
+    return this.call('POST', `nacos/v1/ns/instance?${query}`)
+  }
+
+  /**
+   * Starts an application beside a node, and connects it to this node alone. It registers its address, if it has one, and
+   * subscribes to the service. Returns a function for the newest list that it has received.
+   */
+  async runApplication(node: number, { namespace = 'public', group = 'DEFAULT_GROUP', name, address: own }: Registration): Promise<() => string[]> {
+    const options = [`${address(node)}:8848`, namespace, group, name, ...(own ? [own] : [])]
+    const lines = this.#run(node, [PYTHON, 'test/application.py', ...options])
+    let newest: string[] = []
+    await new Promise<void>((resolve, reject) => {
+      lines.on('line', (line) => {
+        newest = JSON.parse(line)
+        resolve()
+      })
+      lines.on('close', () => reject(new Error('the application ended')))
+    })
+    return () => newest
+  }
+
+  stop() {
+    for (const process of this.#processes) process.kill('SIGKILL')
+    removeNetworks(NODES)
+    rmSync(this.#directory, { recursive: true })
+  }
+}

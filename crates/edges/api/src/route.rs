@@ -9,7 +9,7 @@ pub(crate) use description::SchemaOf;
 pub(crate) use description::{Route, TokenRule};
 pub(crate) use find::find;
 
-use crate::op::{self, health::Health};
+use crate::op::{self, node::health::Health};
 use api_types::{
     Acquisition, Agreement, AnonymousClients, BeatResult, CacheKey, CacheKeys, CacheSlots,
     CacheStatus, CacheValue, Cluster, Config, ConfigHistory, ConfigListeners, ConfigPlan,
@@ -26,73 +26,73 @@ use http::Method;
 
 /// All routes. Errors list the allowed methods of a path in this order.
 pub(crate) static ROUTES: &[Route] = &[
-    probe("/livez", op::health::live)
+    probe("/livez", op::node::health::live)
         .summary("Check that the process is alive")
         .returns::<Health>(),
-    probe("/readyz", op::health::ready)
+    probe("/readyz", op::node::health::ready)
         .summary("Check that the node can serve clients")
         .returns::<Health>(),
-    route(Method::POST, "/v1/login", op::login::parse)
+    route(Method::POST, "/v1/login", op::accounts::login::parse)
         .token(TokenRule::Ignored)
         .summary("Log in")
         .body::<Credentials>(r#"{"username": "nacos", "password": "secret"}"#)
         .returns::<Token>(),
-    route(Method::GET, "/v1/me", op::me::parse)
+    route(Method::GET, "/v1/me", op::accounts::me::parse)
         .token(TokenRule::Optional)
         .summary("Show the user, and what the client may do")
         .returns::<Me>(),
-    route(Method::PUT, "/v1/me/password", op::password_put::parse)
+    route(Method::PUT, "/v1/me/password", op::accounts::password_put::parse)
         .summary("Change one's own password")
         .body::<PasswordChange>(r#"{"old_password": "old secret", "new_password": "new secret"}"#)
         .returns::<WriteResult>(),
-    route(Method::GET, "/v1/users", op::user_list::parse)
+    route(Method::GET, "/v1/users", op::accounts::user_list::parse)
         .summary("List the users with their roles")
         .returns::<List<User>>(),
-    route(Method::PUT, "/v1/users/{}", op::user_put::parse)
+    route(Method::PUT, "/v1/users/{}", op::accounts::user_put::parse)
         .summary("Create a user, or set its password")
         .body::<UserUpdate>(r#"{"password": "new secret"}"#)
         .returns::<WriteResult>(),
-    route(Method::DELETE, "/v1/users/{}", op::user_put::parse_delete)
+    route(Method::DELETE, "/v1/users/{}", op::accounts::user_put::parse_delete)
         .summary("Delete a user")
         .returns::<WriteResult>(),
-    route(Method::GET, "/v1/anonymous-clients", op::anonymous_clients::parse)
+    route(Method::GET, "/v1/anonymous-clients", op::accounts::anonymous_clients::parse)
         .summary("List the clients that a required login would refuse")
         .returns::<AnonymousClients>(),
-    route(Method::GET, "/v1/roles", op::role_list::parse)
+    route(Method::GET, "/v1/roles", op::accounts::role_list::parse)
         .summary("List the roles with their users and permissions")
         .returns::<List<Role>>(),
-    route(Method::DELETE, "/v1/roles/{}", op::role_change::delete)
+    route(Method::DELETE, "/v1/roles/{}", op::accounts::role_change::delete)
         .summary("Delete a role with its permissions")
         .returns::<WriteResult>(),
-    route(Method::PUT, "/v1/roles/{}/users/{}", op::role_change::grant)
+    route(Method::PUT, "/v1/roles/{}/users/{}", op::accounts::role_change::grant)
         .summary("Give a role to a user")
         .returns::<WriteResult>(),
-    route(Method::DELETE, "/v1/roles/{}/users/{}", op::role_change::revoke)
+    route(Method::DELETE, "/v1/roles/{}/users/{}", op::accounts::role_change::revoke)
         .summary("Take a role from a user")
         .returns::<WriteResult>(),
-    route(Method::PUT, "/v1/roles/{}/permissions", op::role_change::permit)
+    route(Method::PUT, "/v1/roles/{}/permissions", op::accounts::role_change::permit)
         .summary("Give a permission to a role")
         .query("resource=public:*:*&action=rw")
         .returns::<WriteResult>(),
-    route(Method::DELETE, "/v1/roles/{}/permissions", op::role_change::forbid)
+    route(Method::DELETE, "/v1/roles/{}/permissions", op::accounts::role_change::forbid)
         .summary("Take a permission from a role")
         .query("resource=public:*:*&action=rw")
         .returns::<WriteResult>(),
-    route(Method::GET, "/v1", op::openapi_get::parse)
+    route(Method::GET, "/v1", op::node::openapi_get::parse)
         .token(TokenRule::Ignored)
         .summary("Show this document, for people who open the address of the API")
         .returns::<serde_json::Value>(),
-    route(Method::GET, "/v1/openapi.json", op::openapi_get::parse)
+    route(Method::GET, "/v1/openapi.json", op::node::openapi_get::parse)
         .token(TokenRule::Ignored)
         .summary("Show this document")
         .returns::<serde_json::Value>(),
-    route(Method::GET, "/v1/status", op::status::parse)
+    route(Method::GET, "/v1/status", op::node::status::parse)
         .summary("Show the status of the node")
         .returns::<Status>(),
-    route(Method::POST, "/v1/reload", op::reload::parse)
+    route(Method::POST, "/v1/reload", op::node::reload::parse)
         .summary("Read the settings and certificates of the node again")
         .returns::<Reload>(),
-    route(Method::GET, "/v1/backup", op::backup::parse)
+    route(Method::GET, "/v1/backup", op::cluster::backup::parse)
         .summary("Save the replicated state of the cluster, except join tokens")
         .sends_file(),
     route(Method::GET, "/v1/events", op::events::parse)
@@ -100,198 +100,198 @@ pub(crate) static ROUTES: &[Route] = &[
         .query("topics=status")
         .header("Last-Event-ID", "Id of the last event that was received, to continue after it")
         .streams::<TopicEvent>(),
-    route(Method::GET, "/v1/cluster/agreement", op::agreement::parse)
+    route(Method::GET, "/v1/cluster/agreement", op::cluster::agreement::parse)
         .summary("Show when the nodes listed different instances")
         .returns::<Agreement>(),
-    route(Method::GET, "/v1/cluster/perspectives", op::perspectives::parse)
+    route(Method::GET, "/v1/cluster/perspectives", op::cluster::perspectives::parse)
         .summary("Show how each node sees the others")
         .returns::<Perspectives>(),
-    route(Method::GET, "/v1/cluster/members", op::member_list::parse)
+    route(Method::GET, "/v1/cluster/members", op::cluster::member_list::parse)
         .summary("List the members of the cluster")
         .returns::<Cluster>(),
-    route(Method::DELETE, "/v1/cluster/members/{}", op::member_delete::parse)
+    route(Method::DELETE, "/v1/cluster/members/{}", op::cluster::member_delete::parse)
         .summary("Remove a node from the cluster")
         .returns::<WriteResult>(),
-    route(Method::POST, "/v1/cluster/join-token", op::join_token::parse)
+    route(Method::POST, "/v1/cluster/join-token", op::cluster::join_token::parse)
         .summary("Create a join token for a new node")
         .body::<JoinTokenOptions>(r#"{"ttl_s": 3600}"#)
         .returns::<NewJoinToken>(),
-    route(Method::DELETE, "/v1/cluster/join-token/{}", op::join_token::parse_revoke)
+    route(Method::DELETE, "/v1/cluster/join-token/{}", op::cluster::join_token::parse_revoke)
         .summary("Revoke a join token")
         .returns::<WriteResult>(),
-    route(Method::PUT, "/v1/cluster/leader", op::leader_put::parse)
+    route(Method::PUT, "/v1/cluster/leader", op::cluster::leader_put::parse)
         .summary("Transfer the leadership to another node")
         .body::<Leadership>(r#"{"node": "n2"}"#)
         .returns::<Leadership>(),
-    route(Method::POST, "/v1/cluster/rebalance", op::rebalance::parse)
+    route(Method::POST, "/v1/cluster/rebalance", op::cluster::rebalance::parse)
         .summary("Ask clients to move to nodes with fewer clients")
         .body::<Rebalance>(r#"{"dry_run": true}"#)
         .returns::<RebalanceResult>(),
-    route(Method::GET, "/v1/cluster/verify", op::verify::parse)
+    route(Method::GET, "/v1/cluster/verify", op::cluster::verify::parse)
         .summary("Compare the service lists of all nodes")
         .returns::<Verification>(),
-    route(Method::POST, "/v1/cluster/repair", op::verify::parse_repair)
+    route(Method::POST, "/v1/cluster/repair", op::cluster::verify::parse_repair)
         .summary("Exchange all registrations with another node")
         .body::<Repair>(r#"{"node": "n2"}"#)
         .returns::<Repair>(),
-    route(Method::GET, "/v1/load", op::load::parse)
+    route(Method::GET, "/v1/load", op::cluster::load::parse)
         .summary("Count registrations, pushes, config writes and requests by minute")
         .returns::<Load>(),
-    route(Method::GET, "/v1/warnings", op::warning_list::parse)
+    route(Method::GET, "/v1/warnings", op::cluster::warning_list::parse)
         .summary("List the conditions that need attention")
         .returns::<Warnings>(),
-    route(Method::GET, "/v1/services", op::service_list::parse)
+    route(Method::GET, "/v1/services", op::services::list::parse)
         .summary("List the services of a namespace")
         .returns::<ServiceList>(),
-    route(Method::GET, "/v1/services/{}", op::service_get::parse)
+    route(Method::GET, "/v1/services/{}", op::services::get::parse)
         .summary("Show a service with its instances")
         .returns::<Service>()
         .streams::<Service>(),
-    route(Method::PUT, "/v1/services/{}", op::service_put::parse)
+    route(Method::PUT, "/v1/services/{}", op::services::put::parse)
         .summary("Create an empty service, or change the settings of a service")
         .body::<ServiceUpdate>(r#"{"protect_threshold": 0.3}"#)
         .returns::<WriteResult>(),
-    route(Method::DELETE, "/v1/services/{}", op::service_delete::parse)
+    route(Method::DELETE, "/v1/services/{}", op::services::delete::parse)
         .summary("Delete a service without instances")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/services/{}/history", op::history::of_service)
         .summary("Show the events of a service")
         .returns::<History>(),
-    route(Method::GET, "/v1/services/{}/subscribers", op::subscribers::parse)
+    route(Method::GET, "/v1/services/{}/subscribers", op::services::subscribers::parse)
         .summary("List the subscribers of a service, from all nodes")
         .returns::<Subscribers>(),
-    route(Method::GET, "/v1/services/{}/instances", op::instance_list::parse)
+    route(Method::GET, "/v1/services/{}/instances", op::instances::list::parse)
         .summary("List the instances of a service with their clients, from all nodes")
         .returns::<ProvidedInstances>(),
-    route(Method::POST, "/v1/services/{}/instances", op::instance_put::parse)
+    route(Method::POST, "/v1/services/{}/instances", op::instances::put::parse)
         .summary("Register an instance. An ephemeral one must then send beats")
         .body::<Registration>(r#"{"ip": "10.0.0.1", "port": 8080}"#)
         .returns::<RegistrationResult>(),
-    route(Method::GET, "/v1/services/{}/instances/{}", op::instance_get::parse)
+    route(Method::GET, "/v1/services/{}/instances/{}", op::instances::get::parse)
         .summary("Show an instance")
         .returns::<Instance>(),
-    route(Method::PATCH, "/v1/services/{}/instances/{}", op::instance_patch::parse)
+    route(Method::PATCH, "/v1/services/{}/instances/{}", op::instances::patch::parse)
         .summary("Change an instance for its callers")
         .body::<InstanceUpdate>(r#"{"enabled": false}"#)
         .returns::<Instance>(),
-    route(Method::DELETE, "/v1/services/{}/instances/{}", op::instance_delete::parse)
+    route(Method::DELETE, "/v1/services/{}/instances/{}", op::instances::delete::parse)
         .summary("Deregister an instance")
         .returns::<WriteResult>(),
-    route(Method::POST, "/v1/services/{}/instances/{}/drain", op::instance_drain::parse)
+    route(Method::POST, "/v1/services/{}/instances/{}/drain", op::instances::drain::parse)
         .summary("Take an instance out of traffic, and wait until no caller has it in its list")
         .body::<Drain>(r#"{"settle_ms": 40000, "timeout_ms": 60000}"#)
         .streams::<DrainEvent>(),
-    route(Method::DELETE, "/v1/services/{}/instances/{}/drain", op::instance_drain::parse_end)
+    route(Method::DELETE, "/v1/services/{}/instances/{}/drain", op::instances::drain::parse_end)
         .summary("End a drain, even if the instance is gone")
         .returns::<WriteResult>(),
-    route(Method::POST, "/v1/services/{}/instances/{}/beat", op::instance_beat::parse)
+    route(Method::POST, "/v1/services/{}/instances/{}/beat", op::instances::beat::parse)
         .summary("Keep an instance alive")
         .returns::<BeatResult>(),
     route(Method::GET, "/v1/services/{}/instances/{}/history", op::history::of_instance)
         .summary("Show the events of an instance")
         .returns::<History>(),
-    route(Method::GET, "/v1/services/{}/instances/{}/explain", op::explain_instance::parse)
+    route(Method::GET, "/v1/services/{}/instances/{}/explain", op::instances::explain::parse)
         .summary("Explain the state of an instance")
         .returns::<Explanation>(),
-    route(Method::GET, "/v1/subscriber-counts", op::subscriber_counts::parse)
+    route(Method::GET, "/v1/subscriber-counts", op::services::subscriber_counts::parse)
         .summary("Count the subscribers of services")
         .query("services=web")
         .returns::<SubscriberCounts>(),
-    route(Method::GET, "/v1/configs", op::config_list::parse)
+    route(Method::GET, "/v1/configs", op::configs::list::parse)
         .summary("List the configs of a namespace, without their contents")
         .returns::<List<ConfigSummary>>(),
-    route(Method::POST, "/v1/configs", op::config_publish::parse)
+    route(Method::POST, "/v1/configs", op::configs::publish::parse)
         .summary("Publish and remove several configs, or none of them")
         .body::<Vec<PlannedChange>>(r#"[{"data_id": "app", "content": "a: 1"}]"#)
         .returns::<WriteResult>(),
-    route(Method::POST, "/v1/configs/plan", op::config_plan::parse)
+    route(Method::POST, "/v1/configs/plan", op::configs::plan::parse)
         .summary("Show the effects of changes without making them")
         .body::<Vec<PlannedChange>>(r#"[{"data_id": "app", "content": "a: 1"}]"#)
         .returns::<ConfigPlan>(),
-    route(Method::GET, "/v1/config-archive", op::config_archive::export)
+    route(Method::GET, "/v1/config-archive", op::configs::archive::export)
         .summary("Export configs as a zip archive, which Nacos can read, too")
         .returns_archive(),
-    route(Method::POST, "/v1/config-archive", op::config_archive::import)
+    route(Method::POST, "/v1/config-archive", op::configs::archive::import)
         .summary("Import the configs of a zip archive")
         .archive_body()
         .returns::<ImportResult>(),
-    route(Method::POST, "/v1/config-history", op::config_past::parse)
+    route(Method::POST, "/v1/config-history", op::configs::past::parse)
         .summary("Record the past versions of configs from another server, before their first publish here")
         .body::<Vec<PastChange>>(
             r#"[{"data_id": "app", "operation": "insert", "content": "a: 1", "modified_at": "2026-11-21T03:44:55Z"}]"#,
         )
         .returns::<WriteResult>(),
-    route(Method::GET, "/v1/config-listeners", op::config_listener_counts::parse)
+    route(Method::GET, "/v1/config-listeners", op::configs::listener_counts::parse)
         .summary("Count the clients that listen to several configs")
         .query("configs=public/DEFAULT_GROUP/app")
         .returns::<ListenerCounts>(),
-    route(Method::GET, "/v1/configs/{}", op::config_get::parse)
+    route(Method::GET, "/v1/configs/{}", op::configs::get::parse)
         .summary("Show a config with its content")
         .returns::<Config>()
         .streams::<Config>(),
-    route(Method::PUT, "/v1/configs/{}", op::config_put::parse)
+    route(Method::PUT, "/v1/configs/{}", op::configs::put::parse)
         .summary("Publish a config")
         .text_body("a: 1")
         .header("If-Match", "md5 of the content to replace, in double quotes")
         .returns::<WriteResult>(),
-    route(Method::DELETE, "/v1/configs/{}", op::config_delete::parse)
+    route(Method::DELETE, "/v1/configs/{}", op::configs::delete::parse)
         .summary("Delete a config")
         .returns::<WriteResult>(),
-    route(Method::GET, "/v1/configs/{}/history", op::config_history::parse)
+    route(Method::GET, "/v1/configs/{}/history", op::configs::history::parse)
         .summary("Show the past versions of a config")
         .returns::<ConfigHistory>(),
     route(Method::GET, "/v1/configs/{}/explain", op::explain::of_config)
         .summary("Explain the state of a config")
         .returns::<Explanation>(),
-    route(Method::GET, "/v1/configs/{}/listeners", op::config_listeners::parse)
+    route(Method::GET, "/v1/configs/{}/listeners", op::configs::listeners::parse)
         .summary("List the clients that listen to a config, with the content that they have")
         .returns::<ConfigListeners>(),
-    route(Method::GET, "/v1/configs/{}/gray", op::config_gray::list)
+    route(Method::GET, "/v1/configs/{}/gray", op::configs::gray::list)
         .summary("List the gray versions of a config")
         .returns::<List<GrayVersion>>(),
-    route(Method::PUT, "/v1/configs/{}/gray/{}", op::config_gray::put)
+    route(Method::PUT, "/v1/configs/{}/gray/{}", op::configs::gray::put)
         .summary("Publish a content for some clients only")
         .body::<GrayUpdate>(r#"{"content": "a: 2", "ips": ["10.0.0.7"]}"#)
         .header("If-Match", "md5 of the content to replace, in double quotes")
         .returns::<WriteResult>(),
-    route(Method::DELETE, "/v1/configs/{}/gray/{}", op::config_gray::delete)
+    route(Method::DELETE, "/v1/configs/{}/gray/{}", op::configs::gray::delete)
         .summary("Delete a gray version")
         .returns::<WriteResult>(),
-    route(Method::POST, "/v1/configs/{}/gray/{}/publish", op::config_gray::publish)
+    route(Method::POST, "/v1/configs/{}/gray/{}/publish", op::configs::gray::publish)
         .summary("Publish the content of a gray version to all clients")
         .header("If-Match", "md5 of the formal content to replace, in double quotes")
         .returns::<WriteResult>(),
-    route(Method::GET, "/v1/configs/{}/rollout", op::config_rollout::get)
+    route(Method::GET, "/v1/configs/{}/rollout", op::configs::rollout::get)
         .summary("Show the running rollout of a config, or the result of the last one")
         .returns::<Rollout>(),
-    route(Method::POST, "/v1/configs/{}/rollout", op::config_rollout::start)
+    route(Method::POST, "/v1/configs/{}/rollout", op::configs::rollout::start)
         .summary("Publish a content to more and more clients")
         .body::<RolloutStart>(
             r#"{"content": "a: 2", "steps": [10, 50, 100], "interval_ms": 300000, "guard": {"service": "web", "max_unhealthy": 0}}"#,
         )
         .header("If-Match", "md5 of the formal content to replace, in double quotes")
         .returns::<WriteResult>(),
-    route(Method::DELETE, "/v1/configs/{}/rollout", op::config_rollout::stop)
+    route(Method::DELETE, "/v1/configs/{}/rollout", op::configs::rollout::stop)
         .summary("Roll back the running rollout of a config")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/locks/{}/explain", op::explain::of_lock)
         .summary("Explain the state of a lock")
         .returns::<Explanation>(),
-    route(Method::GET, "/v1/locks", op::lock_list::parse)
+    route(Method::GET, "/v1/locks", op::locks::list::parse)
         .summary("List the locks that are held")
         .returns::<List<Lock>>(),
-    route(Method::GET, "/v1/locks/{}", op::lock_get::parse)
+    route(Method::GET, "/v1/locks/{}", op::locks::get::parse)
         .summary("Show who holds a lock")
         .returns::<Lock>(),
-    route(Method::PUT, "/v1/locks/{}", op::lock_put::parse)
+    route(Method::PUT, "/v1/locks/{}", op::locks::put::parse)
         .summary("Acquire a lock")
         .body::<Acquisition>(r#"{"owner": "worker-1", "ttl_ms": 30000}"#)
         .returns::<Grant>(),
-    route(Method::POST, "/v1/locks/{}", op::lock_renew::parse)
+    route(Method::POST, "/v1/locks/{}", op::locks::renew::parse)
         .summary("Renew a lock")
         .body::<Renewal>(r#"{"token": 41}"#)
         .returns::<Grant>(),
-    route(Method::DELETE, "/v1/locks/{}", op::lock_delete::parse)
+    route(Method::DELETE, "/v1/locks/{}", op::locks::delete::parse)
         .summary("Release a lock")
         .query("token=41")
         .returns::<WriteResult>(),
@@ -323,18 +323,18 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::GET, "/v1/cache/slots/{}/explain", op::cache::explain::of_slot)
         .summary("Explain which store owns a hash slot, and why writes are refused")
         .returns::<Explanation>(),
-    route(Method::GET, "/v1/namespaces", op::namespace_list::parse)
+    route(Method::GET, "/v1/namespaces", op::namespaces::list::parse)
         .summary("List the namespaces")
         .returns::<List<Namespace>>()
         .streams::<Vec<Namespace>>(),
-    route(Method::GET, "/v1/namespaces/{}", op::namespace_get::parse)
+    route(Method::GET, "/v1/namespaces/{}", op::namespaces::get::parse)
         .summary("Show a namespace")
         .returns::<Namespace>(),
-    route(Method::PUT, "/v1/namespaces/{}", op::namespace_put::parse)
+    route(Method::PUT, "/v1/namespaces/{}", op::namespaces::put::parse)
         .summary("Create a namespace, or change its name and description")
         .body::<NamespaceUpdate>(r#"{"name": "Team"}"#)
         .returns::<WriteResult>(),
-    route(Method::DELETE, "/v1/namespaces/{}", op::namespace_delete::parse)
+    route(Method::DELETE, "/v1/namespaces/{}", op::namespaces::delete::parse)
         .summary("Delete a namespace, but not its services and configs")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/namespaces/{}/history", op::history::of_namespace)

@@ -6,7 +6,7 @@ mod tasks;
 
 use crate::{
     ConsoleFacts, Input, Output, auth,
-    op::node_read::ReadElsewhere,
+    op::node::node_read::ReadElsewhere,
     operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right},
     params::Params,
     problem::Problem,

@@ -4,7 +4,7 @@
 //! intermediate states, but never the last one.
 
 use crate::{
-    op::namespace_list,
+    op::namespaces::list,
     operation::{EVENTS, Right},
     task::RunningTask,
 };
@@ -177,7 +177,7 @@ impl Watch {
                     return None;
                 }
                 let access = views.access();
-                let newest = namespace_list::all(views);
+                let newest = list::all(views);
                 if sent.as_ref() == Some(&newest) {
                     return None;
                 }

@@ -71,59 +71,33 @@
 
 mod access_ops;
 mod ai_ops;
-mod all_nodes;
-mod api;
-mod call;
-mod check;
-mod client;
-mod config_listeners;
 mod config_ops;
-mod credential;
-mod dates;
-mod error;
-mod filter;
-mod form;
-mod fuzzy_watch;
-mod grpc;
-mod json;
 pub mod limits;
-mod liveness;
 mod lock_ops;
-mod lock_waits;
-mod login_errors;
 mod metric;
-mod multipart;
 mod naming_ops;
 mod operation;
-mod paging;
-mod payload;
-mod request_json;
-mod response;
-mod restricted;
 mod routes;
 mod server_ops;
-mod service_info;
 mod session;
-mod setup;
-mod slow_sdks;
-mod subscriptions;
 mod surface;
 #[cfg(test)]
 mod tests;
 mod udp;
+mod wire;
 
-pub use grpc::{grpc_api, result_code};
 pub use limits::{CALLS_MAX, LISTENED_KEYS_MAX, Limits, POLL_HOLD_MAX};
-pub use lock_waits::LOCK_WAITS_MAX;
 pub use metric::{AdmittedRequest, DeniedInstance, Metric, PushKind};
-pub use payload::{Any, Metadata, Payload};
+pub use routes::grpc::{grpc_api, result_code};
 pub use routes::{
     BODY_BYTES_MAX, CONFIG_BODY_BYTES_MAX, accepts_configs, has_side_effects, http_api, serves,
 };
+pub use session::lock_waits::LOCK_WAITS_MAX;
+pub use session::slow_sdks::is_slow_to_register_again;
 pub use session::{SETUP_WAIT, Session};
-pub use slow_sdks::is_slow_to_register_again;
 pub use surface::{Input, NacosFacts, Output};
 pub use udp::{
     DATAGRAM_BYTES_MAX, SUBSCRIBERS_MAX, SUBSCRIPTIONS_PER_SUBSCRIBER_MAX, UdpInput, UdpOutput,
     UdpSession, UdpSubscription,
 };
+pub use wire::payload::{Any, Metadata, Payload};

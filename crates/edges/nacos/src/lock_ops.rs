@@ -2,15 +2,13 @@
 //! leases and fencing tokens.
 //!
 //! Since Nacos 3.3, clients send an owner name. An owner can reenter a lock, renew it and
-//! [wait](crate::lock_waits) for it. A lock that was acquired without an owner name is not
+//! [wait](crate::session::lock_waits) for it. A lock that was acquired without an owner name is not
 //! reentrant, and any client can release it.
 
 use crate::{
-    error::ApiError,
-    json,
-    lock_waits::{LOCK_WAITS_MAX, WaitKey},
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    request_json::RequestJson,
+    session::lock_waits::{LOCK_WAITS_MAX, WaitKey},
+    wire::{error::ApiError, json, request_json::RequestJson},
 };
 use access::{Action, Resource};
 use base::{Consistency, Duration};

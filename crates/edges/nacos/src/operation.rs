@@ -1,19 +1,25 @@
 //! Common interface of all operations. An operation is a parsed request: it declares its requirements, runs, and is resumed
 //! when a reply arrives.
 
+pub(crate) mod all_nodes;
+pub(crate) mod check;
+pub(crate) mod filter;
+pub(crate) mod restricted;
+
 use crate::{
     NacosFacts,
     access_ops::*,
     ai_ops::*,
-    call::client_ip,
-    client::Client,
     config_ops::*,
-    error::ApiError,
     lock_ops::*,
     naming_ops::*,
-    response::{Response, Transport},
-    restricted::Restricted,
+    operation::restricted::Restricted,
     server_ops::*,
+    session::{call::client_ip, client::Client},
+    wire::{
+        error::ApiError,
+        response::{Response, Transport},
+    },
 };
 use access::{Action, Principal, Resource};
 use base::{Consistency, Instant, Now};
@@ -158,7 +164,7 @@ pub(crate) fn failure(event: Event) -> ApiError {
             config_error(&refusal)
         }
         Event::Reply(_) | Event::ConfigChanged(_) | Event::HoldEnded => ApiError::new(
-            crate::error::ErrorFormat::Plain,
+            crate::wire::error::ErrorFormat::Plain,
             http::StatusCode::INTERNAL_SERVER_ERROR,
             500,
             "unexpected internal reply, so the outcome is unknown; please report this",

@@ -1,5 +1,6 @@
 //! Nacos's HTTP API: every path that this edge knows, and how it is handled.
 
+pub(crate) mod grpc;
 pub(crate) mod reason;
 mod unversioned;
 mod v1;
@@ -10,14 +11,14 @@ mod v3_ai;
 mod v3_console;
 
 use crate::{
-    Limits,
-    call::ReadOptions,
-    error::{ApiError, ErrorFormat},
-    form::Form,
-    limits,
+    Limits, limits,
     naming_ops::status_text,
-    operation::Operation,
-    restricted::Restricted,
+    operation::{Operation, restricted::Restricted},
+    session::call::ReadOptions,
+    wire::{
+        error::{ApiError, ErrorFormat},
+        form::Form,
+    },
 };
 use base::LogIndex;
 use bytes::Bytes;

@@ -1,20 +1,34 @@
 //! One client connection: creates a `Call` for each request, sends pushes on the stream, and detects silent clients.
 
+pub(crate) mod call;
+pub(crate) mod client;
+pub(crate) mod config_listeners;
+pub(crate) mod credential;
+pub(crate) mod fuzzy_watch;
+pub(crate) mod liveness;
+pub(crate) mod lock_waits;
+pub(crate) mod setup;
+pub(crate) mod slow_sdks;
+pub(crate) mod subscriptions;
+
 use crate::{
     Input, Metric, NacosFacts, Output, Payload, PushKind,
-    call::{Call, ReadOptions, SessionContext},
-    client::Client,
-    credential::Credential,
-    error::ApiError,
-    form::Form,
-    grpc,
-    liveness::{Liveness, LivenessAction},
     operation::{Event, Operate, Step},
-    request_json::RequestJson,
-    response::{self, Envelope, Response, Transport},
-    routes,
+    routes::{self, grpc},
     server_ops::members,
-    setup::{self, Setup},
+    session::{
+        call::{Call, ReadOptions, SessionContext},
+        client::Client,
+        credential::Credential,
+        liveness::{Liveness, LivenessAction},
+        setup::Setup,
+    },
+    wire::{
+        error::ApiError,
+        form::Form,
+        request_json::RequestJson,
+        response::{self, Envelope, Response, Transport},
+    },
 };
 use access::Principal;
 use base::{Consistency, Duration, Instant, LogIndex, Now, RequestId};

@@ -30,7 +30,7 @@ mod receiver;
 pub use datagram::DATAGRAM_BYTES_MAX;
 pub(crate) use receiver::Receiver;
 
-use crate::service_info;
+use crate::wire::service_info;
 use base::{ConnectionId, Duration, Instant, Now, RequestId};
 use bytes::Bytes;
 use edge::Views;

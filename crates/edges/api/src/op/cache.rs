@@ -14,7 +14,7 @@ pub(crate) mod slots;
 pub(crate) mod status;
 mod stores;
 
-use super::node_read::ReadElsewhere;
+use super::node::node_read::ReadElsewhere;
 use crate::{
     all_nodes,
     operation::{Context, HttpRequest, Next, Operation, Plan, Right, unexpected_reply},
@@ -156,7 +156,7 @@ fn problem_code(response: &NodeResponse) -> Option<String> {
 }
 
 /// The node that runs the cache with `cluster = "single"`.
-pub(super) fn single_owner(cx: &Context<'_>) -> Option<NodeId> {
+pub(crate) fn single_owner(cx: &Context<'_>) -> Option<NodeId> {
     cx.views.cluster()?.cache
 }
 
@@ -166,7 +166,7 @@ fn nodes_with_stores(cx: &Context<'_>) -> Vec<NodeId> {
     view.iter().flat_map(|view| view.with_stores.iter().chain(&view.cache)).copied().collect()
 }
 
-pub(super) fn runs_stores(cx: &Context<'_>, node: NodeId) -> bool {
+pub(crate) fn runs_stores(cx: &Context<'_>, node: NodeId) -> bool {
     nodes_with_stores(cx).contains(&node)
 }
 
@@ -178,7 +178,7 @@ fn ask_stores(request: CacheRequest) -> Next {
     Next::Request(HostRequest::Cache(request).into())
 }
 
-pub(super) fn ask_all_nodes(cx: &Context<'_>, uri: Arc<str>) -> Next {
+pub(crate) fn ask_all_nodes(cx: &Context<'_>, uri: Arc<str>) -> Next {
     Next::Request(all_nodes::request(cx.principal, cx.quota_owner(), uri))
 }
 

@@ -2,8 +2,8 @@
 //! explains the state at this time.
 
 use super::{
-    config_at::{PastConfig, PastConfigStep},
     config_right,
+    configs::at::{PastConfig, PastConfigStep},
     history::EVENTS_MAX,
     lock_right,
 };
@@ -49,16 +49,16 @@ pub(crate) fn of_lock(request: &mut HttpRequest) -> Result<Plan, Problem> {
 
 /// Events from the journals of all nodes.
 #[derive(Debug)]
-pub(super) struct Events {
-    pub(super) events: Vec<Event>,
-    pub(super) dropped: u64,
+pub(crate) struct Events {
+    pub(crate) events: Vec<Event>,
+    pub(crate) dropped: u64,
     /// Nodes whose events may be missing: they did not answer, or have restarted and lost them.
-    pub(super) silent: Vec<NodeId>,
+    pub(crate) silent: Vec<NodeId>,
     names: membership::Names,
 }
 
 impl Events {
-    pub(super) fn new(
+    pub(crate) fn new(
         cx: &Context<'_>,
         at_ms: Option<u64>,
         (events, dropped, silent): (Vec<Event>, u64, Vec<NodeId>),
@@ -70,14 +70,14 @@ impl Events {
         found
     }
 
-    pub(super) fn add_silent(&mut self, nodes: impl IntoIterator<Item = NodeId>) {
+    pub(crate) fn add_silent(&mut self, nodes: impl IntoIterator<Item = NodeId>) {
         self.silent.extend(nodes);
         self.silent.sort_unstable();
         self.silent.dedup();
     }
 
     /// Requests the events of a subject up to `at_ms`, or up to now if `at_ms` is `None`.
-    pub(super) fn request(
+    pub(crate) fn request(
         cx: &Context<'_>,
         subject: &Subject,
         at_ms: Option<u64>,
@@ -88,7 +88,7 @@ impl Events {
         Ok(Next::Request(edge::Request::Explain { by, subject, limit, until_ms }))
     }
 
-    pub(super) fn timeline<'a>(
+    pub(crate) fn timeline<'a>(
         &'a self,
         cx: &Context<'_>,
         subject: &'a Subject,
@@ -170,7 +170,7 @@ impl Operation for ExplainLock {
 }
 
 /// Response with an explanation. `nodes` is the state of an instance on each node.
-pub(super) fn respond(
+pub(crate) fn respond(
     cx: &Context<'_>,
     timeline: &Timeline<'_>,
     explanation: &Explanation,

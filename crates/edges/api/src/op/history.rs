@@ -1,6 +1,6 @@
 //! GET …/history of a service, an instance or a namespace: returns its journal events.
 
-use super::{explain::Events, instance_get::InstanceKey, service_right};
+use super::{explain::Events, instances::get::InstanceKey, service_right};
 use crate::{
     event_data, names,
     operation::{
@@ -13,7 +13,7 @@ use journal::{Event, Subject};
 use std::sync::Arc;
 
 const EVENTS_DEFAULT: usize = 100;
-pub(super) const EVENTS_MAX: usize = 1_000;
+pub(crate) const EVENTS_MAX: usize = 1_000;
 
 pub(crate) fn of_service(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let name = request.segment(0).to_owned();
@@ -46,7 +46,7 @@ fn plan(request: &mut HttpRequest, right: Right, subject: Subject) -> Result<Pla
 
 impl InstanceKey {
     /// Journal subject of the instance.
-    pub(super) fn subject(&self) -> Subject {
+    pub(crate) fn subject(&self) -> Subject {
         Subject::Instance {
             namespace: Arc::clone(&self.service.namespace),
             service: self.service.grouped_name().into(),
@@ -55,7 +55,7 @@ impl InstanceKey {
     }
 
     /// Address as `ip:port`.
-    pub(super) fn address(&self) -> String {
+    pub(crate) fn address(&self) -> String {
         format!("{}:{}", self.ip, self.port)
     }
 }

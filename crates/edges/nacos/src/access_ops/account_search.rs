@@ -4,11 +4,8 @@
 
 use super::accounts::permission;
 use crate::{
-    error::ApiError,
-    filter::Filter,
-    form::Form,
-    operation::{Context, Operate, Operation, Requirement, Step},
-    response::Response,
+    operation::{Context, Operate, Operation, Requirement, Step, filter::Filter},
+    wire::{error::ApiError, form::Form, response::Response},
 };
 use access::{Permission, Resource};
 use base::Consistency;

@@ -7,12 +7,8 @@ use super::{
     outcome::{change_error, outcome},
 };
 use crate::{
-    error::ApiError,
-    filter::Filter,
-    form::Form,
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
-    paging::Paging,
-    response::Response,
+    operation::{Context, Event, Operate, Operation, Requirement, Step, filter::Filter},
+    wire::{error::ApiError, form::Form, paging::Paging, response::Response},
 };
 use access::{Change, Outcome, Permission, Resource};
 use base::{Consistency, Revision};

@@ -6,11 +6,13 @@
 
 use super::outcome::outcome;
 use crate::{
-    api::Api,
-    error::ApiError,
-    form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
-    response::{Response, RestResult},
+    wire::{
+        api::Api,
+        error::ApiError,
+        form::Form,
+        response::{Response, RestResult},
+    },
 };
 use access::{ADMINISTRATOR, Change, Outcome};
 use edge::Password;

@@ -2,11 +2,13 @@
 //! sent with the request is ignored.
 
 use crate::{
-    error::{ApiError, ErrorFormat},
-    form::Form,
-    login_errors::login_error,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::{self, Response},
+    wire::{
+        error::{ApiError, ErrorFormat},
+        form::Form,
+        login_errors::login_error,
+        response::{self, Response},
+    },
 };
 use base::Duration;
 use edge::{Login, Password, PasswordCheck, PasswordStep};

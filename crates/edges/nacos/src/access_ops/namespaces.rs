@@ -3,12 +3,13 @@
 
 use super::outcome::{change_error, outcome};
 use crate::{
-    api::Api,
-    check,
-    error::{ApiError, ErrorCode},
-    form::{Form, canonical},
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
-    response::Response,
+    operation::{Context, Event, Operate, Operation, Requirement, Step, check},
+    wire::{
+        api::Api,
+        error::{ApiError, ErrorCode},
+        form::{Form, canonical},
+        response::Response,
+    },
 };
 use access::{Change, Namespace, Outcome, PUBLIC_NAMESPACE, Resource, means_public};
 use base::Consistency;

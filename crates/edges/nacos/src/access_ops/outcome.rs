@@ -1,8 +1,8 @@
 //! Outcomes of changes to users, roles, permissions and namespaces.
 
 use crate::{
-    error::{ApiError, ErrorFormat},
     operation::{Event, failure},
+    wire::error::{ApiError, ErrorFormat},
 };
 use access::{Outcome, Reply};
 use http::StatusCode;

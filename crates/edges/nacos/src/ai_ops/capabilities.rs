@@ -2,10 +2,8 @@
 //! refuse calls for that type locally, without sending a request.
 
 use crate::{
-    error::ApiError,
-    form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::Response,
+    wire::{error::ApiError, form::Form, response::Response},
 };
 use serde_json::json;
 

@@ -10,10 +10,9 @@ use crate::{
         fields::{author, resource},
         outcome_step,
     },
-    error::ApiError,
     naming_ops::fields::outcome,
     operation::{Context, Event, Step},
-    response::Response,
+    wire::{error::ApiError, response::Response},
 };
 use access::Action;
 use config::{Change, Outcome, Reply, Request};

@@ -1,11 +1,13 @@
 //! Search by name in the lists of the AI registry.
 
 use crate::{
-    error::ApiError,
-    filter::Filter,
-    form::{self, Form},
-    paging::Paging,
-    response::Response,
+    operation::filter::Filter,
+    wire::{
+        error::ApiError,
+        form::{self, Form},
+        paging::Paging,
+        response::Response,
+    },
 };
 use serde::Serialize;
 use std::sync::Arc;

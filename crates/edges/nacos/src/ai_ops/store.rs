@@ -1,8 +1,12 @@
 //! Reads the configs of the AI registry with the permissions of the caller, and builds changes to these configs.
 
 use crate::{
-    config_ops::fields::resource, error::ApiError, error::ErrorFormat, json, operation::Context,
-    operation::Requirement,
+    config_ops::fields::resource,
+    operation::{Context, Requirement},
+    wire::{
+        error::{ApiError, ErrorFormat},
+        json,
+    },
 };
 use access::{Action, Resource};
 use base::Consistency;

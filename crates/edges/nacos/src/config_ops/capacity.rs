@@ -6,10 +6,12 @@
 
 use super::fields::tenant_of_form;
 use crate::{
-    api::Api,
-    error::ApiError,
-    form::{self, Form},
     operation::{Context, Operate, Operation, Requirement, Step},
+    wire::{
+        api::Api,
+        error::ApiError,
+        form::{self, Form},
+    },
 };
 use access::Resource;
 use base::Consistency;

@@ -7,12 +7,13 @@ use super::{
     transfer::{Failure, Transfer, read_policy},
 };
 use crate::{
-    api::Api,
-    check,
-    error::ApiError,
-    form::{self, Form},
-    json,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    operation::{Context, Event, Operate, Operation, Requirement, Step, check, fail},
+    wire::{
+        api::Api,
+        error::ApiError,
+        form::{self, Form},
+        json,
+    },
 };
 use access::Action;
 use base::Consistency;

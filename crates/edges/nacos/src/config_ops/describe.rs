@@ -7,9 +7,8 @@ use super::{
     publish::outcome_step,
 };
 use crate::{
-    error::ApiError,
-    form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
+    wire::{error::ApiError, form::Form},
 };
 use config::{ConfigKey, DetailsPatch, Outcome, Reply, Request};
 use std::sync::Arc;

@@ -3,12 +3,15 @@
 
 use super::fields::{namespace_of_ids, resource, tenant_of_form};
 use crate::{
-    check, dates,
-    error::{ApiError, ErrorFormat},
-    filter::Filter,
-    form::{self, Form},
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::{self, Response},
+    operation::{
+        Context, Event, Operate, Operation, Requirement, Step, check, fail, filter::Filter,
+    },
+    wire::{
+        dates,
+        error::{ApiError, ErrorFormat},
+        form::{self, Form},
+        response::{self, Response},
+    },
 };
 use access::{Action, Resource};
 use base::Consistency;

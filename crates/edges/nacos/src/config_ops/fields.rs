@@ -1,10 +1,11 @@
 //! Common parameters of config operations: fields of gRPC requests, and HTTP parameters.
 
 use crate::{
-    check,
-    error::{ApiError, ErrorCode, ErrorFormat},
-    form::{self, Form},
-    operation::Context,
+    operation::{Context, check},
+    wire::{
+        error::{ApiError, ErrorCode, ErrorFormat},
+        form::{self, Form},
+    },
 };
 use access::{Principal, Resource};
 use config::{Author, ConfigKey, LabelRuleError, Refusal};
@@ -33,11 +34,11 @@ macro_rules! request_of_config {
         #[derive(Default, serde::Deserialize)]
         #[serde(rename_all = "camelCase", default)]
         struct $name {
-            #[serde(deserialize_with = "crate::json::text")]
+            #[serde(deserialize_with = "crate::wire::json::text")]
             data_id: Option<String>,
-            #[serde(deserialize_with = "crate::json::text")]
+            #[serde(deserialize_with = "crate::wire::json::text")]
             group: Option<String>,
-            #[serde(deserialize_with = "crate::json::text")]
+            #[serde(deserialize_with = "crate::wire::json::text")]
             tenant: Option<String>,
             $($(#[$how])* $field: $kind,)*
         }

@@ -1,17 +1,12 @@
 //! Starts or stops watching the configs whose names match a pattern: gRPC `ConfigFuzzyWatchRequest`.
 //!
 //! The config plane first registers the watch. Only then are the matching names read from the views, so a config that is
-//! created between the two steps is not missed. `crate::fuzzy_watch` sends the names to the client.
+//! created between the two steps is not missed. `crate::session::fuzzy_watch` sends the names to the client.
 
 use crate::{
-    check,
-    error::ApiError,
-    form,
-    fuzzy_watch::{HELD_NAMES_MAX, WATCHED_NAMES_MAX, read_group_key},
-    json,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    request_json::RequestJson,
-    response::Empty,
+    operation::{Context, Event, Operate, Operation, Requirement, Step, check, fail},
+    session::fuzzy_watch::{HELD_NAMES_MAX, WATCHED_NAMES_MAX, read_group_key},
+    wire::{error::ApiError, form, json, request_json::RequestJson, response::Empty},
 };
 use access::{Action, Resource};
 use base::Consistency;

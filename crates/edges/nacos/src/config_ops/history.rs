@@ -12,12 +12,8 @@ use super::{
     history_format::{V3Change, V3ChangeDetail, gray_name, history_detail, history_info},
 };
 use crate::{
-    api::Api,
-    error::ApiError,
-    form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    paging::Paging,
-    response::Response,
+    wire::{api::Api, error::ApiError, form::Form, paging::Paging, response::Response},
 };
 use base::{Consistency, Revision};
 use config::{ConfigKey, HISTORY_ROWS_MAX, HistoryRow, Reply, Request};

@@ -4,7 +4,7 @@ use super::{
     v3_format::{BasicInfo, non_empty},
     version::RuleInfo,
 };
-use crate::dates;
+use crate::wire::dates;
 use config::{Details, GrayRule, HistoryRow};
 use serde::Serialize;
 use std::borrow::Cow;
@@ -231,7 +231,7 @@ fn ext_info(gray: Option<&GrayRule>, details: &Details) -> String {
     }
     let text = |json: bytes::Bytes| String::from_utf8_lossy(&json).into_owned();
     let Some(rule) = gray else {
-        return text(crate::response::to_json(&Formal {
+        return text(crate::wire::response::to_json(&Formal {
             r#type: &details.content_type,
             config_tags: &details.tags,
             desc: &details.description,
@@ -242,8 +242,8 @@ fn ext_info(gray: Option<&GrayRule>, details: &Details) -> String {
     };
     let RuleInfo { r#type, version, expr, priority } = RuleInfo::of(rule);
     let rule_text = Rule { r#type, expr, version, priority: priority.to_string() };
-    text(crate::response::to_json(&Gray {
+    text(crate::wire::response::to_json(&Gray {
         gray_name: rule.name().to_string(),
-        gray_rule: text(crate::response::to_json(&rule_text)),
+        gray_rule: text(crate::wire::response::to_json(&rule_text)),
     }))
 }

@@ -9,11 +9,12 @@ use super::{
     transfer::{Failure, Transfer, read_policy, unrecognized_name},
 };
 use crate::{
-    check,
-    error::ApiError,
-    form::{self, ARCHIVE_PART, Form},
-    multipart,
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
+    operation::{Context, Event, Operate, Operation, Requirement, Step, check},
+    wire::{
+        error::ApiError,
+        form::{self, ARCHIVE_PART, Form},
+        multipart,
+    },
 };
 use access::{Action, PUBLIC_NAMESPACE};
 use archive::Archive;

@@ -6,11 +6,8 @@
 use super::fields::{config_error, request_of_config, resource};
 use crate::{
     LISTENED_KEYS_MAX,
-    error::ApiError,
-    json,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    request_json::RequestJson,
-    response::Response,
+    wire::{error::ApiError, json, request_json::RequestJson, response::Response},
 };
 use access::Action;
 use base::Consistency;

@@ -6,13 +6,14 @@
 
 use super::fields::{key_of_form, resource, tenant_of_form};
 use crate::{
-    all_nodes,
-    api::Api,
-    error::ApiError,
-    form::{self, Form},
-    fuzzy_watch::group_key,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::Response,
+    operation::{Context, Event, Operate, Operation, Requirement, Step, all_nodes, fail},
+    session::fuzzy_watch::group_key,
+    wire::{
+        api::Api,
+        error::ApiError,
+        form::{self, Form},
+        response::Response,
+    },
 };
 use access::{PUBLIC_NAMESPACE, Resource};
 use base::Consistency;

@@ -9,11 +9,13 @@ use super::{
     version::Version,
 };
 use crate::{
-    LISTENED_KEYS_MAX, check,
-    error::{ApiError, ErrorFormat},
-    form::{self, Form},
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::{self, Response},
+    LISTENED_KEYS_MAX,
+    operation::{Context, Event, Operate, Operation, Requirement, Step, check, fail},
+    wire::{
+        error::{ApiError, ErrorFormat},
+        form::{self, Form},
+        response::{self, Response},
+    },
 };
 use access::Action;
 use base::{Consistency, Duration};

@@ -8,12 +8,14 @@ use super::{
     version,
 };
 use crate::{
-    error::{ApiError, ErrorCode, ErrorFormat},
-    form::Form,
-    json,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    request_json::RequestJson,
-    response::{self, Empty, Response, Transport},
+    wire::{
+        error::{ApiError, ErrorCode, ErrorFormat},
+        form::Form,
+        json,
+        request_json::RequestJson,
+        response::{self, Empty, Response, Transport},
+    },
 };
 use config::{CONTENT_TYPES, ConfigKey, Details, GrayRule, LabelRule, Outcome, Reply, Request};
 use http::StatusCode;

@@ -9,13 +9,15 @@ use super::{
     version::{self, Version},
 };
 use crate::{
-    dates,
-    error::{ApiError, ErrorCode},
-    form::{self, Form},
-    json,
     operation::{Context, Operate, Operation, Requirement, Step},
-    request_json::RequestJson,
-    response::{self, Response, RestResult, Transport},
+    wire::{
+        dates,
+        error::{ApiError, ErrorCode},
+        form::{self, Form},
+        json,
+        request_json::RequestJson,
+        response::{self, Response, RestResult, Transport},
+    },
 };
 use base::Consistency;
 use config::{ConfigKey, Entry, GrayName};

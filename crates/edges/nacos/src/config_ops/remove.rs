@@ -8,12 +8,14 @@ use super::{
     version,
 };
 use crate::{
-    error::ApiError,
-    form::Form,
-    json,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    request_json::RequestJson,
-    response::{Response, RestResult},
+    wire::{
+        error::ApiError,
+        form::Form,
+        json,
+        request_json::RequestJson,
+        response::{Response, RestResult},
+    },
 };
 use config::{ConfigKey, GrayName, Outcome, Reply, Request};
 

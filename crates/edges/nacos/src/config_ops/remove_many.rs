@@ -6,9 +6,8 @@
 
 use super::fields::{author, namespace_of_ids, resource, tenant_of_form};
 use crate::{
-    error::ApiError,
-    form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    wire::{error::ApiError, form::Form},
 };
 use access::Action;
 use base::Consistency;

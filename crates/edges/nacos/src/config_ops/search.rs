@@ -6,13 +6,13 @@
 
 use super::{fields::tenant_of_form, v3_format::BasicInfo};
 use crate::{
-    check,
-    error::{ApiError, ErrorFormat},
-    filter::Filter,
-    form::{self, Form},
-    operation::{Context, Operate, Operation, Requirement, Step},
-    paging::Paging,
-    response::Response,
+    operation::{Context, Operate, Operation, Requirement, Step, check, filter::Filter},
+    wire::{
+        error::{ApiError, ErrorFormat},
+        form::{self, Form},
+        paging::Paging,
+        response::Response,
+    },
 };
 use access::{Action, Resource};
 use base::Consistency;

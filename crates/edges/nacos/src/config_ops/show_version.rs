@@ -7,11 +7,8 @@ use super::{
     version,
 };
 use crate::{
-    api::Api,
-    error::ApiError,
-    form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::Response,
+    wire::{api::Api, error::ApiError, form::Form, response::Response},
 };
 use base::Consistency;
 use config::{ConfigKey, GrayName};

@@ -4,10 +4,12 @@
 //! counts a config as published if it was not written.
 
 use crate::{
-    api::Api,
-    error::ApiError,
     operation::{Event, Step, fail},
-    response::{Response, RestResult},
+    wire::{
+        api::Api,
+        error::ApiError,
+        response::{Response, RestResult},
+    },
 };
 use config::Author;
 use edge::{

@@ -1,6 +1,9 @@
 //! Version of a config that a client sees: a gray version that matches the client, or else the formal version.
 
-use crate::{error::ApiError, form::Form, operation::Context, response};
+use crate::{
+    operation::Context,
+    wire::{error::ApiError, form::Form, response},
+};
 use config::{Audience, ConfigKey, Entry, GRAY_TAG_CHARS_MAX, Gray, GrayName, GrayRule};
 use edge::Views;
 use form_urlencoded::byte_serialize;

@@ -2,10 +2,12 @@
 
 use super::fields::{InstanceFields, outcome, request_of_service, resource, success_response};
 use crate::{
-    error::{ApiError, ErrorFormat},
-    json,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
-    request_json::RequestJson,
+    wire::{
+        error::{ApiError, ErrorFormat},
+        json,
+        request_json::RequestJson,
+    },
 };
 use http::StatusCode;
 use naming::{ClientId, Instance, Request, ServiceKey};

@@ -5,13 +5,14 @@
 
 use super::fields::resource;
 use crate::{
-    check,
-    error::{ApiError, ErrorCode, ErrorFormat},
-    form::Form,
-    json,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::Response,
-    service_info::cluster_or_default,
+    operation::{Context, Event, Operate, Operation, Requirement, Step, check, fail},
+    wire::{
+        error::{ApiError, ErrorCode, ErrorFormat},
+        form::Form,
+        json,
+        response::Response,
+        service_info::cluster_or_default,
+    },
 };
 use http::StatusCode;
 use naming::{ClientId, Instance, Reply, Request, ServiceKey};

@@ -7,14 +7,15 @@
 
 use super::{fields::resource, service_detail::not_found};
 use crate::{
-    api::Api,
-    error::{ApiError, ErrorCode},
-    filter::Filter,
-    form::{self, Form},
-    operation::{Context, Operate, Operation, Requirement, Step},
-    paging::Paging,
-    response::Response,
-    service_info::{self, Host, Selection},
+    operation::{Context, Operate, Operation, Requirement, Step, filter::Filter},
+    wire::{
+        api::Api,
+        error::{ApiError, ErrorCode},
+        form::{self, Form},
+        paging::Paging,
+        response::Response,
+        service_info::{self, Host, Selection},
+    },
 };
 use access::Resource;
 use base::Consistency;
@@ -330,9 +331,9 @@ impl InstanceStatuses {
         };
         let (group, name) = form::split_grouped(name);
         let namespace = form::canonical(namespace);
-        crate::check::namespace(&namespace)?;
-        group.map_or(Ok(()), crate::check::group)?;
-        crate::check::service(name)?;
+        crate::operation::check::namespace(&namespace)?;
+        group.map_or(Ok(()), crate::operation::check::group)?;
+        crate::operation::check::service(name)?;
         let group = group.filter(|group| !group.is_empty()).unwrap_or(form::DEFAULT_GROUP).into();
         Ok(Self { service: ServiceKey { namespace, group, name: name.into() } }.into())
     }

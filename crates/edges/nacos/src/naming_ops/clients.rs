@@ -8,11 +8,12 @@
 //! connection.
 
 use crate::{
-    all_nodes,
-    error::{ApiError, ErrorFormat},
-    form::Form,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::Response,
+    operation::{Context, Event, Operate, Operation, Requirement, Step, all_nodes, fail},
+    wire::{
+        error::{ApiError, ErrorFormat},
+        form::Form,
+        response::Response,
+    },
 };
 use access::Resource;
 use base::NodeId;

@@ -6,11 +6,8 @@
 
 use super::fields::{outcome, resource, success_response};
 use crate::{
-    check,
-    error::ApiError,
-    form::Form,
-    json,
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
+    operation::{Context, Event, Operate, Operation, Requirement, Step, check},
+    wire::{error::ApiError, form::Form, json},
 };
 use naming::{Checker, ClusterSettings, Request, ServiceKey};
 use serde::{Deserialize, Serialize};

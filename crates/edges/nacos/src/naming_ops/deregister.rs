@@ -3,10 +3,8 @@
 
 use super::fields::{outcome, resource, success_response};
 use crate::{
-    error::ApiError,
-    form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
-    response::Transport,
+    wire::{error::ApiError, form::Form, response::Transport},
 };
 use naming::{ClientId, Request, ServiceKey};
 use std::sync::Arc;

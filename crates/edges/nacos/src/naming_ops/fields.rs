@@ -2,14 +2,15 @@
 
 use super::{Deregister, Register, refusal_text::refusal_text};
 use crate::{
-    check,
-    error::{ApiError, ErrorCode, ErrorFormat},
-    form::{self, Form},
-    json,
-    operation::{Event, Operation, failure},
-    request_json::RequestJson,
-    response::{Response, Transport},
-    service_info::cluster_or_default,
+    operation::{Event, Operation, check, failure},
+    wire::{
+        error::{ApiError, ErrorCode, ErrorFormat},
+        form::{self, Form},
+        json,
+        request_json::RequestJson,
+        response::{Response, Transport},
+        service_info::cluster_or_default,
+    },
 };
 use access::Resource;
 use http::StatusCode;
@@ -33,11 +34,11 @@ macro_rules! request_of_service {
         #[derive(Default, serde::Deserialize)]
         #[serde(rename_all = "camelCase", default)]
         struct $name {
-            #[serde(deserialize_with = "crate::json::text")]
+            #[serde(deserialize_with = "crate::wire::json::text")]
             namespace: Option<String>,
-            #[serde(deserialize_with = "crate::json::text")]
+            #[serde(deserialize_with = "crate::wire::json::text")]
             service_name: Option<String>,
-            #[serde(deserialize_with = "crate::json::text")]
+            #[serde(deserialize_with = "crate::wire::json::text")]
             group_name: Option<String>,
             $($(#[$how])* $field: $kind,)*
         }

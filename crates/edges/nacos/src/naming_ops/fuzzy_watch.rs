@@ -1,18 +1,18 @@
 //! Starts or stops watching the services whose names match a pattern: gRPC `NamingFuzzyWatchRequest`.
 //!
 //! The naming plane first registers the watch. Only then are the matching names read from the views, so a service that is
-//! created between the two steps is not missed. `crate::fuzzy_watch` sends the names to the client.
+//! created between the two steps is not missed. `crate::session::fuzzy_watch` sends the names to the client.
 
 use super::refusal_text::refusal_text;
 use crate::{
-    check,
-    error::{ApiError, ErrorFormat},
-    form,
-    fuzzy_watch::{HELD_NAMES_MAX, WATCHED_NAMES_MAX, read_service_key},
-    json,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    request_json::RequestJson,
-    response::Empty,
+    operation::{Context, Event, Operate, Operation, Requirement, Step, check, fail},
+    session::fuzzy_watch::{HELD_NAMES_MAX, WATCHED_NAMES_MAX, read_service_key},
+    wire::{
+        error::{ApiError, ErrorFormat},
+        form, json,
+        request_json::RequestJson,
+        response::Empty,
+    },
 };
 use access::Resource;
 use base::Consistency;

@@ -10,10 +10,8 @@ use super::{
     fields::{outcome, resource, success_response},
 };
 use crate::{
-    error::ApiError,
-    form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::Response,
+    wire::{error::ApiError, form::Form, response::Response},
 };
 use access::Resource;
 use base::Consistency;

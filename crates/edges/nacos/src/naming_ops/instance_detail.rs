@@ -2,11 +2,13 @@
 
 use super::fields::resource;
 use crate::{
-    error::ApiError,
-    form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::Response,
-    service_info::{self, Host},
+    wire::{
+        error::ApiError,
+        form::Form,
+        response::Response,
+        service_info::{self, Host},
+    },
 };
 use base::Consistency;
 use edge::Views;

@@ -9,10 +9,8 @@ use super::{
     instance_detail,
 };
 use crate::{
-    check,
-    error::ApiError,
-    form::Form,
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
+    operation::{Context, Event, Operate, Operation, Requirement, Step, check},
+    wire::{error::ApiError, form::Form},
 };
 use naming::{Edit, InstanceAddress, Request, ServiceKey};
 

@@ -7,11 +7,13 @@
 
 use super::fields::{InstanceFields, outcome, resource};
 use crate::{
-    error::ApiError,
-    form::{self, Form},
-    json,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
-    response::Response,
+    wire::{
+        error::ApiError,
+        form::{self, Form},
+        json,
+        response::Response,
+    },
 };
 use naming::{Edit, InstanceAddress, Outcome, Reply, Request, ServiceKey};
 use serde::Serialize;

@@ -2,10 +2,8 @@
 
 use super::status_text;
 use crate::{
-    error::ApiError,
-    form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::Response,
+    wire::{error::ApiError, form::Form, response::Response},
 };
 use edge::{NodePhase, Views};
 use naming::{Reply, Request};

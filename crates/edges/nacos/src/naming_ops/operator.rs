@@ -2,12 +2,9 @@
 //! types of selectors that a service can have (`GET /v1/ns/service/selector/types`).
 
 use crate::{
-    all_nodes,
-    error::ApiError,
-    form::Form,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::Response,
+    operation::{Context, Event, Operate, Operation, Requirement, Step, all_nodes, fail},
     server_ops::members,
+    wire::{error::ApiError, form::Form, response::Response},
 };
 use access::Resource;
 use base::{Consistency, NodeId};

@@ -3,10 +3,12 @@
 
 use super::fields::resource;
 use crate::{
-    error::ApiError,
-    form::{self, Form},
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::Response,
+    wire::{
+        error::ApiError,
+        form::{self, Form},
+        response::Response,
+    },
 };
 use access::Action;
 use base::Consistency;

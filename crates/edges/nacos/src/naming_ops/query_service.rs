@@ -2,14 +2,16 @@
 
 use super::fields::{request_of_service, resource};
 use crate::{
-    error::ApiError,
-    form::{self, Form},
-    json,
     operation::{Context, Operate, Operation, Requirement, Step},
-    request_json::RequestJson,
-    response::{Response, Transport},
-    service_info::{self, Selection},
     udp::{Receiver, UdpSubscription},
+    wire::{
+        error::ApiError,
+        form::{self, Form},
+        json,
+        request_json::RequestJson,
+        response::{Response, Transport},
+        service_info::{self, Selection},
+    },
 };
 use base::Consistency;
 use edge::Format;

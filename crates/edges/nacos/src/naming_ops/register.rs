@@ -6,10 +6,8 @@ use super::{
     fields::{self, outcome, resource, success_response},
 };
 use crate::{
-    error::ApiError,
-    form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
-    response::Transport,
+    wire::{error::ApiError, form::Form, response::Transport},
 };
 use naming::{ClientId, Instance, Request, ServiceKey};
 

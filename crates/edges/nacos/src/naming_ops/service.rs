@@ -3,10 +3,8 @@
 
 use super::fields::{outcome, resource, success_response};
 use crate::{
-    error::ApiError,
-    form::Form,
-    json,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
+    wire::{error::ApiError, form::Form, json},
 };
 use naming::{Request, Selector, ServiceKey, ServiceKind, ServiceMetadata};
 use serde::{Deserialize, Serialize};

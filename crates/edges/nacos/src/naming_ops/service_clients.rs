@@ -8,11 +8,8 @@ use super::{
     fields::resource,
 };
 use crate::{
-    all_nodes,
-    error::ApiError,
-    form::Form,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::Response,
+    operation::{Context, Event, Operate, Operation, Requirement, Step, all_nodes, fail},
+    wire::{error::ApiError, form::Form, response::Response},
 };
 use base::Consistency;
 use naming::{ClientName, Reply, Request, ServiceKey, SubscribingClient};

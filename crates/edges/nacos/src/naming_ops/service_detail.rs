@@ -3,10 +3,12 @@
 
 use super::{cluster::CheckerInfo, fields::resource, service::SelectorInfo};
 use crate::{
-    error::{ApiError, ErrorCode},
-    form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::{Response, Transport},
+    wire::{
+        error::{ApiError, ErrorCode},
+        form::Form,
+        response::{Response, Transport},
+    },
 };
 use base::Consistency;
 use naming::{ClusterSettings, Reply, Request, ServiceKey, ServiceKind, ServiceView};

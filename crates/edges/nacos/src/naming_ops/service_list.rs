@@ -2,13 +2,15 @@
 
 use super::fields::request_of_service;
 use crate::{
-    error::ApiError,
-    form::{self, Form},
-    json,
     operation::{Context, Operate, Operation, Requirement, Step},
-    paging::Paging,
-    request_json::RequestJson,
-    response::{Response, Transport},
+    wire::{
+        error::ApiError,
+        form::{self, Form},
+        json,
+        paging::Paging,
+        request_json::RequestJson,
+        response::{Response, Transport},
+    },
 };
 use access::Resource;
 use base::Consistency;

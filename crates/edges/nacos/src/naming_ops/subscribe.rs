@@ -2,11 +2,13 @@
 
 use super::fields::{request_of_service, resource};
 use crate::{
-    error::ApiError,
-    form, json,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    request_json::RequestJson,
-    service_info::{self, Selection},
+    wire::{
+        error::ApiError,
+        form, json,
+        request_json::RequestJson,
+        service_info::{self, Selection},
+    },
 };
 use base::Consistency;
 use edge::Format;

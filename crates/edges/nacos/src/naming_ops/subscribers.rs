@@ -3,13 +3,8 @@
 
 use super::fields::resource;
 use crate::{
-    all_nodes,
-    api::Api,
-    error::ApiError,
-    form::Form,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    paging::Paging,
-    response::Response,
+    operation::{Context, Event, Operate, Operation, Requirement, Step, all_nodes, fail},
+    wire::{api::Api, error::ApiError, form::Form, paging::Paging, response::Response},
 };
 use base::Consistency;
 use naming::{PushTransport, Reply, Request, ServiceKey, Subscriber};

@@ -6,11 +6,13 @@
 
 use super::fields::{outcome, success_response};
 use crate::{
-    api::Api,
-    error::ApiError,
-    form::{self, Form},
     operation::{Context, Event, Operate, Operation, Requirement, Step},
-    response::{self, JSON, Response},
+    wire::{
+        api::Api,
+        error::ApiError,
+        form::{self, Form},
+        response::{self, JSON, Response},
+    },
 };
 use access::Resource;
 use base::Consistency;

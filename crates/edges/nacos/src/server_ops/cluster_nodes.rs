@@ -7,10 +7,12 @@ use super::{
     members::{self, Member},
 };
 use crate::{
-    error::{ApiError, ErrorCode},
-    form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::Response,
+    wire::{
+        error::{ApiError, ErrorCode},
+        form::Form,
+        response::Response,
+    },
 };
 use access::Resource;
 use base::Consistency;

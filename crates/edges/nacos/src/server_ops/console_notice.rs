@@ -2,9 +2,8 @@
 //! under `/v3/console`. Trine always returns an empty notice, which the consoles hide.
 
 use crate::{
-    error::ApiError,
-    form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
+    wire::{error::ApiError, form::Form},
 };
 
 #[derive(Debug)]

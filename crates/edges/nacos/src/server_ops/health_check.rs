@@ -1,10 +1,8 @@
 //! Health check that idle gRPC clients send to test their connection.
 
 use crate::{
-    error::ApiError,
     operation::{Context, Operate, Operation, Requirement, Step},
-    request_json::RequestJson,
-    response::Empty,
+    wire::{error::ApiError, request_json::RequestJson, response::Empty},
 };
 use serde::de::IgnoredAny;
 

@@ -11,12 +11,14 @@
 
 use super::members;
 use crate::{
-    dates,
-    error::{ApiError, ErrorFormat},
-    form::Form,
     naming_ops::CLIENTS_MAX,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::Response,
+    wire::{
+        dates,
+        error::{ApiError, ErrorFormat},
+        form::Form,
+        response::Response,
+    },
 };
 use access::Resource;
 use base::NodeId;

@@ -2,10 +2,8 @@
 //! Trine has none, so the list is empty and every name is unknown.
 
 use crate::{
-    error::ApiError,
-    form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::Response,
+    wire::{error::ApiError, form::Form, response::Response},
 };
 use access::Resource;
 use base::Consistency;

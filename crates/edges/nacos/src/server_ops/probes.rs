@@ -1,10 +1,12 @@
 //! Liveness and readiness under Nacos's paths. They need no login, and do not reveal the version.
 
 use crate::{
-    error::ApiError,
-    form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::{self, Response},
+    wire::{
+        error::ApiError,
+        form::Form,
+        response::{self, Response},
+    },
 };
 use http::StatusCode;
 

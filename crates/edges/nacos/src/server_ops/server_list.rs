@@ -3,10 +3,8 @@
 
 use super::members::{self, Member};
 use crate::{
-    error::ApiError,
-    form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::Response,
+    wire::{error::ApiError, form::Form, response::Response},
 };
 
 #[derive(Debug)]

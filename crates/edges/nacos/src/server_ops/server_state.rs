@@ -2,10 +2,8 @@
 //! `/v3/admin/core/state`.
 
 use crate::{
-    error::ApiError,
-    form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::Response,
+    wire::{error::ApiError, form::Form, response::Response},
 };
 use edge::Login;
 use serde::Serialize;

@@ -1,6 +1,7 @@
 //! MCP servers and skills. The test driver applies each write to the views, because operations read what earlier ones wrote.
 
 use super::*;
+use crate::routes::grpc;
 use serde_json::{Value, json};
 
 const MCP: &str = "/nacos/v3/admin/ai/mcp";

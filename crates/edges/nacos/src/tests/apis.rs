@@ -3,10 +3,11 @@
 use super::*;
 use crate::{
     Metric,
-    form::Form,
     operation::{Operate, Requirement},
     routes::route,
+    wire::form::Form,
 };
+use crate::{routes::grpc, wire::request_json};
 use access::{Action, Resource};
 use std::{collections::BTreeSet, path::Path};
 

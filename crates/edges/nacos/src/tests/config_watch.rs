@@ -1,6 +1,7 @@
 //! Fuzzy watches of configs.
 
 use super::*;
+use crate::routes::grpc;
 
 /// Client with a fuzzy watch. Tracks the config names that it has received, and can confirm or ignore messages.
 struct Watcher {

@@ -5,6 +5,7 @@
 //! the timestamp of the confirmed push, in milliseconds since the start of the script.
 
 use super::{BEGIN, TestViews, parse_reply, run, service};
+use crate::wire::form;
 use crate::*;
 use ::naming::{Request, ServiceKey};
 use base::{ConnectionId, Duration, HybridTime, NodeId, Now, RequestId};

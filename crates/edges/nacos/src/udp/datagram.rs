@@ -1,6 +1,6 @@
 //! Format of UDP datagrams: outgoing pushes and incoming confirmations.
 
-use crate::{
+use crate::wire::{
     json,
     service_info::{self, Selection},
 };

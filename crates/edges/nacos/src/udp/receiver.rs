@@ -1,6 +1,6 @@
 //! Destinations of UDP pushes. A push only goes to a client that requested it over HTTP, and only to that client's address.
 
-use crate::form::Form;
+use crate::wire::form::Form;
 use std::{
     net::{IpAddr, SocketAddr},
     sync::Arc,

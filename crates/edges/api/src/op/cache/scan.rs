@@ -5,7 +5,7 @@ use super::{
     single_owner, status, store_name, stores, unexpected_store_reply,
 };
 use crate::{
-    op::node_read::ReadElsewhere,
+    op::node::node_read::ReadElsewhere,
     operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
     problem::Problem,
 };

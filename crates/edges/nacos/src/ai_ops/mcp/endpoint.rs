@@ -4,12 +4,9 @@
 use super::{model::ServiceRef, server::Target};
 use crate::{
     ai_ops::store,
-    check,
-    error::ApiError,
-    form::DEFAULT_CLUSTER,
     naming_ops::fields::{outcome, resource, success_response},
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
-    request_json::RequestJson,
+    operation::{Context, Event, Operate, Operation, Requirement, Step, check},
+    wire::{error::ApiError, form::DEFAULT_CLUSTER, request_json::RequestJson},
 };
 use access::Action;
 use naming::{ClientId, Instance, Request, ServiceKey};

@@ -6,10 +6,8 @@ use super::{
 };
 use crate::{
     ai_ops::search::Search,
-    error::ApiError,
-    filter::Filter,
-    form::Form,
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Context, Operate, Operation, Requirement, Step, filter::Filter},
+    wire::{error::ApiError, form::Form},
 };
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 //! JSON formats of MCP servers. Fields that Trine does not interpret are kept unchanged.
 
-use crate::form;
+use crate::wire::form;
 use naming::ServiceKey;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

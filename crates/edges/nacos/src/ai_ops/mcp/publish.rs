@@ -11,15 +11,17 @@ use crate::{
         commit::{Commit, Plan},
         store,
     },
-    check, dates,
-    error::{ApiError, ErrorCode},
-    form::{DEFAULT_GROUP, Form},
-    json,
     naming_ops::fields::resource,
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
-    request_json::RequestJson,
-    response::{Response, Transport},
+    operation::{Context, Event, Operate, Operation, Requirement, Step, check},
     routes::reason,
+    wire::{
+        dates,
+        error::{ApiError, ErrorCode},
+        form::{DEFAULT_GROUP, Form},
+        json,
+        request_json::RequestJson,
+        response::{Response, Transport},
+    },
 };
 use access::Action;
 use config::Change;

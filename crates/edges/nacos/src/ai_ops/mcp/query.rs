@@ -7,11 +7,13 @@ use super::{
 };
 use crate::{
     ai_ops::store,
-    error::ApiError,
-    form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
-    request_json::RequestJson,
-    response::{Response, Transport},
+    wire::{
+        error::ApiError,
+        form::Form,
+        request_json::RequestJson,
+        response::{Response, Transport},
+    },
 };
 use access::Action;
 use serde::Deserialize;

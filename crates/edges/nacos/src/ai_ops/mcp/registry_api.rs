@@ -8,11 +8,13 @@ use super::{
 };
 use crate::{
     ai_ops::store::LATEST,
-    dates,
-    error::ApiError,
-    form::{self, Form},
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::{self, Response},
+    wire::{
+        dates,
+        error::ApiError,
+        form::{self, Form},
+        response::{self, Response},
+    },
 };
 use access::Action;
 use http::StatusCode;

@@ -7,10 +7,8 @@ use crate::{
         commit::{Commit, Plan},
         store,
     },
-    error::ApiError,
-    form::Form,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
-    response::Response,
+    wire::{error::ApiError, form::Form, response::Response},
 };
 use access::Action;
 

@@ -3,11 +3,13 @@
 use super::model::{Endpoint, FrontEndpoint, Index, ServiceRef, Specification, Version};
 use crate::{
     ai_ops::store,
-    check, config_ops,
-    error::{ApiError, ErrorCode},
-    form::{self, Form},
+    config_ops,
     naming_ops::fields::resource,
-    operation::{Context, Requirement},
+    operation::{Context, Requirement, check},
+    wire::{
+        error::{ApiError, ErrorCode},
+        form::{self, Form},
+    },
 };
 use access::Action;
 use config::{Change, ConfigKey, Entry};

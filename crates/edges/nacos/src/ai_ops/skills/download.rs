@@ -4,10 +4,12 @@
 use super::index::{self, Index};
 use crate::{
     ai_ops::store,
-    error::ApiError,
-    form::Form,
     operation::{Context, Operate, Operation, Requirement, Step},
-    response::{self, Response, add_header},
+    wire::{
+        error::ApiError,
+        form::Form,
+        response::{self, Response, add_header},
+    },
 };
 use access::Action;
 use base64::{Engine, engine::general_purpose::STANDARD};

@@ -7,11 +7,8 @@ use crate::{
         commit::{Commit, Plan},
         store,
     },
-    error::ApiError,
-    form::Form,
-    json,
     operation::{Context, Event, Operate, Operation, Requirement, Step},
-    response::Response,
+    wire::{error::ApiError, form::Form, json, response::Response},
 };
 use access::Action;
 use config::ConfigKey;

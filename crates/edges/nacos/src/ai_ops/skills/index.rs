@@ -2,9 +2,11 @@
 
 use crate::{
     ai_ops::store,
-    error::ApiError,
-    form::{self, Form},
     operation::Context,
+    wire::{
+        error::ApiError,
+        form::{self, Form},
+    },
 };
 use config::{Change, ConfigKey, Entry};
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,7 @@
 //! Reads `SKILL.md` from an uploaded archive, and checks the paths of the other files.
 
 use super::index;
-use crate::error::ApiError;
+use crate::wire::error::ApiError;
 use archive::Archive;
 use bytes::Bytes;
 use std::{collections::BTreeSet, sync::Arc};

@@ -3,11 +3,8 @@
 use super::index::{self, INDEX_GROUP, Index};
 use crate::{
     ai_ops::{search::Search, store},
-    error::ApiError,
-    filter::Filter,
-    form::Form,
-    operation::{Context, Operate, Operation, Requirement, Step},
-    response::Response,
+    operation::{Context, Operate, Operation, Requirement, Step, filter::Filter},
+    wire::{error::ApiError, form::Form, response::Response},
 };
 use access::Action;
 use config::ConfigKey;

@@ -13,11 +13,13 @@ use crate::{
         store,
     },
     config_ops::fields::resource,
-    error::ApiError,
-    form::{self, ARCHIVE_PART, Form},
-    multipart,
     operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    response::Response,
+    wire::{
+        error::ApiError,
+        form::{self, ARCHIVE_PART, Form},
+        multipart,
+        response::Response,
+    },
 };
 use access::Action;
 use archive::Archive;

@@ -1,5 +1,6 @@
 //! Outputs of a session as lines of text.
 
+use crate::routes::grpc;
 use crate::tests::*;
 
 pub(in crate::tests) fn format_output(output: &Output) -> String {

@@ -1,0 +1,16 @@
+//! Operations on configs: their contents, versions, listeners and archives.
+
+pub(crate) mod archive;
+pub(crate) mod at;
+pub(crate) mod delete;
+pub(crate) mod get;
+pub(crate) mod gray;
+pub(crate) mod history;
+pub(crate) mod list;
+pub(crate) mod listener_counts;
+pub(crate) mod listeners;
+pub(crate) mod past;
+pub(crate) mod plan;
+pub(crate) mod publish;
+pub(crate) mod put;
+pub(crate) mod rollout;

@@ -1,0 +1,152 @@
+//! PUT /v1/configs/{data_id}: publishes the body as content. With `If-Match: "md5"`, only if the
+//! current content has this md5. Omitted details, such as type and description, stay unchanged.
+
+use crate::op::{config_outcome, config_right, quota_exceeded};
+use crate::{
+    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    problem::Problem,
+};
+use access::Action;
+use api_types::WriteResult;
+use config::{CONTENT_TYPES, ConfigKey, Conflict, DetailsPatch, Outcome, Patch, Request};
+use http::{
+    HeaderMap,
+    header::{IF_MATCH, IF_NONE_MATCH},
+};
+use std::sync::Arc;
+
+pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let data_id = request.segment(0).to_owned();
+    let key = request.params.config(&data_id)?;
+    let mut text = |name| request.params.take(name).map(Arc::from);
+    let (content_type, app_name): (Option<Arc<str>>, _) = (text("type"), text("app"));
+    let (description, tags) = (text("description"), text("tags"));
+    let encrypted_data_key = text("encrypted_data_key");
+    let details = DetailsPatch { content_type, app_name, description, tags, encrypted_data_key };
+    check_type(&details)?;
+    let cas_md5 = required_md5(&request.headers)?;
+    let content = std::str::from_utf8(&request.body).map_err(|error| {
+        Problem::invalid(
+            "nothing was published",
+            format!("the content is not UTF-8: {error}"),
+            "convert it, or encode it as text, for example in base64",
+        )
+    })?;
+    let right = config_right(Action::Write, &key);
+    let to = Some((Arc::<str>::from(content).into(), details));
+    Ok(Plan::new(right, ConfigPut(Patch { key, cas_md5, to })))
+}
+
+pub(crate) fn required_md5(headers: &HeaderMap) -> Result<Option<Arc<str>>, Problem> {
+    refuse_conditions(headers, &[IF_NONE_MATCH])?;
+    let Some(value) = headers.get(IF_MATCH) else { return Ok(None) };
+    let tag = value.to_str().ok().and_then(|tag| tag.strip_prefix('"')?.strip_suffix('"'));
+    match tag {
+        Some(md5) if md5.len() == 32 && md5.bytes().all(|b| b.is_ascii_hexdigit()) => {
+            Ok(Some(md5.to_ascii_lowercase().into()))
+        }
+        _ => Err(Problem::invalid(
+            "the header If-Match is invalid",
+            "it must be an md5 in double quotes, like the header ETag of a read",
+            "read the config and send its ETag",
+        )),
+    }
+}
+
+/// Rejects conditional headers that this route does not evaluate, so that no client relies on a
+/// condition that is ignored.
+pub(crate) fn refuse_conditions(
+    headers: &HeaderMap,
+    names: &[http::HeaderName],
+) -> Result<(), Problem> {
+    match names.iter().find(|name| headers.contains_key(*name)) {
+        None => Ok(()),
+        Some(name) => Err(Problem::invalid(
+            format!("the condition {name} is not supported here"),
+            "this route would ignore it",
+            "leave it out",
+        )),
+    }
+}
+
+/// Rejects unknown content types, because they are probably misspelt.
+pub(crate) fn check_type(details: &DetailsPatch) -> Result<(), Problem> {
+    match details.content_type.as_deref().filter(|name| !CONTENT_TYPES.contains(name)) {
+        None => Ok(()),
+        Some(wrong) => Err(Problem::invalid(
+            format!("parameter `type` is `{wrong}`"),
+            format!("it must be one of {}", CONTENT_TYPES.join(", ")),
+            "correct it or leave it out",
+        )),
+    }
+}
+
+#[derive(Debug)]
+struct ConfigPut(Patch);
+
+impl Operation for ConfigPut {
+    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
+        if reply.is_some() {
+            return respond(&[&self.0.key], config_outcome(reply)?);
+        }
+        let (patches, author) = (vec![self.0.clone()], cx.author());
+        Ok(Next::Request(edge::Request::Config(Request::PatchMany { patches, author })))
+    }
+}
+
+/// Response to a publish of these configs.
+pub(crate) fn respond(keys: &[&ConfigKey], outcome: Outcome) -> Result<Next, Problem> {
+    let revision = match outcome {
+        Outcome::Published(revision) => Some(revision.0),
+        Outcome::Unchanged => None,
+        refused => return Err(refusal(keys, refused)),
+    };
+    Ok(HttpResponse::json(&WriteResult { revision, changed: revision.is_some() }))
+}
+
+/// Problem for a publish of these configs that was refused with this outcome.
+pub(crate) fn refusal(keys: &[&ConfigKey], outcome: Outcome) -> Problem {
+    match outcome {
+        Outcome::Conflicts(conflicts) => {
+            let reason =
+                |conflict: &Conflict| Some(conflict_reason(keys.get(conflict.at)?, conflict));
+            cas_conflict(conflicts.iter().filter_map(reason).collect::<Vec<_>>().join("; "))
+        }
+        Outcome::KeyMissing(key) => Problem::invalid(
+            "nothing was published",
+            format!("{key} is encrypted, and the new content has no key"),
+            "send its key as `encrypted_data_key` (--encrypted-data-key), or an empty key for a content in plain text",
+        ),
+        Outcome::QuotaExceeded { bytes_max } => quota_exceeded(bytes_max),
+        Outcome::TooManyVersions { limit } => Problem::limit(
+            "nothing was published",
+            format!("the config has {limit} gray versions already"),
+            "remove one of them",
+        ),
+        other @ (Outcome::Published(_)
+        | Outcome::Unchanged
+        | Outcome::Missing
+        | Outcome::Removed { .. }
+        | Outcome::RolloutRefused(_)) => {
+            unexpected_reply(&Some(edge::Reply::Config(config::Reply::Outcome(other))))
+        }
+    }
+}
+
+/// Problem of a publish whose required md5 did not match.
+pub(crate) fn cas_conflict(why: String) -> Problem {
+    Problem::new(
+        412,
+        "cas-conflict",
+        "nothing was published",
+        why,
+        "read the config again, and publish with its new md5",
+    )
+}
+
+fn conflict_reason(key: &ConfigKey, conflict: &Conflict) -> String {
+    match &*conflict.current_md5 {
+        "" => format!("{key} does not exist"),
+        md5 => format!("{key} has changed: its md5 is {md5}"),
+    }
+}

@@ -1,0 +1,107 @@
+//! GET /v1/services/{name}/instances/{ip:port}: returns one instance. With `at=`, returns it as this node listed it at
+//! this time.
+
+use crate::op::service_right;
+use crate::{
+    names,
+    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan},
+    past,
+    problem::Problem,
+};
+use access::Action;
+use base::Consistency;
+use edge::Views;
+use naming::{Edit, Instance, InstanceAddress, Request, ServiceKey, ServiceView};
+use std::sync::Arc;
+
+#[derive(Clone, Debug)]
+pub(crate) struct InstanceKey {
+    pub(crate) service: ServiceKey,
+    pub(crate) ip: Arc<str>,
+    pub(crate) port: u16,
+    pub(crate) cluster: Arc<str>,
+}
+
+impl InstanceKey {
+    /// Reads the service name and address from the path, and `namespace`, `group` and `cluster`
+    /// from the query.
+    pub(crate) fn parse(request: &mut HttpRequest) -> Result<Self, Problem> {
+        let (name, address) = (request.segment(0).to_owned(), request.segment(1).to_owned());
+        let service = request.params.service(&name)?;
+        Self::of(service, &address, request.params.take("cluster").as_deref())
+    }
+
+    /// Reads `ip:port` and the cluster name.
+    pub(crate) fn of(
+        service: ServiceKey,
+        address: &str,
+        cluster: Option<&str>,
+    ) -> Result<Self, Problem> {
+        let (ip, port) = names::address(address)?;
+        let cluster = names::cluster(cluster.unwrap_or(names::DEFAULT_CLUSTER))?;
+        Ok(Self { service, ip, port, cluster })
+    }
+
+    /// Finds the instance in the newest view.
+    pub(crate) fn find(&self, views: &dyn Views) -> Option<Arc<Instance>> {
+        let view = views.service(&self.service)?;
+        self.find_in(&view).map(Arc::clone)
+    }
+
+    /// Finds the instance in a view of its service.
+    pub(crate) fn find_in<'a>(&self, view: &'a ServiceView) -> Option<&'a Arc<Instance>> {
+        view.instances.iter().find(|instance| {
+            instance.ip == self.ip
+                && instance.port == self.port
+                && instance.cluster_name == self.cluster
+        })
+    }
+
+    /// Request to override properties of the instance.
+    pub(crate) fn edit(&self, edit: Edit) -> edge::Request {
+        let (ip, port) = (Arc::clone(&self.ip), self.port);
+        let address = InstanceAddress { ip, port, cluster_name: Arc::clone(&self.cluster) };
+        edge::Request::Naming(Request::EditInstances {
+            service: self.service.clone(),
+            addresses: vec![address],
+            edit,
+        })
+    }
+
+    pub(crate) fn not_found(&self) -> Problem {
+        Problem::not_found(
+            format!(
+                "{} has no instance {}:{} in cluster {}",
+                self.service, self.ip, self.port, self.cluster
+            ),
+            format!(
+                "`trine instance list {}` lists all of them; \
+                 `trine explain instance {} {}:{}` shows what happened to it",
+                self.service.name, self.service.name, self.ip, self.port
+            ),
+        )
+    }
+}
+
+pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let key = InstanceKey::parse(request)?;
+    let consistency = request.params.consistency(Consistency::Stale)?;
+    let at_ms = request.params.time("at")?;
+    let right = service_right(Action::Read, &key.service);
+    Ok(Plan::new(right, InstanceGet { key, at_ms }).with_consistency(consistency))
+}
+
+#[derive(Debug)]
+struct InstanceGet {
+    key: InstanceKey,
+    at_ms: Option<u64>,
+}
+
+impl Operation for InstanceGet {
+    fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
+        let view = past::service(cx, &self.key.service, self.at_ms)?;
+        let instance = view.as_ref().and_then(|view| self.key.find_in(view));
+        let instance = instance.ok_or_else(|| self.key.not_found())?;
+        Ok(HttpResponse::json(&api_types::Instance::from(&**instance)))
+    }
+}

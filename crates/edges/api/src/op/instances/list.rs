@@ -1,0 +1,139 @@
+//! GET /v1/services/{name}/instances: returns the instances of a service with their clients, from all nodes. With
+//! `at=`, returns them as the nodes listed them at this time, without clients.
+
+use crate::op::{naming_reply, no_service, service_right};
+use crate::{
+    all_nodes::{AllNodes, Merge},
+    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    past,
+    problem::Problem,
+    stream::empty_service,
+};
+use access::Action;
+use api_types::{Instance, ProvidedInstance, ProvidedInstances, Provider, rfc3339};
+use base::ConnectionId;
+use edge::{ConnectedClient, HostReply, HostRequest};
+use naming::{ClientName, InstanceAddress, ServiceKey};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let name = request.segment(0).to_owned();
+    let service = request.params.service(&name)?;
+    let at_ms = request.params.time("at")?;
+    let right = service_right(Action::Read, &service);
+    Ok(match request.all_nodes() {
+        Some(uri) => Plan::new(right, AllNodes::<ProvidedInstances>::new(uri)),
+        None => Plan::new(right, OwnInstances { service, at_ms, providers: Vec::new() }),
+    })
+}
+
+/// Instances that this node lists.
+#[derive(Debug)]
+struct OwnInstances {
+    service: ServiceKey,
+    at_ms: Option<u64>,
+    providers: Vec<naming::Provider>,
+}
+
+impl Operation for OwnInstances {
+    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
+        match reply {
+            // A past state is returned without clients, because past clients are not stored.
+            None if self.at_ms.is_some() => self.respond(cx, &[]),
+            None => {
+                let service = self.service.clone();
+                let request = naming::Request::Providers { service };
+                Ok(Next::Request(edge::Request::Naming(request)))
+            }
+            Some(edge::Reply::Host(HostReply::Clients(clients))) => self.respond(cx, &clients),
+            Some(reply) => {
+                match naming_reply(Some(reply))? {
+                    naming::Reply::Providers(providers) => self.providers = providers,
+                    other => unexpected_reply(&Some(edge::Reply::Naming(other))),
+                }
+                let node = cx.facts.connection.node;
+                let connections = self.providers.iter().filter_map(connection_of);
+                let own: BTreeSet<_> = connections.filter(|id| id.node == node).collect();
+                if own.is_empty() {
+                    return self.respond(cx, &[]);
+                }
+                Ok(Next::Request(HostRequest::FindClients(own).into()))
+            }
+        }
+    }
+}
+
+impl OwnInstances {
+    fn respond(&self, cx: &Context<'_>, clients: &[ConnectedClient]) -> Result<Next, Problem> {
+        let view = past::service(cx, &self.service, self.at_ms)?;
+        // For a past time, an unknown service yields an empty list instead of an error, because
+        // another node may have listed the service then.
+        let view = view.or_else(|| self.at_ms.map(|_| empty_service(&self.service)));
+        let view = view.ok_or_else(|| no_service(&self.service))?;
+        let clients: BTreeMap<ConnectionId, &ConnectedClient> =
+            clients.iter().map(|client| (client.connection, client)).collect();
+        let providers: BTreeMap<&InstanceAddress, &naming::Provider> =
+            self.providers.iter().map(|provider| (&provider.address, provider)).collect();
+        let node = cx.node_name();
+        let items = view.instances.iter().map(|instance| {
+            let provider = providers.get(&InstanceAddress::of(instance));
+            ProvidedInstance {
+                instance: Instance::from(&**instance),
+                listed_by: vec![node.clone()],
+                provider: provider.map(|provider| describe(cx, provider, &clients)),
+            }
+        });
+        Ok(HttpResponse::json(&ProvidedInstances { items: items.collect(), silent: Vec::new() }))
+    }
+}
+
+fn connection_of(provider: &naming::Provider) -> Option<ConnectionId> {
+    match provider.client {
+        ClientName::Connection(id) => Some(id),
+        ClientName::Address { .. } | ClientName::Persistent { .. } => None,
+    }
+}
+
+fn describe(
+    cx: &Context<'_>,
+    provider: &naming::Provider,
+    clients: &BTreeMap<ConnectionId, &ConnectedClient>,
+) -> Provider {
+    let connection = connection_of(provider);
+    let client = connection.and_then(|id| clients.get(&id));
+    let last_beat =
+        provider.silent.map(|silent| cx.now.unix_ms.saturating_sub(silent.as_millis() as u64));
+    Provider {
+        owner: cx.names().of(provider.owner),
+        since: rfc3339(provider.since_ms),
+        connection: connection.map(|id| id.to_string()),
+        sdk: client.map(|client| Arc::clone(&client.agent)),
+        application: client.map(|client| Arc::clone(&client.application)),
+        last_beat_at: last_beat.map(rfc3339),
+    }
+}
+
+impl Merge for ProvidedInstances {
+    fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self {
+        let mut merged: BTreeMap<(Arc<str>, u16, Arc<str>), ProvidedInstance> = BTreeMap::new();
+        for item in parts.into_iter().flat_map(|part| part.items) {
+            let Instance { ip, port, cluster, .. } = &item.instance;
+            let key = (Arc::clone(ip), *port, Arc::clone(cluster));
+            let Some(known) = merged.get_mut(&key) else {
+                merged.insert(key, item);
+                continue;
+            };
+            known.listed_by.extend(item.listed_by.iter().cloned());
+            // The answer of the registration's owner is preferred, because only that node knows all details of the
+            // client.
+            let is_owner = |provider: &Provider| item.listed_by.contains(&provider.owner);
+            if known.provider.is_none() || item.provider.as_ref().is_some_and(is_owner) {
+                known.provider = item.provider;
+            }
+        }
+        Self { items: merged.into_values().collect(), silent }
+    }
+}

@@ -1,0 +1,6 @@
+//! Operations on namespaces.
+
+pub(crate) mod delete;
+pub(crate) mod get;
+pub(crate) mod list;
+pub(crate) mod put;

@@ -1,0 +1,254 @@
+//! GET /v1/services: returns the services of a namespace.
+
+use super::{differing::DifferingServices, subscriber_counts};
+use crate::op::naming_reply;
+use crate::{
+    all_nodes,
+    filter::Filter,
+    operation::{
+        Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
+    },
+    problem::Problem,
+    stream::service_or_empty,
+};
+use access::{Action, Resource};
+use api_types::{List, ServiceList, ServiceStates, ServiceSummary, SubscriberCounts};
+use base::Consistency;
+use edge::Views;
+use naming::{ServiceKey, ServiceView};
+use std::{cell::Cell, cmp::Reverse, str::FromStr, sync::Arc};
+
+/// Maximum size of the service names in one request for subscriber counts, in bytes. Percent-encoding can triple the
+/// size, and a URI has at most 64 KiB.
+const COUNTED_NAMES_BYTES_MAX: usize = 20_000;
+
+pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let on_all_nodes = request.all_nodes().is_some();
+    let params = &mut request.params;
+    let (namespace, filter, page) = (params.namespace()?, params.filter()?, params.page()?);
+    let state = params.take_as("state", "`unhealthy`, `empty` or `differs`")?;
+    let order = params.take_as("sort", "`name`, `changed` or `instances`")?;
+    let consistency = params.consistency(Consistency::Stale)?;
+    let resource = Resource::Service {
+        namespace: Arc::clone(&namespace),
+        group: filter.group.clone().unwrap_or_else(|| "*".into()),
+        name: "*".into(),
+    };
+    let order = order.unwrap_or(Order::Name);
+    let differing =
+        (state == Some(State::Differs)).then(|| DifferingServices::new(Arc::clone(&namespace)));
+    let selection = Selection { namespace, filter, state, order, page };
+    let list = ListServices { selection, differing, on_all_nodes, found: None };
+    Ok(Plan::new(Right::To(Action::Read, resource), list).with_consistency(consistency))
+}
+
+/// State of a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    /// It has an unhealthy instance.
+    Unhealthy,
+    /// It has no instances.
+    Empty,
+    /// Its instance list differs on another node.
+    Differs,
+}
+
+impl State {
+    /// State of a service, from the list of this node.
+    fn of(view: &ServiceView) -> Option<Self> {
+        if view.instances.is_empty() {
+            return Some(Self::Empty);
+        }
+        view.instances.iter().any(|instance| !instance.healthy).then_some(Self::Unhealthy)
+    }
+}
+
+impl FromStr for State {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        match text {
+            "unhealthy" => Ok(Self::Unhealthy),
+            "empty" => Ok(Self::Empty),
+            "differs" => Ok(Self::Differs),
+            _ => Err(()),
+        }
+    }
+}
+
+/// Order of the list.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Order {
+    /// By group and name.
+    Name,
+    /// Last change first.
+    Changed,
+    /// Most instances first.
+    Instances,
+}
+
+impl FromStr for Order {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        match text {
+            "name" => Ok(Self::Name),
+            "changed" => Ok(Self::Changed),
+            "instances" => Ok(Self::Instances),
+            _ => Err(()),
+        }
+    }
+}
+
+/// Services that the client wants to see.
+#[derive(Debug)]
+struct Selection {
+    namespace: Arc<str>,
+    filter: Filter,
+    state: Option<State>,
+    order: Order,
+    page: (usize, usize),
+}
+
+impl Selection {
+    /// Builds the requested page. For `State::Differs`, `differing` contains the services to list.
+    fn list(&self, views: &dyn Views, differing: Option<&DifferingServices>) -> ServiceList {
+        let states = Cell::new(ServiceStates::default());
+        let matches = |view: &ServiceView| {
+            if !self.filter.matches(&view.key.group, &view.key.name) {
+                return false;
+            }
+            let (state, mut counts) = (State::of(view), states.get());
+            counts.all += 1;
+            counts.unhealthy += usize::from(state == Some(State::Unhealthy));
+            counts.empty += usize::from(state == Some(State::Empty));
+            states.set(counts);
+            self.state.is_none() || self.state == state
+        };
+        let (offset, limit) = self.page;
+        let is_sorted = self.order == Order::Name && differing.is_none();
+        let (first, count) = if is_sorted { (offset, limit) } else { (0, usize::MAX) };
+        let mut found = views.services(Some(&self.namespace), &matches, first, count);
+        if let Some(differing) = differing {
+            found.items = self.differing_views(views, differing);
+            found.count = found.items.len();
+        }
+        match self.order {
+            Order::Name => {}
+            Order::Changed => found.items.sort_by_key(|view| Reverse(view.version)),
+            Order::Instances => found.items.sort_by_key(|view| Reverse(view.instances.len())),
+        }
+        let node_names = crate::names::of_nodes(views);
+        let skipped = if is_sorted { 0 } else { offset };
+        let items = found.items.iter().skip(skipped).take(limit);
+        let items = items.map(|view| ServiceSummary {
+            differs_on: differing
+                .map_or_else(Vec::new, |differing| differing.nodes(&view.key, &node_names)),
+            ..ServiceSummary::from(&**view)
+        });
+        let page = List { count: found.count, offset, items: items.collect() };
+        let silent = differing.iter().flat_map(|differing| &differing.silent);
+        let silent = silent.map(|node| node_names.of(*node)).collect();
+        let more_differences = differing.is_some_and(|differing| differing.is_truncated);
+        ServiceList { page, states: states.get(), silent, more_differences }
+    }
+
+    /// Views of the differing services that match the filter. A service that only other nodes list is shown as empty.
+    fn differing_views(
+        &self,
+        views: &dyn Views,
+        differing: &DifferingServices,
+    ) -> Vec<Arc<ServiceView>> {
+        let keys = differing.found.keys();
+        let keys = keys.filter(|key| self.filter.matches(&key.group, &key.name));
+        keys.map(|key| service_or_empty(views, key)).collect()
+    }
+}
+
+/// Lists services, and then counts their subscribers.
+#[derive(Debug)]
+struct ListServices {
+    selection: Selection,
+    /// Comparison of the nodes, for `State::Differs`.
+    differing: Option<DifferingServices>,
+    /// Whether to count the subscribers of all nodes, or only those of this node.
+    on_all_nodes: bool,
+    found: Option<CountedList>,
+}
+
+/// List whose subscribers are being counted.
+#[derive(Debug)]
+struct CountedList {
+    list: ServiceList,
+    /// Number of services whose subscribers were counted.
+    counted: usize,
+}
+
+impl Operation for ListServices {
+    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
+        let reply = match &mut self.differing {
+            Some(differing) if self.found.is_none() => match differing.resume(cx.views, reply)? {
+                Some(request) => return Ok(Next::Request(request)),
+                None => None,
+            },
+            _ => reply,
+        };
+        let found = self.found.get_or_insert_with(|| {
+            let list = self.selection.list(cx.views, self.differing.as_ref());
+            CountedList { list, counted: 0 }
+        });
+        match reply {
+            None => {}
+            Some(edge::Reply::Responses { responses, silent }) => {
+                let node = cx.facts.connection.node;
+                let merged =
+                    all_nodes::merge::<SubscriberCounts>(cx.views, node, responses, silent);
+                // The merge only fails if this node answered with a problem. Then no subscribers are counted.
+                let own = SubscriberCounts { counts: Vec::new(), silent: vec![cx.node_name()] };
+                let SubscriberCounts { counts, silent } = merged.unwrap_or(own);
+                found.add(&counts);
+                found.list.silent.extend(silent);
+            }
+            Some(reply) => match naming_reply(Some(reply))? {
+                naming::Reply::SubscriberCounts(counts) => found.add(&counts),
+                other => unexpected_reply(&Some(edge::Reply::Naming(other))),
+            },
+        }
+        let services = found.next();
+        if services.is_empty() {
+            return Ok(HttpResponse::json(&found.list));
+        }
+        if !self.on_all_nodes {
+            let request = naming::Request::CountSubscribers { services };
+            return Ok(Next::Request(edge::Request::Naming(request)));
+        }
+        let uri = subscriber_counts::uri(&services).into();
+        Ok(Next::Request(all_nodes::request(cx.principal, cx.quota_owner(), uri)))
+    }
+}
+
+impl CountedList {
+    /// Next services whose subscribers are to be counted, as many as fit into one request.
+    fn next(&self) -> Vec<ServiceKey> {
+        let mut bytes = 0;
+        let rest = self.list.page.items.iter().skip(self.counted);
+        let fitting = rest.take_while(|service| {
+            bytes += service.group.len() + service.name.len() + 3;
+            bytes <= COUNTED_NAMES_BYTES_MAX
+        });
+        let key = |service: &ServiceSummary| ServiceKey {
+            namespace: Arc::clone(&service.namespace),
+            group: Arc::clone(&service.group),
+            name: Arc::clone(&service.name),
+        };
+        fitting.map(key).collect()
+    }
+
+    /// Adds the counts of the services that `next` returned. Services without a count keep 0.
+    fn add(&mut self, counts: &[usize]) {
+        let asked = self.next().len();
+        let services = self.list.page.items.iter_mut().skip(self.counted);
+        services.zip(counts).for_each(|(service, count)| service.callers = *count);
+        self.counted += asked;
+    }
+}

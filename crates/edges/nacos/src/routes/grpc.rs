@@ -1,0 +1,149 @@
+//! Request types of Nacos's gRPC API. Maps each request type to its operation and its response type.
+
+use crate::{
+    Payload,
+    ai_ops::*,
+    config_ops::*,
+    lock_ops::*,
+    naming_ops::*,
+    operation::Operation,
+    routes::reason,
+    server_ops::*,
+    wire::{
+        error::{ApiError, ErrorFormat},
+        request_json::RequestJson,
+    },
+};
+use http::StatusCode;
+
+#[derive(Clone, Copy)]
+enum Handler {
+    /// Supported: the response type, and the function that parses the request.
+    Served(&'static str, fn(&mut RequestJson<'_>) -> Result<Operation, ApiError>),
+    /// Request for an AI resource type that Trine does not support. The refusal uses the given response type, because SDKs
+    /// treat an `ErrorResponse` as a connection error.
+    UnsupportedAi(&'static str),
+    /// Only sent between Nacos servers. SDKs must not use it.
+    ServersOnly,
+}
+
+use Handler::{Served, ServersOnly, UnsupportedAi};
+
+/// All known request types.
+const TYPES: &[(&str, Handler)] = &[
+    ("BatchInstanceRequest", Served("BatchInstanceResponse", RegisterBatch::from_grpc)),
+    ("ConfigBatchListenRequest", Served("ConfigChangeBatchListenResponse", BatchListen::from_grpc)),
+    ("ConfigFuzzyWatchRequest", Served("ConfigFuzzyWatchResponse", WatchConfigs::from_grpc)),
+    ("ConfigPublishRequest", Served("ConfigPublishResponse", PublishConfig::from_grpc)),
+    ("ConfigQueryRequest", Served("ConfigQueryResponse", QueryConfig::from_grpc)),
+    ("ConfigRemoveRequest", Served("ConfigRemoveResponse", RemoveConfig::from_grpc)),
+    ("HealthCheckRequest", Served("HealthCheckResponse", HealthCheck::from_grpc)),
+    ("InstanceRequest", Served("InstanceResponse", instance_request)),
+    ("LockOperationRequest", Served("LockOperationResponse", LockOperation::from_grpc)),
+    ("McpServerEndpointRequest", Served("McpServerEndpointResponse", ChangeMcpEndpoint::from_grpc)),
+    ("NamingFuzzyWatchRequest", Served("NamingFuzzyWatchResponse", WatchServices::from_grpc)),
+    ("PersistentInstanceRequest", Served("InstanceResponse", persistent_request)),
+    ("QueryMcpServerRequest", Served("QueryMcpServerResponse", QueryMcpServer::from_grpc)),
+    ("ReleaseMcpServerRequest", Served("ReleaseMcpServerResponse", PublishMcpServer::from_grpc)),
+    ("ServiceListRequest", Served("ServiceListResponse", ListServices::from_grpc)),
+    ("ServiceQueryRequest", Served("QueryServiceResponse", QueryService::from_grpc)),
+    ("SubscribeServiceRequest", Served("SubscribeServiceResponse", Subscribe::from_grpc)),
+    ("AgentDiscoveryRpcRequest", UnsupportedAi("AgentDiscoveryResponse")),
+    ("AgentEndpointDeregisterRpcRequest", UnsupportedAi("AgentEndpointOperationResponse")),
+    ("AgentEndpointRegisterRpcRequest", UnsupportedAi("AgentEndpointOperationResponse")),
+    ("AgentEndpointRequest", UnsupportedAi("AgentEndpointResponse")),
+    ("AgentPublishRpcRequest", UnsupportedAi("AgentPublishRpcResponse")),
+    ("AgentSearchRpcRequest", UnsupportedAi("AgentSearchResponse")),
+    ("AgentSubscribeRpcRequest", UnsupportedAi("AgentSubscribeRpcResponse")),
+    ("AgentUnsubscribeRpcRequest", UnsupportedAi("AgentUnsubscribeRpcResponse")),
+    ("BatchAgentEndpointRequest", UnsupportedAi("AgentEndpointResponse")),
+    ("QueryAgentCardRequest", UnsupportedAi("QueryAgentCardResponse")),
+    ("QueryPromptRequest", UnsupportedAi("QueryPromptResponse")),
+    ("ReleaseAgentCardRequest", UnsupportedAi("ReleaseAgentCardResponse")),
+    ("AiResourceChangeClusterRequest", ServersOnly),
+    ("ConfigChangeClusterSyncRequest", ServersOnly),
+    ("DistroDataRequest", ServersOnly),
+    ("MemberReportRequest", ServersOnly),
+    ("ServerLoaderInfoRequest", ServersOnly),
+    ("ServerReloadRequest", ServersOnly),
+];
+
+/// All gRPC request types that this edge serves. Tests compare this list with `apis.txt`, and the request metrics use it.
+pub fn grpc_api() -> impl Iterator<Item = &'static str> {
+    let served = TYPES.iter().filter(|(_, handler)| matches!(handler, Served(..)));
+    served.map(|(name, _)| *name).chain(["ServerCheckRequest", "ConnectionSetupRequest"])
+}
+
+/// Message type of a payload; empty if it has none.
+pub(crate) fn kind(payload: &Payload) -> &str {
+    payload.metadata.as_ref().map_or("", |metadata| &metadata.r#type)
+}
+
+/// JSON of a payload; empty if it has none.
+pub(crate) fn body(payload: &Payload) -> &[u8] {
+    payload.body.as_ref().map_or(&[], |body| &body.value)
+}
+
+/// Value of a payload header, trimmed; `None` if it is blank.
+pub(crate) fn header<'a>(payload: &'a Payload, name: &str) -> Option<&'a str> {
+    let value = payload.metadata.as_ref()?.headers.get(name)?.trim();
+    (!value.is_empty()).then_some(value)
+}
+
+pub(crate) struct Route {
+    pub(crate) response: &'static str,
+    pub(crate) operation: Result<Operation, ApiError>,
+}
+
+/// Finds the operation of a request.
+///
+/// # Errors
+/// If the type is unknown, if only servers may send the type, or if the client has not completed its connection setup. These
+/// conditions are checked in this order, as in Nacos.
+pub(crate) fn route(
+    kind: &str,
+    json: &mut RequestJson<'_>,
+    registered: bool,
+) -> Result<Route, ApiError> {
+    let error = |status, code, text: String| {
+        let format = ErrorFormat::ErrorResponse { result_code: 500 };
+        ApiError::new(format, status, code, text)
+    };
+    let Some((_, handler)) = TYPES.iter().find(|(name, _)| *name == kind) else {
+        let text = "RequestHandler Not Found".to_owned();
+        return Err(error(StatusCode::NOT_FOUND, 302, text));
+    };
+    match handler {
+        ServersOnly => {
+            let text = format!(" invoke {kind} from sdk is forbidden");
+            Err(error(StatusCode::FORBIDDEN, 502, text))
+        }
+        UnsupportedAi(response) => {
+            let text = format!("not supported: {kind}: {}", reason::AI_KINDS);
+            Ok(Route { response, operation: Err(ApiError::unsupported(text)) })
+        }
+        Served(..) if !registered => {
+            let text = "Connection is unregistered.".to_owned();
+            Err(error(StatusCode::FORBIDDEN, 301, text))
+        }
+        Served(response, parse) => Ok(Route { response, operation: parse(json) }),
+    }
+}
+
+/// Returns `errorCode` for a failed response, `resultCode` for a successful response, and 0 for any other payload. Only the
+/// start of the JSON is read, because these two fields come first.
+#[must_use]
+pub fn result_code(payload: &Payload) -> u16 {
+    let number = |text: &[u8]| {
+        let digits = text.iter().take_while(|byte| byte.is_ascii_digit()).take(4);
+        digits.fold(0, |number, digit| number * 10 + u16::from(digit - b'0'))
+    };
+    let Some(rest) = body(payload).strip_prefix(b"{\"resultCode\":") else { return 0 };
+    let result = number(rest);
+    let field = b",\"errorCode\":";
+    let skipped = rest.iter().take_while(|byte| byte.is_ascii_digit()).count();
+    match rest[skipped..].strip_prefix(field) {
+        Some(rest) if result != 200 => number(rest),
+        Some(_) | None => result,
+    }
+}

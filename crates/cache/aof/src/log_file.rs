@@ -7,7 +7,7 @@ use crate::{
     Directory, Error,
     block::{BLOCK_LINE, BlockLine, LINE_BYTES_MAX, parse_header},
 };
-use keyspace::{Loader, LogReader, Store};
+use keyspace::{Keyspace, Loader, LogReader};
 use memchr::memmem;
 use std::io::Read;
 
@@ -74,7 +74,7 @@ impl FileReader {
     }
 
     /// Applies the next part of the file.
-    pub fn step(&mut self, store: &mut Store) -> Result<Step, Error> {
+    pub fn step(&mut self, keyspace: &mut Keyspace) -> Result<Step, Error> {
         match &mut self.part {
             Part::Start => {
                 self.fill(MAGIC_BYTES)?;
@@ -82,12 +82,12 @@ impl FileReader {
                 self.part = if is_log { Part::Log } else { Part::Keys(Box::default()) };
                 Ok(Step::More)
             }
-            Part::Keys(_) => self.load_keys(store),
-            Part::Log => self.apply_log(store),
+            Part::Keys(_) => self.load_keys(keyspace),
+            Part::Log => self.apply_log(keyspace),
         }
     }
 
-    fn load_keys(&mut self, store: &mut Store) -> Result<Step, Error> {
+    fn load_keys(&mut self, keyspace: &mut Keyspace) -> Result<Step, Error> {
         self.fill(1)?;
         let Part::Keys(loader) = &mut self.part else { return Ok(Step::More) };
         let failed = |source| Error::Keys { file: self.path.clone(), source };
@@ -95,7 +95,7 @@ impl FileReader {
         if length == 0 {
             loader.end().map_err(failed)?;
         }
-        let is_complete = loader.receive(store, &self.buffer).map_err(failed)?;
+        let is_complete = loader.receive(keyspace, &self.buffer).map_err(failed)?;
         let rest = if is_complete { loader.rest().to_vec() } else { Vec::new() };
         self.offset += (length - rest.len()) as u64;
         self.buffer = rest;
@@ -106,18 +106,18 @@ impl FileReader {
         Ok(Step::More)
     }
 
-    fn apply_log(&mut self, store: &mut Store) -> Result<Step, Error> {
+    fn apply_log(&mut self, keyspace: &mut Keyspace) -> Result<Step, Error> {
         self.fill(1)?;
         match self.buffer.first() {
             None => Ok(self.end()),
-            Some(b'#') => self.apply_block(store),
-            Some(b'*') => self.apply_commands(store),
+            Some(b'#') => self.apply_block(keyspace),
+            Some(b'*') => self.apply_commands(keyspace),
             Some(_) => self.reject("a command was expected"),
         }
     }
 
     /// Skips a comment line. If a block follows, checks and applies the block.
-    fn apply_block(&mut self, store: &mut Store) -> Result<Step, Error> {
+    fn apply_block(&mut self, keyspace: &mut Keyspace) -> Result<Step, Error> {
         let Some(line) = self.line()? else {
             let is_cut = self.salt.is_none() && self.buffer.len() < LINE_BYTES_MAX;
             return if is_cut { Ok(self.end()) } else { self.reject("the line is incomplete") };
@@ -139,7 +139,7 @@ impl FileReader {
         };
         self.log.skip(line.len() as u64);
         let data = &self.buffer[line.len()..end];
-        let applied = self.log.apply(store, data).map_err(|source| Error::Command {
+        let applied = self.log.apply(keyspace, data).map_err(|source| Error::Command {
             file: self.path.clone(),
             offset: self.offset,
             source,
@@ -173,8 +173,8 @@ impl FileReader {
     }
 
     /// Applies commands without checksums.
-    fn apply_commands(&mut self, store: &mut Store) -> Result<Step, Error> {
-        let result = self.log.apply(store, &self.buffer);
+    fn apply_commands(&mut self, keyspace: &mut Keyspace) -> Result<Step, Error> {
+        let result = self.log.apply(keyspace, &self.buffer);
         let (file, offset) = (&self.path, self.log.offset());
         let failed = |source| Error::Command { file: file.clone(), offset, source };
         let read = result.map_err(failed)?;

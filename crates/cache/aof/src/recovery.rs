@@ -5,7 +5,7 @@ use crate::{
     log_file::{FileReader, Step},
     manifest::{Entry, Manifest, SUFFIXES},
 };
-use keyspace::Store;
+use keyspace::Keyspace;
 use std::{
     collections::VecDeque,
     io::{self, Read},
@@ -84,19 +84,19 @@ impl Recovery {
         })
     }
 
-    /// Reads the next part. Returns false when all keys are restored. `store` must be loading, see
-    /// [`Store::is_loading`].
+    /// Reads the next part. Returns false when all keys are restored. `keyspace` must be loading, see
+    /// [`Keyspace::is_loading`].
     ///
     /// # Errors
     /// If a file is damaged, or contains something that the cache does not support. Nothing is skipped, and no file is
     /// changed.
-    pub fn step(&mut self, store: &mut Store) -> Result<bool, Error> {
+    pub fn step(&mut self, keyspace: &mut Keyspace) -> Result<bool, Error> {
         let Some(reader) = &mut self.current else {
             let Some(path) = self.paths.pop_front() else { return Ok(false) };
             self.current = Some(FileReader::open(&*self.directory, &path)?);
             return Ok(true);
         };
-        let Step::End { intact } = reader.step(store)? else { return Ok(true) };
+        let Step::End { intact } = reader.step(keyspace)? else { return Ok(true) };
         let (path, length) = (reader.path().to_owned(), reader.length());
         self.current = None;
         self.done += length;

@@ -4,7 +4,7 @@
 #![allow(clippy::disallowed_methods)] // an example program may read arguments and files
 
 use base::{Now, Rng};
-use keyspace::{Loader, Store};
+use keyspace::{Keyspace, Loader};
 use rdb::Dialect;
 use std::{
     env,
@@ -20,7 +20,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         [from, to, name] if name == "valkey" => (from, to, Dialect::Valkey),
         _ => return Err("usage: copy_rdb FROM TO [valkey]".into()),
     };
-    let mut store = Store::new(Now::START, Rng::from_seed([0; 32]));
+    let mut keyspace = Keyspace::new(Now::START, Rng::from_seed([0; 32]));
     let (mut file, mut loader) = (File::open(from)?, Loader::default());
     let mut buffer = vec![0; 64 * 1024];
     loop {
@@ -28,14 +28,14 @@ fn main() -> Result<(), Box<dyn Error>> {
         if length == 0 {
             break;
         }
-        loader.receive(&mut store, &buffer[..length])?;
+        loader.receive(&mut keyspace, &buffer[..length])?;
     }
     loader.end()?;
-    let mut snapshot = store.snapshot(dialect, &[("redis-ver", "7.0.15")]);
+    let mut snapshot = keyspace.snapshot(dialect, &[("redis-ver", "7.0.15")]);
     let mut file = File::create(to)?;
     while let Some(part) = snapshot.next_part() {
         file.write_all(&part)?;
     }
-    println!("{} keys, {} of them expire", store.len(), store.expiring());
+    println!("{} keys, {} of them expire", keyspace.len(), keyspace.expiring());
     Ok(())
 }

@@ -1,13 +1,13 @@
 //! One command while it runs.
 
 use crate::{
-    arguments::Arguments, client::Caller, error::CommandError, keyspace::KeyLocation, reply::Reply,
-    store::Store, waiting::Wait,
+    arguments::Arguments, client::Caller, error::CommandError, key_map::KeyLocation,
+    keyspace::Keyspace, reply::Reply, waiting::Wait,
 };
 
 /// Context of a running command: its arguments, the client, the store and the reply writer.
 pub(crate) struct Call<'c, 'a> {
-    pub store: &'c mut Store,
+    pub keyspace: &'c mut Keyspace,
     pub args: Arguments<'a>,
     /// Location of the command's first key in the store.
     pub at: KeyLocation,

@@ -1,14 +1,14 @@
 //! Operations that hashes, lists, sets and sorted sets have in common.
 
 use crate::{
-    keyspace::KeyLocation,
+    key_map::KeyLocation,
+    keyspace::Keyspace,
     observers::Class,
     segment::{Content, NEVER},
-    store::Store,
     value::Collection,
 };
 
-impl Store {
+impl Keyspace {
     /// Reports that elements were removed from a collection. If no element is left, also reports that its key was removed.
     pub(crate) fn removed_elements(
         &mut self,

@@ -151,10 +151,10 @@ impl Call<'_, '_> {
             self.caller.rights.check(command, self.args)?;
         }
         if command.denies_oom
-            && self.store.heap_size() + self.args.size() > self.store.max_memory
+            && self.keyspace.heap_size() + self.args.size() > self.keyspace.max_memory
             && !self.caller.ignores_memory_limit
         {
-            self.store.ensure_memory(self.args.size())?;
+            self.keyspace.ensure_memory(self.args.size())?;
         }
         self.check_repeats(command)?;
         handler(self)

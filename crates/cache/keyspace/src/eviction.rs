@@ -7,10 +7,10 @@
 use crate::{
     access::Access,
     error::CommandError,
-    keyspace::KeyLocation,
+    key_map::KeyLocation,
+    keyspace::Keyspace,
     observers::Class,
     segment::{NEVER, Segment},
-    store::Store,
     value::Value,
 };
 use base::Rng;
@@ -113,7 +113,7 @@ impl EvictionPolicy {
     }
 }
 
-impl Store {
+impl Keyspace {
     /// Limits the memory of keys and values, in bytes. `None` removes the limit. If the store already uses more memory, it
     /// evicts keys in the next turns.
     pub fn limit_memory(&mut self, max_memory: Option<usize>, policy: EvictionPolicy) {
@@ -187,7 +187,8 @@ impl Store {
         if self.is_loading || self.is_replica {
             return Ok(());
         }
-        let is_full = |store: &Self| store.heap_size().saturating_add(needed) > store.max_memory;
+        let is_full =
+            |keyspace: &Self| keyspace.heap_size().saturating_add(needed) > keyspace.max_memory;
         if needed > self.max_memory {
             return Err(CommandError::OutOfMemory);
         }

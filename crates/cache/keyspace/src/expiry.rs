@@ -4,10 +4,10 @@
 //! event loop. A short pause separates two sweeps.
 
 use crate::{
-    keyspace::{Cursor, KeyLocation},
+    key_map::{Cursor, KeyLocation},
+    keyspace::Keyspace,
     observers::Class,
     segment::NEVER,
-    store::Store,
 };
 use base::{Duration, Instant};
 
@@ -28,7 +28,7 @@ pub(crate) struct Sweep {
     changes: u64,
 }
 
-impl Store {
+impl Keyspace {
     /// Removes a key that has expired, except on a replica.
     pub(crate) fn expire(&mut self, at: KeyLocation, key: &[u8]) {
         if !self.is_replica && self.remove_unasked(at, key, Class::Expired, "expired") {

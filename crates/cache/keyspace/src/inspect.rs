@@ -3,10 +3,10 @@
 use crate::{
     error::CommandError,
     glob,
-    keyspace::Cursor,
+    key_map::Cursor,
+    keyspace::Keyspace,
     object::Object as _,
     segment::{NEVER, Stored},
-    store::Store,
     usage::HotKey,
 };
 use slots::SLOTS;
@@ -31,7 +31,7 @@ pub struct KeyView {
     pub value: Option<Vec<u8>>,
 }
 
-impl Store {
+impl Keyspace {
     /// Describes a key and its value. Returns `None` if the key does not exist.
     pub fn view_key(&mut self, key: &[u8]) -> Option<KeyView> {
         let now_ms = self.now.unix_ms;

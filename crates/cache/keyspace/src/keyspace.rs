@@ -1,279 +1,563 @@
-//! All keys of a store, by hash slot.
-
-mod walk;
-
-pub(crate) use walk::Cursor;
+//! A store: keys and values, and the clients that are notified of changes.
 
 use crate::{
     access::Access,
-    location::{KeyHasher, Location},
-    object::Object,
-    segment::{Content, NEVER},
-    table::{Found, Table},
-    value::Value,
+    arguments::Arguments,
+    call::Call,
+    client::{Caller, ClientId},
+    command::Command,
+    error::CommandError,
+    eviction::EvictionPolicy,
+    expiry::Sweep,
+    key_map::{KeyLocation, KeyMap},
+    log::Effects,
+    observers::{Class, EventSelection, KeyChange, Observers},
+    pubsub::PubSub,
+    reply::Reply,
+    segment::{Content, Entry, NEVER, Stored},
+    trash::{self, Trash},
+    usage::{Lookups, Usage},
+    value::{Collection, Value},
+    waiting::{self, Waiter, Waiting},
 };
-use base::Rng;
-use slots::SLOTS;
-use triomphe::Arc;
+use base::{Instant, Now, Rng};
 
-/// Number of keys that [`Keyspace::touch`] prefetches in one batch.
-const TOUCHED: usize = 16;
-/// Number of neighbouring slots that form a group. A snapshot clones one `Arc` per group instead of
-/// one per slot.
-const GROUP: usize = 128;
+/// Removed values are freed gradually, in parts of up to 128 entries. One turn frees at most this many parts.
+const FREED_PARTS: usize = 64;
 
-/// Location of a key: its hash slot, and its place in that slot's hash table.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct KeyLocation {
-    /// Hash slot.
-    pub slot: u16,
-    at: Location,
-}
-
-/// The hash tables for one group of slots, one table per slot.
-pub(crate) type Tables = Arc<Vec<Table<Value>>>;
-
-struct Group {
-    tables: Tables,
-    len: usize,
-}
-
-pub(crate) struct Keyspace {
-    groups: Vec<Group>,
-    /// For each slot, a time before which none of its keys expires.
-    earliest_expiry: Vec<u64>,
-    /// No key expires before this time.
-    next_expiry: u64,
-    hasher: KeyHasher,
-    len: usize,
-    expiring: usize,
-    heap_size: usize,
-}
-
-/// Memory of a keyspace without keys.
-const EMPTY_SIZE: usize = SLOTS * (size_of::<Table<Value>>() + size_of::<u64>());
-
-fn empty_groups() -> Vec<Group> {
-    let group = || Group { tables: Arc::new(vec![Table::default(); GROUP]), len: 0 };
-    (0..SLOTS / GROUP).map(|_| group()).collect()
+/// Keys and values of one thread, and the commands that use them.
+pub struct Keyspace {
+    pub(crate) keys: KeyMap,
+    pub(crate) rng: Rng,
+    /// Time of the current turn.
+    pub(crate) now: Now,
+    /// `now` in the format in which keys store their last access.
+    pub(crate) access: Access,
+    /// Number of changes since the start.
+    pub(crate) changes: u64,
+    pub(crate) observers: Observers,
+    pub(crate) waiting: Waiting,
+    pub(crate) effects: Effects,
+    /// Whether the store is loading its keys from a file or a log. No key expires during loading.
+    pub is_loading: bool,
+    /// Whether the store is a replica. A replica does not remove expired keys itself, but waits for the primary to send
+    /// the removal. In the meantime, commands treat the key as missing.
+    pub is_replica: bool,
+    /// Whether the store has only the keys of some slots. `SORT` then refuses patterns, because they can name keys of any slot.
+    pub is_in_cluster: bool,
+    /// Unix time of the current turn in milliseconds. Relative expiry times count from this time.
+    /// It differs from `now.unix_ms` only while a log is applied: `now.unix_ms` is then 0, so that
+    /// no key expires.
+    pub(crate) clock_ms: u64,
+    pub(crate) sweep: Sweep,
+    pub(crate) trash: Trash,
+    pub(crate) max_memory: usize,
+    pub(crate) eviction: EvictionPolicy,
+    /// Whether the memory limit was lowered, and the keys still exceed it.
+    pub(crate) is_shrinking: bool,
+    pub(crate) usage: Usage,
+    /// Number of keys that have expired.
+    pub expired_keys: u64,
+    /// Number of keys that were removed because the memory was full.
+    pub evicted_keys: u64,
+    /// Channels and their subscribers.
+    pub pubsub: PubSub,
 }
 
 impl Keyspace {
-    pub fn new(rng: &mut Rng) -> Self {
-        Self {
-            groups: empty_groups(),
-            earliest_expiry: vec![NEVER; SLOTS],
-            next_expiry: NEVER,
-            hasher: KeyHasher::new(rng),
-            len: 0,
-            expiring: 0,
-            heap_size: EMPTY_SIZE,
+    /// Creates an empty store.
+    #[must_use]
+    pub fn new(now: Now, mut rng: Rng) -> Self {
+        let mut keyspace = Self {
+            keys: KeyMap::new(&mut rng),
+            rng,
+            now,
+            access: Access::default(),
+            changes: 0,
+            observers: Observers::default(),
+            waiting: Waiting::default(),
+            effects: Effects::default(),
+            is_loading: false,
+            is_replica: false,
+            is_in_cluster: false,
+            clock_ms: now.unix_ms,
+            sweep: Sweep::default(),
+            trash: Trash::default(),
+            max_memory: usize::MAX,
+            eviction: EvictionPolicy::default(),
+            is_shrinking: false,
+            usage: Usage::default(),
+            expired_keys: 0,
+            evicted_keys: 0,
+            pubsub: PubSub::default(),
+        };
+        keyspace.begin_turn(now);
+        keyspace
+    }
+
+    /// Begins a turn, which is one iteration of the thread's event loop. Sets the time for its commands, and replies to
+    /// waiting clients whose timeout has passed. Also does a part of the background work: frees memory and removes
+    /// expired keys.
+    pub fn begin_turn(&mut self, now: Now) {
+        self.now = now;
+        self.clock_ms = now.unix_ms;
+        self.access = Access::new(now.instant, self.eviction.counts_accesses());
+        if !self.waiting.is_empty() {
+            self.waiting.end_overdue(now.instant);
+        }
+        // While loading its own files, the store frees all removed values at once. A replica frees them gradually even while it
+        // loads: a full synchronisation removes all its old keys, and freeing them at once would stall the store.
+        let frees_all = self.is_loading && !self.is_replica;
+        self.trash.free(if frees_all { usize::MAX } else { FREED_PARTS });
+        if !self.is_loading {
+            self.sweep();
+            self.effects.end_group();
+            self.shrink();
         }
     }
 
-    /// Removes all keys, and returns the tables that contain them.
-    pub fn clear(&mut self) -> impl Iterator<Item = Tables> + use<> {
-        self.earliest_expiry.fill(NEVER);
-        self.next_expiry = NEVER;
-        (self.len, self.expiring, self.heap_size) = (0, 0, EMPTY_SIZE);
-        std::mem::replace(&mut self.groups, empty_groups()).into_iter().map(|group| group.tables)
+    /// Time at which the next turn must begin, even if no client sends a command.
+    #[must_use]
+    pub fn deadline(&self) -> Option<Instant> {
+        let has_work = !self.trash.is_empty() || self.is_shrinking && !self.is_loading;
+        let work = has_work.then_some(self.now.instant);
+        [self.waiting.deadline(), self.expiry_deadline(), work].into_iter().flatten().min()
     }
 
+    /// Number of keys.
+    #[must_use]
     pub fn len(&self) -> usize {
-        self.len
+        self.keys.len()
     }
 
-    /// Number of keys that have an expiry time.
-    pub fn expiring(&self) -> usize {
-        self.expiring
+    /// Whether there are no keys.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
     }
 
-    /// Memory of all keys and values in bytes.
+    /// Number of changes since the start.
+    #[must_use]
+    pub fn changes(&self) -> u64 {
+        self.changes
+    }
+
+    /// Memory of keys and values in bytes.
+    #[must_use]
     pub fn heap_size(&self) -> usize {
-        self.heap_size
+        self.keys.heap_size()
     }
 
-    /// Number of keys in a slot.
-    pub fn slot_len(&self, slot: u16) -> usize {
-        self.table(slot).len()
-    }
-
+    /// Computes the location of a key from its hash. The caller can use the result twice: to prefetch the key, and to run the
+    /// command.
+    #[must_use]
     pub fn locate(&self, key: &[u8]) -> KeyLocation {
-        KeyLocation { slot: slots::slot(key), at: self.hasher.locate(key) }
+        self.keys.locate(key)
     }
 
-    /// The hash function that all tables share. Redis hashes and sets also use it for their elements.
-    pub fn hasher(&self) -> KeyHasher {
-        self.hasher
+    /// Computes the location of the first key of a command.
+    #[must_use]
+    pub fn locate_first(&self, command: &Command, args: Arguments<'_>) -> KeyLocation {
+        command.first_key(args).map_or(KeyLocation::default(), |key| self.locate(key))
     }
 
-    fn table(&self, slot: u16) -> &Table<Value> {
-        &self.groups[slot as usize / GROUP].tables[slot as usize % GROUP]
+    /// Prefetches the keys of a batch of commands into the processor's caches. Call it before the
+    /// first command of the batch runs.
+    pub fn touch(&self, locations: &[KeyLocation]) {
+        self.keys.touch(locations);
     }
 
-    fn update<R>(
+    /// Runs a command, and appends its reply to `output`. Returns true if the client has to wait: [`Self::take_reply`]
+    /// then returns the reply later. `at` is the location of the first key.
+    pub fn run(
         &mut self,
-        slot: u16,
-        change: impl FnOnce(&mut Table<Value>, &KeyHasher) -> R,
-    ) -> R {
-        let group = &mut self.groups[slot as usize / GROUP];
-        let table = &mut Arc::make_mut(&mut group.tables)[slot as usize % GROUP];
-        let (len, expiring, heap_size) = (table.len(), table.expiring(), table.heap_size());
-        let result = change(table, &self.hasher);
-        group.len = group.len + table.len() - len;
-        self.len = self.len + table.len() - len;
-        self.expiring = self.expiring + table.expiring() - expiring;
-        self.heap_size = self.heap_size + table.heap_size() - heap_size;
-        result
+        command: &'static Command,
+        args: Arguments<'_>,
+        at: KeyLocation,
+        caller: &Caller,
+        output: &mut Vec<u8>,
+    ) -> bool {
+        let waiter = self.attempt(command, args, at, caller, output);
+        let waits = waiter.is_some();
+        waiter.into_iter().for_each(|waiter| self.waiting.add(waiter));
+        waits
     }
 
-    pub fn find(&self, at: KeyLocation, key: &[u8]) -> Option<Found<'_, Value>> {
-        self.table(at.slot).find(at.at, key)
+    /// Removes a client that has disconnected.
+    pub fn forget_client(&mut self, client: ClientId) {
+        self.waiting.remove(client);
+        self.observers.unwatch(client);
     }
 
-    /// Stores a value. Returns `None` if the key is new. Otherwise, the inner option contains the former value, unless that
-    /// value was stored inline (a short string under a short key).
-    pub fn set(
+    /// Runs a command. If the client has to wait, returns the data for running the command again.
+    fn attempt(
+        &mut self,
+        command: &'static Command,
+        args: Arguments<'_>,
+        at: KeyLocation,
+        caller: &Caller,
+        output: &mut Vec<u8>,
+    ) -> Option<Waiter> {
+        let (changes, lookups) = (self.changes, self.usage.lookups);
+        self.usage.record(command, args, &mut self.rng);
+        self.access.is_kept = caller.keeps_access;
+        if self.access.counts {
+            self.access.chance = self.rng.next_u64() as u32;
+        }
+        let reply = Reply::new(output, caller.protocol).within(caller.reply_room(command.is_write));
+        let mut call =
+            Call { keyspace: self, args, at, reply, caller, name: command.name, wait: None };
+        let result = call.run(command);
+        if let Err(error) = result.and(call.reply.finish()) {
+            call.reply.clear();
+            call.reply.error(&error);
+        }
+        let wait = call.wait.take();
+        self.limit_trash();
+        if command.is_write {
+            self.usage.lookups = lookups;
+        }
+        if self.changes == changes {
+            self.effects.discard();
+        } else {
+            self.effects.record(args);
+        }
+        let wait = wait?;
+        if caller.may_wait {
+            if let Err(error) = waiting::check_size(args) {
+                Reply::new(output, caller.protocol).error(&error);
+                return None;
+            }
+            return Some(Waiter { command, args: args.into(), caller: caller.clone(), wait });
+        }
+        output.extend_from_slice(&wait.timeout_reply);
+        None
+    }
+
+    /// Frees the trash at once if new values need its memory. Commands can remove values much faster than turns free them.
+    fn limit_trash(&mut self) {
+        let bytes_max = self.max_memory.saturating_add(trash::OVERDRAFT_BYTES);
+        if !self.trash.is_empty() && self.heap_size() + self.trash.bytes > bytes_max {
+            self.trash.free(usize::MAX);
+        }
+    }
+
+    /// Serves the clients that wait for keys which now have elements. Must be called after each command and after each
+    /// transaction.
+    pub fn serve_waiting(&mut self) {
+        self.effects.end_group();
+        while let Some(key) = self.waiting.take_ready() {
+            let at = self.locate(&key);
+            let mut served = 0;
+            // If the key has no elements left, the other clients keep waiting.
+            while self.entry(at, &key).is_some()
+                && let Some((ticket, client)) = self.waiting.next_client(&key, served)
+            {
+                served = ticket;
+                self.waiting.serve(Some(key.clone()));
+                self.run_again(client);
+                self.effects.end_group();
+                self.waiting.serve(None);
+            }
+        }
+    }
+
+    /// Runs the command of a waiting client. If there is a reply, the client stops waiting.
+    fn run_again(&mut self, client: ClientId) {
+        let Some(waiter) = self.waiting.waiter(client) else { return };
+        let (command, args, caller) = (waiter.command, waiter.args.clone(), waiter.caller.clone());
+        let args = args.borrow();
+        let at = self.locate_first(command, args);
+        let mut output = Vec::new();
+        if self.attempt(command, args, at, &caller, &mut output).is_none() {
+            self.waiting.remove(client);
+            // `BLMOVE` can pass one element on to any number of clients, before the first reply is taken.
+            let reservation = caller.output_budget.map(|budget| budget.count(output.len()));
+            self.waiting.reply_counted(client, output, reservation);
+        }
+    }
+
+    /// Returns the next reply for a client that was waiting.
+    pub fn take_reply(&mut self) -> Option<(ClientId, Vec<u8>)> {
+        self.waiting.take_reply()
+    }
+
+    /// Starts or stops recording writes in the log. Replication, persistence and slot migration read this log.
+    pub fn record_log(&mut self, has_reader: bool) {
+        self.effects.has_reader = has_reader;
+    }
+
+    /// Sets whether the effects of commands are left out of the log. A script requests this with `redis.set_repl`.
+    pub fn suppress_effects(&mut self, is_suppressed: bool) {
+        self.effects.is_suppressed = is_suppressed;
+    }
+
+    /// Size of the writes that [`Self::take_log`] has not taken yet.
+    #[must_use]
+    pub fn log_len(&self) -> usize {
+        self.effects.len()
+    }
+
+    /// Size of the writes of the running transaction or script in the log.
+    #[must_use]
+    pub fn transaction_log_len(&self) -> usize {
+        self.effects.group_bytes()
+    }
+
+    /// Moves the writes recorded since the last call to the end of `log`. Only whole commands and transactions are moved.
+    pub fn take_log(&mut self, log: &mut Vec<u8>) {
+        self.effects.take(log);
+    }
+
+    /// Returns an entry that has not expired, without marking it as used.
+    pub(crate) fn peek(&mut self, at: KeyLocation, key: &[u8]) -> Option<Entry<'_, Value>> {
+        if self.keys.find(at, key)?.first_expiry() <= self.now.unix_ms {
+            self.expire_part(at, key);
+            if self.is_hidden(at, key) {
+                return None;
+            }
+        }
+        self.keys.find(at, key).map(|found| found.entry())
+    }
+
+    /// Returns an entry that has not expired, and marks it as used.
+    pub(crate) fn entry(&mut self, at: KeyLocation, key: &[u8]) -> Option<Entry<'_, Value>> {
+        // Counts a miss in advance. The count is corrected below if the key is found.
+        self.usage.lookups.misses += 1;
+        if self.keys.find(at, key)?.first_expiry() <= self.now.unix_ms {
+            self.expire_part(at, key);
+            if self.is_hidden(at, key) {
+                return None;
+            }
+        }
+        let found = self.keys.find(at, key)?;
+        self.usage.lookups.misses -= 1;
+        self.usage.lookups.hits += 1;
+        found.set_access(self.access);
+        Some(found.entry())
+    }
+
+    /// Returns the collection at a key, or `None` if the key is missing. Fails if the value has
+    /// another type.
+    pub(crate) fn collection<C: Collection>(
+        &mut self,
+        at: KeyLocation,
+        key: &[u8],
+    ) -> Result<Option<&C>, CommandError> {
+        match self.entry(at, key) {
+            None => Ok(None),
+            Some(Entry { value: Stored::Object(value), .. }) => {
+                C::from_value(value).map(Some).ok_or(CommandError::WrongType)
+            }
+            Some(_) => Err(CommandError::WrongType),
+        }
+    }
+
+    /// Changes a collection. Creates it if the key does not exist, and removes the key if no element is left. The caller
+    /// reports the change with [`Self::changed`].
+    pub(crate) fn update<C: Collection, R>(
+        &mut self,
+        at: KeyLocation,
+        key: &[u8],
+        change: impl FnOnce(&mut C) -> R,
+    ) -> Result<R, CommandError> {
+        let exists = self.collection::<C>(at, key)?.is_some();
+        if !exists {
+            let mut collection = C::default();
+            let result = change(&mut collection);
+            if collection.len() > 0 {
+                self.set(at, key, Content::Object(collection.wrap()), NEVER);
+            }
+            return Ok(result);
+        }
+        let changed = self.keys.change(at, key, |value| {
+            let collection = C::from_value_mut(value)?;
+            let result = change(collection);
+            Some((result, collection.len()))
+        });
+        let (result, len) = changed.flatten().ok_or(CommandError::WrongType)?;
+        if len == 0 {
+            self.remove(at, key);
+        }
+        Ok(result)
+    }
+
+    /// Sets a key to a value, and replaces a former value of any type.
+    pub(crate) fn set(
         &mut self,
         at: KeyLocation,
         key: &[u8],
         content: Content<'_, Value>,
         expires_at: u64,
-        access: Access,
-    ) -> Option<Option<Value>> {
-        let part =
-            if let Content::Object(value) = &content { value.earliest_expiry() } else { NEVER };
-        self.will_expire(at.slot, expires_at.min(part));
-        self.update(at.slot, |table, hasher| {
-            table.set(at.at, key, content, expires_at, access, hasher)
-        })
-    }
-
-    fn will_expire(&mut self, slot: u16, expires_at: u64) {
-        if expires_at != NEVER {
-            let earliest = &mut self.earliest_expiry[slot as usize];
-            *earliest = expires_at.min(*earliest);
-            self.next_expiry = expires_at.min(self.next_expiry);
+    ) {
+        match self.keys.set(at, key, content, expires_at, self.access) {
+            Some(Some(old)) => self.trash.add_value(old),
+            None if !self.is_loading => {
+                self.observers.publish(&mut self.pubsub, Class::New, "new", key)
+            }
+            _ => {}
         }
     }
 
-    /// Changes the expiry of a key. Returns whether the key exists.
-    pub fn set_expiry(&mut self, at: KeyLocation, key: &[u8], expires_at: u64) -> bool {
-        self.will_expire(at.slot, expires_at);
-        self.update(at.slot, |table, hasher| table.set_expiry(at.at, key, expires_at, hasher))
+    /// Removes all keys. This function writes nothing to the log; if a command such as `FLUSHALL`
+    /// calls it, that command is logged.
+    pub fn clear(&mut self) {
+        let watched: Vec<Box<[u8]>> = self.observers.watched_keys().map(Box::from).collect();
+        for key in watched {
+            if self.peek(self.locate(&key), &key).is_some() {
+                self.observers.touch(&key);
+            }
+        }
+        self.observers.record(None, true);
+        self.trash.bytes += self.keys.heap_size();
+        self.keys.clear().for_each(|tables| self.trash.add(tables));
+        self.changes += 1;
     }
 
-    pub fn change<R>(
-        &mut self,
-        at: KeyLocation,
-        key: &[u8],
-        change: impl FnOnce(&mut Value) -> R,
-    ) -> Option<R> {
-        let changed = self.update(at.slot, |table, _| {
-            table.change(at.at, key, |value| (change(value), value.earliest_expiry()))
-        });
-        let (result, earliest_expiry) = changed?;
-        self.will_expire(at.slot, earliest_expiry);
-        Some(result)
+    /// Removes a key. The caller reports the change with [`Self::changed`].
+    pub(crate) fn remove(&mut self, at: KeyLocation, key: &[u8]) -> bool {
+        let removed = self.keys.remove(at, key);
+        let existed = removed.is_some();
+        removed.flatten().into_iter().for_each(|object| self.trash.add_value(object));
+        existed
     }
 
-    /// Removes a key. Returns `None` if the key does not exist. Otherwise, the inner option contains the value, unless it was
-    /// stored inline (a short string under a short key).
-    pub fn remove(&mut self, at: KeyLocation, key: &[u8]) -> Option<Option<Value>> {
-        self.update(at.slot, |table, _| table.remove(at.at, key))
+    /// Counts a change of a key by a command, and sends notifications about it.
+    pub(crate) fn changed(&mut self, key: &[u8], class: Class, event: &'static str) {
+        self.changes += 1;
+        self.notify(key, class, event);
     }
 
-    /// Returns a copy-on-write snapshot of all tables, in slot order. Takes constant time and memory.
-    pub fn tables(&self) -> Vec<Tables> {
-        self.groups.iter().map(|group| group.tables.clone()).collect()
+    /// Counts a change of a key without publishing a keyspace event. Only `WATCH` and client-side caching are notified.
+    pub(crate) fn changed_quietly(&mut self, key: &[u8]) {
+        self.changes += 1;
+        self.observers.touch(key);
+        self.observers.record(Some(key), true);
     }
 
-    /// Prefetches the keys at these locations into the processor's caches, before the commands read them. Loads for different
-    /// keys are independent, so their cache misses overlap instead of delaying each command in turn.
-    pub fn touch(&self, locations: &[KeyLocation]) {
-        locations.chunks(TOUCHED).for_each(|locations| self.touch_some(locations));
-    }
-
-    /// Prefetches one batch. Each loop does one step of the lookup for all keys, so that the processor can overlap their cache
-    /// misses.
-    fn touch_some(&self, locations: &[KeyLocation]) {
-        let mut segments = [None; TOUCHED];
-        for (segment, at) in segments.iter_mut().zip(locations) {
-            *segment = self.table(at.slot).segment(at.at);
+    /// Sends notifications about a change of a key. Call it directly only for a change without a command, such as an expiry.
+    pub(crate) fn notify(&mut self, key: &[u8], class: Class, event: &'static str) {
+        if !self.observers.is_idle() && !self.is_loading {
+            self.observers.touch(key);
+            // The expiry of a hash field has the class of hashes, but no command has caused it.
+            let is_unasked =
+                matches!(class, Class::Expired | Class::Evicted) || event == "hexpired";
+            self.observers.record(Some(key), !is_unasked);
+            self.observers.publish(&mut self.pubsub, class, event, key);
         }
-        let mut sum = 0;
-        for segment in segments.iter().flatten() {
-            sum += segment.touch_tags();
+        if !self.waiting.is_empty() {
+            self.waiting.signal(key);
         }
-        let mut places = [[0; 2]; TOUCHED];
-        for ((segment, at), place) in segments.iter().zip(locations).zip(&mut places) {
-            *place = segment.map_or([0; 2], |segment| segment.candidates(at.at.tag));
-        }
-        for (segment, place) in segments.iter().zip(&mut places) {
-            *place =
-                segment.map_or([0; 2], |segment| place.map(|number| segment.touch_index(number)));
-        }
-        for (segment, [first, last]) in segments.iter().zip(places) {
-            sum += segment.map_or(0, |it| it.touch_bytes(first) + it.touch_bytes(last));
-        }
-        std::hint::black_box(sum);
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::segment::Stored;
-    use std::collections::BTreeMap;
+/// Functions for commands that the connection handles itself, such as `WATCH`.
+impl Keyspace {
+    /// Time of the current turn.
+    #[must_use]
+    pub fn now(&self) -> Now {
+        self.now
+    }
 
-    type Model = BTreeMap<Vec<u8>, (Vec<u8>, u64)>;
+    /// Makes the next transaction of this client fail if the key changes before the transaction runs. Returns false if
+    /// the client watches the key already.
+    pub fn watch(&mut self, client: ClientId, key: &[u8]) -> bool {
+        self.observers.watch(client, key)
+    }
 
-    fn assert_equal(keys: &Keyspace, model: &Model) {
-        assert_eq!(keys.len(), model.len());
-        let expiring = model.values().filter(|(_, expires_at)| *expires_at != NEVER);
-        assert_eq!(keys.expiring(), expiring.count());
-        for (key, (value, expires_at)) in model {
-            let entry = keys.find(keys.locate(key), key).expect("the key exists").entry();
-            assert!(matches!(entry.value, Stored::Bytes(bytes) if bytes == value));
-            assert_eq!((entry.key, entry.expires_at), (&key[..], *expires_at));
+    /// Ends all watches of a client. Returns whether one of the watched keys has changed.
+    pub fn unwatch(&mut self, client: ClientId) -> bool {
+        self.observers.unwatch(client)
+    }
+
+    /// Ends the wait of a client, either with the reply for a timeout or with an error. Returns false if the client was
+    /// not waiting.
+    pub fn end_waiting(&mut self, client: ClientId, with_error: bool) -> bool {
+        let Some(waiter) = self.waiting.remove(client) else { return false };
+        let reply = if with_error {
+            b"-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n".to_vec()
+        } else {
+            waiter.wait.timeout_reply
+        };
+        self.waiting.reply(client, reply);
+        true
+    }
+
+    /// All waiting clients, each with the first key that it waits for.
+    pub fn waiting_keys(&self) -> impl Iterator<Item = (ClientId, &[u8])> {
+        self.waiting.first_keys()
+    }
+
+    /// Memory for the command with which a client waits; 0 if it does not wait.
+    #[must_use]
+    pub fn waiting_bytes(&self, client: ClientId) -> usize {
+        self.waiting.bytes(client)
+    }
+
+    /// Ends the wait of a client with an error.
+    pub fn refuse_waiting(&mut self, client: ClientId, error: &CommandError) {
+        if let Some(waiter) = self.waiting.remove(client) {
+            let mut reply = Vec::new();
+            Reply::new(&mut reply, waiter.caller.protocol).error(error);
+            self.waiting.reply(client, reply);
         }
     }
 
-    /// Covers short and long keys and values, with and without expiry, in one slot and in many, while the keyspace
-    /// grows and shrinks.
-    #[test]
-    fn keyspace_behaves_like_a_map() {
-        let mut rng = Rng::from_seed([5; 32]);
-        let (mut keys, mut model) = (Keyspace::new(&mut rng), Model::new());
-        let empty = keys.heap_size();
-        for step in 0..300_000_u64 {
-            let grows = step / 50_000 % 2 == 0;
-            let number = rng.below(20_000);
-            let tag = if number.is_multiple_of(2) { "{tag}" } else { "" };
-            let long = if number % 100 == 7 { "x".repeat(300) } else { String::new() };
-            let key = format!("{tag}{number}{long}").into_bytes();
-            let at = keys.locate(&key);
-            if rng.below(10) < if grows { 8 } else { 1 } {
-                let value =
-                    vec![step as u8; rng.below(if step % 50 == 0 { 1000 } else { 40 }) as usize];
-                let expires_at = if rng.below(2) == 0 { NEVER } else { step };
-                let old = keys.set(at, &key, Content::Bytes(&value), expires_at, Access::default());
-                assert_eq!(old.is_some(), model.insert(key, (value, expires_at)).is_some());
-            } else if rng.below(4) == 0 {
-                let expires_at = if rng.below(2) == 0 { NEVER } else { step };
-                let entry = model.get_mut(&key).map(|(_, expiry)| *expiry = expires_at);
-                assert_eq!(keys.set_expiry(at, &key, expires_at), entry.is_some());
-            } else {
-                assert_eq!(keys.remove(at, &key).is_some(), model.remove(&key).is_some());
-            }
-            if step % 50_000 == 0 {
-                assert_equal(&keys, &model);
-            }
+    /// Starts or stops recording changes of keys for [`Self::take_change`].
+    pub fn record_changes(&mut self, is_needed: bool) {
+        self.observers.records_changes = is_needed;
+        if !is_needed {
+            self.observers.changes.clear();
         }
-        assert_equal(&keys, &model);
-        for key in model.keys() {
-            assert!(keys.remove(keys.locate(key), key).is_some());
-        }
-        assert_eq!((keys.len(), keys.expiring(), keys.heap_size()), (0, 0, empty));
+    }
+
+    /// Removes and returns the oldest recorded change of a key.
+    pub fn take_change(&mut self) -> Option<KeyChange> {
+        self.observers.changes.pop_front()
+    }
+
+    /// Whether a key exists.
+    pub fn contains(&mut self, key: &[u8]) -> bool {
+        self.peek(self.locate(key), key).is_some()
+    }
+
+    /// Bytes of memory that a key and its value use together.
+    pub fn key_size(&mut self, key: &[u8]) -> Option<usize> {
+        let entry = self.peek(self.locate(key), key)?;
+        Some(entry.heap_size())
+    }
+
+    /// The kinds of keyspace events that are published (`notify-keyspace-events` in Redis).
+    #[must_use]
+    pub fn event_selection(&self) -> EventSelection {
+        self.observers.events
+    }
+
+    /// Selects the key events that are published.
+    pub fn select_events(&mut self, events: EventSelection) {
+        self.observers.events = events;
+    }
+
+    /// Returns the keys in a hash slot.
+    pub fn slot_keys(&self, slot: u16) -> impl Iterator<Item = &[u8]> {
+        self.keys.slot_keys(slot, self.now.unix_ms)
+    }
+
+    /// Counts of key lookups: hits and misses. Lookups by write commands are not counted.
+    #[must_use]
+    pub fn lookups(&self) -> Lookups {
+        self.usage.lookups
+    }
+
+    /// Resets the counts of hits, misses, expired keys and evicted keys.
+    pub fn reset_statistics(&mut self) {
+        self.usage.lookups = Lookups::default();
+        (self.expired_keys, self.evicted_keys) = (0, 0);
+    }
+
+    /// Number of keys in a hash slot.
+    #[must_use]
+    pub fn slot_len(&self, slot: u16) -> usize {
+        self.keys.slot_len(slot)
     }
 }

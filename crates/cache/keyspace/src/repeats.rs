@@ -31,7 +31,7 @@ impl Call<'_, '_> {
             let count = mentions.entry(key).or_default();
             *count += 1;
             if *count > FREE_MENTIONS {
-                bytes += self.store.key_size(key).map_or(0, |size| size.max(VALUE_BYTES_MIN));
+                bytes += self.keyspace.key_size(key).map_or(0, |size| size.max(VALUE_BYTES_MIN));
             }
             if bytes > REPEATED_BYTES_MAX {
                 return Err("ERR the command would read more than 64 MiB of values again: name each key once".into());

@@ -2,9 +2,9 @@
 
 use crate::{
     error::CommandError,
-    keyspace::KeyLocation,
+    key_map::KeyLocation,
+    keyspace::Keyspace,
     segment::{Content, Entry, INLINE_MAX, NEVER, Stored},
-    store::Store,
     value::{Text, Value},
 };
 
@@ -24,7 +24,7 @@ pub(crate) fn extend(bytes: &mut Vec<u8>, len: usize) {
     }
 }
 
-impl Store {
+impl Keyspace {
     /// Returns the string at a key, or `None` if the key is missing. Fails if the value has another
     /// type.
     pub(crate) fn string(

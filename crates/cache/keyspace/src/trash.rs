@@ -62,22 +62,22 @@ impl Trash {
 #[cfg(test)]
 mod tests {
     use crate::{
-        Caller, ClientId, OwnedArguments, Rights, Store, command, eviction::EvictionPolicy,
+        Caller, ClientId, Keyspace, OwnedArguments, Rights, command, eviction::EvictionPolicy,
     };
     use base::{Now, Rng};
 
     #[test]
     fn removed_values_do_not_pile_up_within_a_turn() {
         for removal in ["del k", "flushall"] {
-            let mut store = Store::new(Now::START, Rng::from_seed([1; 32]));
-            store.limit_memory(Some(32 << 20), EvictionPolicy::NoEviction);
+            let mut keyspace = Keyspace::new(Now::START, Rng::from_seed([1; 32]));
+            keyspace.limit_memory(Some(32 << 20), EvictionPolicy::NoEviction);
             let (caller, mut most) = (Caller::new(ClientId(1), Rights::all()), 0);
             for line in ["setrange k 20000000 x", removal].repeat(8) {
                 let args: OwnedArguments = line.split(' ').map(str::as_bytes).collect();
                 let command = command::find(&args.borrow()[0]).expect("a command");
-                let at = store.locate_first(command, args.borrow());
-                store.run(command, args.borrow(), at, &caller, &mut Vec::new());
-                most = most.max(store.trash.bytes);
+                let at = keyspace.locate_first(command, args.borrow());
+                keyspace.run(command, args.borrow(), at, &caller, &mut Vec::new());
+                most = most.max(keyspace.trash.bytes);
             }
             assert!((40 << 20..=96 << 20).contains(&most), "{removal}: {most}");
         }

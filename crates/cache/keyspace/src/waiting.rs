@@ -9,7 +9,7 @@ use crate::{
     client::{Caller, ClientId},
     command::Command,
     error::CommandError,
-    keyspace::KeyLocation,
+    key_map::KeyLocation,
     reply::Reply,
     value::Collection,
 };
@@ -195,10 +195,10 @@ impl<'a> Call<'_, 'a> {
         &mut self,
         keys: impl Iterator<Item = &'a [u8]>,
     ) -> Result<Option<(KeyLocation, &'a [u8])>, CommandError> {
-        let served = self.store.waiting.served.clone();
+        let served = self.keyspace.waiting.served.clone();
         for key in keys.filter(|key| served.as_deref().is_none_or(|served| served == *key)) {
-            let at = self.store.locate(key);
-            match self.store.collection::<C>(at, key) {
+            let at = self.keyspace.locate(key);
+            match self.keyspace.collection::<C>(at, key) {
                 Ok(Some(_)) => return Ok(Some((at, key))),
                 Ok(None) => {}
                 Err(_) if served.is_some() => {}
@@ -214,7 +214,7 @@ impl<'a> Call<'_, 'a> {
         Reply::new(&mut timeout_reply, self.reply.protocol()).null_array();
         self.wait = Some(Wait {
             keys: keys.map(Box::from).collect(),
-            deadline: timeout.map(|timeout| self.store.now.instant.after(timeout)),
+            deadline: timeout.map(|timeout| self.keyspace.now.instant.after(timeout)),
             timeout_reply,
         });
     }

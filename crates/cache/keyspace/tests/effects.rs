@@ -5,7 +5,7 @@ mod common;
 
 use base::{Duration, Now, Rng};
 use common::run;
-use keyspace::{LogReader, Store};
+use keyspace::{Keyspace, LogReader};
 use proptest::prelude::*;
 
 /// Commands that the log may record in a different form than the client sent, and commands that create data for them.
@@ -77,23 +77,23 @@ fn any_command() -> impl Strategy<Value = String> {
 const KEYS: [&str; 9] =
     ["geo0", "geo1", "hash0", "hash1", "set0", "set1", "set2", "text0", "text1"];
 
-fn run_line(store: &mut Store, line: &str) -> String {
-    String::from_utf8(run(store, line.split(' ').map(str::as_bytes))).expect("text")
+fn run_line(keyspace: &mut Keyspace, line: &str) -> String {
+    String::from_utf8(run(keyspace, line.split(' ').map(str::as_bytes))).expect("text")
 }
 
 /// Returns all data of a key that clients can see, with elements in a fixed order.
-fn content(store: &mut Store, key: &str) -> Vec<String> {
-    let mut content = vec![run_line(store, &format!("type {key}"))];
-    content.push(run_line(store, &format!("pexpiretime {key}")));
-    content.push(run_line(store, &format!("get {key}")));
-    content.push(run_line(store, &format!("zrange {key} 0 -1 withscores")));
-    let members = run_line(store, &format!("smembers {key}"));
+fn content(keyspace: &mut Keyspace, key: &str) -> Vec<String> {
+    let mut content = vec![run_line(keyspace, &format!("type {key}"))];
+    content.push(run_line(keyspace, &format!("pexpiretime {key}")));
+    content.push(run_line(keyspace, &format!("get {key}")));
+    content.push(run_line(keyspace, &format!("zrange {key} 0 -1 withscores")));
+    let members = run_line(keyspace, &format!("smembers {key}"));
     let mut members: Vec<_> = members.lines().map(str::to_owned).collect();
     members.sort();
     content.extend(members);
     for member in 0..5 {
-        content.push(run_line(store, &format!("hget {key} member{member}")));
-        content.push(run_line(store, &format!("hpexpiretime {key} fields 1 member{member}")));
+        content.push(run_line(keyspace, &format!("hget {key} member{member}")));
+        content.push(run_line(keyspace, &format!("hpexpiretime {key} fields 1 member{member}")));
     }
     content
 }
@@ -106,17 +106,17 @@ proptest! {
         steps in proptest::collection::vec((any_command(), 0_u64..20), 1..60)
     ) {
         let start = Now::START.after(Duration::from_secs(1_700_000_000));
-        let mut store = Store::new(start, Rng::from_seed([1; 32]));
-        let mut copy = Store::new(start, Rng::from_seed([2; 32]));
+        let mut keyspace = Keyspace::new(start, Rng::from_seed([1; 32]));
+        let mut copy = Keyspace::new(start, Rng::from_seed([2; 32]));
         copy.is_loading = true;
-        store.record_log(true);
+        keyspace.record_log(true);
         let (mut now, mut log, mut reader) = (start, Vec::new(), LogReader::default());
         for (line, ms) in steps {
             now = now.after(Duration::from_millis(ms));
-            store.begin_turn(now);
-            run_line(&mut store, &line);
-            store.serve_waiting();
-            store.take_log(&mut log);
+            keyspace.begin_turn(now);
+            run_line(&mut keyspace, &line);
+            keyspace.serve_waiting();
+            keyspace.take_log(&mut log);
             let applied = reader.apply(&mut copy, &log);
             prop_assert_eq!(applied, Ok(log.len()), "{}: {}", line, log.escape_ascii());
             log.clear();
@@ -124,7 +124,7 @@ proptest! {
         copy.is_loading = false;
         copy.begin_turn(now);
         for key in KEYS {
-            prop_assert_eq!(content(&mut copy, key), content(&mut store, key));
+            prop_assert_eq!(content(&mut copy, key), content(&mut keyspace, key));
         }
     }
 }

@@ -5,18 +5,18 @@ mod common;
 
 use base::{Duration, Now, Rng};
 use common::run;
-use keyspace::{EvictionPolicy, LogReader, Store};
+use keyspace::{EvictionPolicy, Keyspace, LogReader};
 
 fn now() -> Now {
     Now::START.after(Duration::from_secs(1_700_000_000))
 }
 
-fn store(seed: u8) -> Store {
-    Store::new(now(), Rng::from_seed([seed; 32]))
+fn store(seed: u8) -> Keyspace {
+    Keyspace::new(now(), Rng::from_seed([seed; 32]))
 }
 
-fn send(store: &mut Store, line: &str) -> String {
-    run(store, line.split(' ').map(str::as_bytes)).escape_ascii().to_string()
+fn send(keyspace: &mut Keyspace, line: &str) -> String {
+    run(keyspace, line.split(' ').map(str::as_bytes)).escape_ascii().to_string()
 }
 
 /// `K` is a key, `N` a small number, `T` a time in milliseconds.
@@ -41,10 +41,10 @@ fn random_write(rng: &mut Rng) -> String {
 }
 
 /// Returns all data that clients can read. The order of sets and hashes does not matter.
-fn content(store: &mut Store) -> Vec<String> {
+fn content(keyspace: &mut Keyspace) -> Vec<String> {
     let mut content = Vec::new();
     for key in (0..12).map(|number| format!("key{number}")) {
-        let kind = send(store, &format!("type {key}"));
+        let kind = send(keyspace, &format!("type {key}"));
         let read = match kind.trim_end_matches("\\r\\n") {
             "+string" => format!("get {key}"),
             "+list" => format!("lrange {key} 0 -1"),
@@ -53,12 +53,12 @@ fn content(store: &mut Store) -> Vec<String> {
             "+zset" => format!("zrange {key} 0 -1 withscores"),
             _ => continue,
         };
-        let value = send(store, &read);
+        let value = send(keyspace, &read);
         let mut parts: Vec<&str> = value.split("\\r\\n").collect();
         if read.starts_with("hgetall") {
             parts.sort_unstable();
         }
-        let expiry = send(store, &format!("pexpiretime {key}"));
+        let expiry = send(keyspace, &format!("pexpiretime {key}"));
         content.push(format!("{key} {kind} {expiry} {}", parts.join(" ")));
     }
     content
@@ -103,23 +103,23 @@ fn eviction_keeps_memory_below_limit() {
         "noeviction",
     ];
     for name in POLICIES {
-        let (mut store, mut rng) = (store(3), Rng::from_seed([4; 32]));
-        let limit = store.heap_size() + 1_000_000;
-        store.limit_memory(Some(limit), EvictionPolicy::parse(name).expect("a policy"));
-        send(&mut store, "set kept 1");
+        let (mut keyspace, mut rng) = (store(3), Rng::from_seed([4; 32]));
+        let limit = keyspace.heap_size() + 1_000_000;
+        keyspace.limit_memory(Some(limit), EvictionPolicy::parse(name).expect("a policy"));
+        send(&mut keyspace, "set kept 1");
         let mut refused = 0;
         for number in 0..20_000 {
             let value =
                 "x".repeat(rng.below(if number % 100 == 0 { 20_000 } else { 100 }) as usize);
-            let reply = send(&mut store, &format!("set key{number} {value}. ex 100"));
+            let reply = send(&mut keyspace, &format!("set key{number} {value}. ex 100"));
             refused += usize::from(reply.starts_with("-OOM"));
             // Adding a key can split a segment, which needs more memory than the key itself.
-            assert!(store.heap_size() < limit + 100_000, "{name}");
+            assert!(keyspace.heap_size() < limit + 100_000, "{name}");
         }
         assert_eq!(refused > 0, name == "noeviction", "{name}: {refused} refused");
-        assert_eq!(store.evicted_keys > 0, name != "noeviction", "{name}");
+        assert_eq!(keyspace.evicted_keys > 0, name != "noeviction", "{name}");
         if name.starts_with("volatile") {
-            assert_eq!(send(&mut store, "get kept"), "$1\\r\\n1\\r\\n", "{name}");
+            assert_eq!(send(&mut keyspace, "get kept"), "$1\\r\\n1\\r\\n", "{name}");
         }
     }
 }
@@ -129,40 +129,40 @@ fn eviction_keeps_memory_below_limit() {
 #[test]
 fn unused_keys_are_evicted_first() {
     for name in ["allkeys-lru", "allkeys-lfu"] {
-        let (mut store, mut time) = (store(5), now());
-        let limit = store.heap_size() + 1_000_000;
-        store.limit_memory(Some(limit), EvictionPolicy::parse(name).expect("a policy"));
+        let (mut keyspace, mut time) = (store(5), now());
+        let limit = keyspace.heap_size() + 1_000_000;
+        keyspace.limit_memory(Some(limit), EvictionPolicy::parse(name).expect("a policy"));
         for number in 0..20_000 {
             if number % 100 == 0 {
                 time = time.after(Duration::from_secs(1));
-                store.begin_turn(time);
-                (0..100).for_each(|hot| drop(send(&mut store, &format!("get hot{hot}"))));
+                keyspace.begin_turn(time);
+                (0..100).for_each(|hot| drop(send(&mut keyspace, &format!("get hot{hot}"))));
             }
             let key = if number < 100 { "hot" } else { "cold" };
-            send(&mut store, &format!("set {key}{number} {}", "x".repeat(100)));
+            send(&mut keyspace, &format!("set {key}{number} {}", "x".repeat(100)));
         }
         let hot =
-            (0..100).filter(|hot| send(&mut store, &format!("exists hot{hot}")) == ":1\\r\\n");
+            (0..100).filter(|hot| send(&mut keyspace, &format!("exists hot{hot}")) == ":1\\r\\n");
         let hot = hot.count();
         assert!(hot > 90, "{name}: {hot}");
     }
 }
 
-/// No client reads the keys. The test begins a turn only when `Store::deadline` requests one.
+/// No client reads the keys. The test begins a turn only when `Keyspace::deadline` requests one.
 #[test]
 fn expired_keys_disappear_within_a_second() {
-    let (mut store, mut time) = (store(6), now());
+    let (mut keyspace, mut time) = (store(6), now());
     for number in 0..50_000 {
-        send(&mut store, &format!("set {{tag}}{number} 1 px {}", 1 + number % 5000));
+        send(&mut keyspace, &format!("set {{tag}}{number} 1 px {}", 1 + number % 5000));
     }
     let mut turns = 0;
-    while let Some(deadline) = store.deadline() {
+    while let Some(deadline) = keyspace.deadline() {
         time = time.after(deadline.since(time.instant).max(Duration::from_millis(1)));
-        store.begin_turn(time);
+        keyspace.begin_turn(time);
         turns += 1;
         let age = time.instant.since(now().instant).as_millis() as usize;
         let expected = 50_000 - 10 * age.saturating_sub(1000).min(5000);
-        assert!(store.len() <= expected, "{} keys after {age} ms", store.len());
+        assert!(keyspace.len() <= expected, "{} keys after {age} ms", keyspace.len());
     }
-    assert!(store.is_empty() && turns < 5000, "{} keys after {turns} turns", store.len());
+    assert!(keyspace.is_empty() && turns < 5000, "{} keys after {turns} turns", keyspace.len());
 }

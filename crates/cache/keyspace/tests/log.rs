@@ -4,39 +4,39 @@
 mod common;
 
 use base::{Duration, Now, Rng};
-use keyspace::{LogError, LogReader, Store};
+use keyspace::{Keyspace, LogError, LogReader};
 
-fn store(seed: u8) -> Store {
-    let mut store = Store::new(Now::START, Rng::from_seed([seed; 32]));
-    store.record_log(true);
-    store
+fn store(seed: u8) -> Keyspace {
+    let mut keyspace = Keyspace::new(Now::START, Rng::from_seed([seed; 32]));
+    keyspace.record_log(true);
+    keyspace
 }
 
-fn run(store: &mut Store, line: &str) -> String {
-    let reply = common::run(store, line.split(' ').map(str::as_bytes));
+fn run(keyspace: &mut Keyspace, line: &str) -> String {
+    let reply = common::run(keyspace, line.split(' ').map(str::as_bytes));
     String::from_utf8(reply).expect("text")
 }
 
-fn take_log(store: &mut Store) -> String {
-    store.serve_waiting();
+fn take_log(keyspace: &mut Keyspace) -> String {
+    keyspace.serve_waiting();
     let mut log = Vec::new();
-    store.take_log(&mut log);
+    keyspace.take_log(&mut log);
     String::from_utf8(log).expect("text")
 }
 
 #[test]
 fn several_effects_form_a_transaction() {
-    let mut store = store(1);
-    run(&mut store, "set a 1");
+    let mut keyspace = store(1);
+    run(&mut keyspace, "set a 1");
     let set = "*3\r\n$3\r\nset\r\n$1\r\na\r\n$1\r\n1\r\n";
-    assert_eq!(take_log(&mut store), set);
-    run(&mut store, "set a 1");
-    run(&mut store, "incr a");
-    run(&mut store, "incr a");
+    assert_eq!(take_log(&mut keyspace), set);
+    run(&mut keyspace, "set a 1");
+    run(&mut keyspace, "incr a");
+    run(&mut keyspace, "incr a");
     let incr = "*2\r\n$4\r\nincr\r\n$1\r\na\r\n";
     let expected = format!("*1\r\n$5\r\nMULTI\r\n{set}{incr}{incr}*1\r\n$4\r\nEXEC\r\n");
-    assert_eq!(take_log(&mut store), expected);
-    assert_eq!(take_log(&mut store), "");
+    assert_eq!(take_log(&mut keyspace), expected);
+    assert_eq!(take_log(&mut keyspace), "");
 }
 
 /// After a power failure, the log can end anywhere. No part of a transaction may be applied.
@@ -136,17 +136,17 @@ fn command_can_arrive_in_pieces() {
 #[test]
 fn promoted_replica_removes_expired_keys_in_steps() {
     const KEYS: usize = 20_000;
-    let mut store = store(1);
-    store.is_replica = true;
+    let mut keyspace = store(1);
+    keyspace.is_replica = true;
     for number in 0..KEYS {
-        run(&mut store, &format!("set key{number} 1 px 1"));
+        run(&mut keyspace, &format!("set key{number} 1 px 1"));
     }
     let later = Now::START.after(Duration::from_secs(1));
-    store.begin_turn(later);
-    assert_eq!(store.len(), KEYS);
-    store.is_replica = false;
-    store.begin_turn(later);
-    assert!((KEYS / 2..KEYS).contains(&store.len()), "{} keys left", store.len());
+    keyspace.begin_turn(later);
+    assert_eq!(keyspace.len(), KEYS);
+    keyspace.is_replica = false;
+    keyspace.begin_turn(later);
+    assert!((KEYS / 2..KEYS).contains(&keyspace.len()), "{} keys left", keyspace.len());
 }
 
 /// Redis before 7.0 sends relative expiry times to its replicas.

@@ -5,21 +5,21 @@ mod common;
 
 use base::{Duration, Now, Rng};
 use common::run;
-use keyspace::{Loader, LogReader, Store};
+use keyspace::{Keyspace, Loader, LogReader};
 use proptest::prelude::*;
 use rdb::Dialect;
 
-fn store(seed: u8) -> Store {
-    Store::new(Now::START.after(Duration::from_secs(1_700_000_000)), Rng::from_seed([seed; 32]))
+fn store(seed: u8) -> Keyspace {
+    Keyspace::new(Now::START.after(Duration::from_secs(1_700_000_000)), Rng::from_seed([seed; 32]))
 }
 
-fn send(store: &mut Store, line: &str) -> Vec<u8> {
-    run(store, line.split(' ').map(str::as_bytes))
+fn send(keyspace: &mut Keyspace, line: &str) -> Vec<u8> {
+    run(keyspace, line.split(' ').map(str::as_bytes))
 }
 
 /// Returns all data of a key that clients can read. The order of sets and hashes does not matter.
-fn content(store: &mut Store, key: &str) -> Vec<Vec<u8>> {
-    let kind = send(store, &format!("type {key}"));
+fn content(keyspace: &mut Keyspace, key: &str) -> Vec<Vec<u8>> {
+    let kind = send(keyspace, &format!("type {key}"));
     let read = match kind.trim_ascii_end() {
         b"+string" => "get K",
         b"+list" => "lrange K 0 -1",
@@ -28,48 +28,48 @@ fn content(store: &mut Store, key: &str) -> Vec<Vec<u8>> {
         b"+zset" => "zrange K 0 -1 withscores",
         other => return vec![other.to_vec()],
     };
-    let value = send(store, &read.replace('K', key));
+    let value = send(keyspace, &read.replace('K', key));
     let is_ordered = ["lrange K 0 -1", "zrange K 0 -1 withscores"].contains(&read);
     let mut parts: Vec<Vec<u8>> = value.split(|byte| *byte == b'$').map(<[u8]>::to_vec).collect();
     if !is_ordered {
         parts.sort_unstable();
     }
     let fields = "fields 4 field1 field2 a b";
-    parts.extend([kind, send(store, &format!("pexpiretime {key}"))]);
+    parts.extend([kind, send(keyspace, &format!("pexpiretime {key}"))]);
     if read.starts_with("hgetall") {
-        parts.push(send(store, &format!("hpexpiretime {key} {fields}")));
+        parts.push(send(keyspace, &format!("hpexpiretime {key} {fields}")));
     }
     parts
 }
 
 /// Loads an RDB file into a new store, `piece` bytes at a time.
-fn load(file: &[u8], piece: usize) -> Store {
-    let (mut store, mut loader) = (store(9), Loader::default());
+fn load(file: &[u8], piece: usize) -> Keyspace {
+    let (mut keyspace, mut loader) = (store(9), Loader::default());
     for bytes in file.chunks(piece) {
-        loader.receive(&mut store, bytes).expect("the file is valid");
+        loader.receive(&mut keyspace, bytes).expect("the file is valid");
     }
     loader.end().expect("the file is complete");
     assert_eq!(loader.fact("repl-offset"), Some("7"));
-    store
+    keyspace
 }
 
 const KEYS: [&str; 10] =
     ["text", "long", "list", "set", "zset", "hash", "big-list", "big-set", "big-zset", "big-hash"];
 
-fn fill(store: &mut Store, elements: usize) {
+fn fill(keyspace: &mut Keyspace, elements: usize) {
     let long = "x".repeat(100_000);
-    send(store, &format!("set long {long} px 100000"));
-    send(store, "set text 12");
+    send(keyspace, &format!("set long {long} px 100000"));
+    send(keyspace, "set text 12");
     let end = "x".repeat(60);
     for number in 0..elements {
         let big = if number < 20 { "" } else { "big-" };
-        send(store, &format!("rpush {big}list {number}{end}"));
-        send(store, &format!("sadd {big}set {number}{end}"));
-        send(store, &format!("zadd {big}zset {} {number}{end}", number as f64 / 3.0));
-        send(store, &format!("hset {big}hash field{number} {end}"));
+        send(keyspace, &format!("rpush {big}list {number}{end}"));
+        send(keyspace, &format!("sadd {big}set {number}{end}"));
+        send(keyspace, &format!("zadd {big}zset {} {number}{end}", number as f64 / 3.0));
+        send(keyspace, &format!("hset {big}hash field{number} {end}"));
     }
-    send(store, "hpexpire big-hash 5000 fields 1 field30");
-    send(store, "hpexpire hash 5000 fields 2 field1 field2");
+    send(keyspace, "hpexpire big-hash 5000 fields 1 field30");
+    send(keyspace, "hpexpire hash 5000 fields 2 field1 field2");
 }
 
 /// The file contains the keys as they were at one moment, although they change while the file is written.

@@ -1,4 +1,4 @@
-//! Commands that concern the connection or the server. The crate `cache` implements the commands that use keys.
+//! Commands that concern the connection or the server. The crate `keyspace` implements the commands that use keys.
 
 mod acl;
 mod client;
@@ -22,7 +22,7 @@ pub(crate) mod transaction;
 pub(crate) use config::Overrides;
 pub(crate) use state::NO_DATABASE;
 
-use crate::{server::Server, session::Session};
+use crate::{session::Session, state::StoreState};
 use keyspace::{
     Arguments, CommandError, Reply,
     command::{self as table, Command},
@@ -32,7 +32,7 @@ use std::{collections::BTreeMap, sync::LazyLock};
 /// Data that the handler of a command can use.
 pub(crate) struct Context<'c, 'a> {
     pub session: &'c mut Session,
-    pub server: &'c mut Server,
+    pub state: &'c mut StoreState,
     pub args: Arguments<'a>,
     pub reply: Reply<'c>,
 }
@@ -77,7 +77,7 @@ const FAMILIES: [&[(&str, Handler)]; 17] = [
     transaction::COMMANDS,
 ];
 
-/// Returns this crate's handler for a command. `None` if there is none, for example because the crate `cache` runs the command.
+/// Returns this crate's handler for a command. `None` if there is none, for example because the crate `keyspace` runs the command.
 pub(crate) fn handler(command: &Command) -> Option<Handler> {
     static HANDLERS: LazyLock<Vec<Option<Handler>>> = LazyLock::new(|| {
         let find = |command: &Command| {

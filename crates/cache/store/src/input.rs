@@ -2,12 +2,12 @@
 
 use crate::{
     inline,
-    server::Server,
     session::{Session, Waits},
+    state::StoreState,
 };
 use base::Duration;
 use keyspace::{
-    Arguments, KeyLocation, Span, Store,
+    Arguments, KeyLocation, Keyspace, Span,
     command::{self, Command},
     request::{Parsed, Progress, ProtocolError, RequestLimits, parse},
 };
@@ -76,24 +76,24 @@ impl Session {
     pub fn receive(
         &mut self,
         input: &[u8],
-        server: &mut Server,
+        state: &mut StoreState,
         scratch: &mut Scratch,
         output: &mut Vec<u8>,
     ) {
         match self.unhandled.take().map(|unhandled| *unhandled) {
             None => {
-                let handled = self.serve(input, server, scratch, output);
+                let handled = self.serve(input, state, scratch, output);
                 self.hold(input[handled..].to_vec(), 0);
             }
             Some(Unhandled::Held { mut bytes, mut handled }) => {
                 bytes.extend_from_slice(input);
-                handled += self.serve(&bytes[handled..], server, scratch, output);
+                handled += self.serve(&bytes[handled..], state, scratch, output);
                 self.hold(bytes, handled);
             }
             Some(Unhandled::Partial { mut bytes, spans, progress }) => {
                 // Grows the buffer only by the received bytes. The length that the request announces is not allocated in advance.
                 bytes.extend_from_slice(input);
-                self.receive_rest(bytes, spans, progress, server, scratch, output);
+                self.receive_rest(bytes, spans, progress, state, scratch, output);
             }
         }
     }
@@ -103,7 +103,7 @@ impl Session {
         bytes: Vec<u8>,
         mut spans: Vec<Span>,
         mut progress: Progress,
-        server: &mut Server,
+        state: &mut StoreState,
         scratch: &mut Scratch,
         output: &mut Vec<u8>,
     ) {
@@ -117,19 +117,19 @@ impl Session {
                 self.unhandled = Some(Box::new(Unhandled::Partial { bytes, spans, progress }))
             }
             Ok(Parsed::Inline(_)) => {
-                let handled = self.serve(&bytes, server, scratch, output);
+                let handled = self.serve(&bytes, state, scratch, output);
                 self.hold(bytes, handled);
             }
             Ok(Parsed::Request(end)) => {
                 let args = Arguments::new(&bytes, &spans);
-                if self.must_wait(server) || self.begins_pause(args, server) {
+                if self.must_wait(state) || self.begins_pause(args, state) {
                     // `HELD_BYTES_MAX` does not apply here, because a single valid request can be larger than that limit.
                     self.unhandled = Some(Box::new(Unhandled::Held { bytes, handled: 0 }));
                     return;
                 }
-                let (command, at) = find(args, &server.store);
-                self.run(args, command, at, server, output);
-                let handled = end + self.serve(&bytes[end..], server, scratch, output);
+                let (command, at) = find(args, &state.keyspace);
+                self.run(args, command, at, state, output);
+                let handled = end + self.serve(&bytes[end..], state, scratch, output);
                 self.hold(bytes, handled);
             }
             Err(error) => self.fail(&error, output),
@@ -138,25 +138,25 @@ impl Session {
 
     /// Counts the memory that the client has made the store use for its connection. Closes the connection if that memory has
     /// grown beyond the budget of all connections. Clients without a login have a budget of their own.
-    pub fn count_memory(&mut self, server: &mut Server, output: &mut Vec<u8>) {
+    pub fn count_memory(&mut self, state: &mut StoreState, output: &mut Vec<u8>) {
         let input = self.unhandled.as_deref().map_or(0, |unhandled| match unhandled {
             Unhandled::Partial { bytes, spans, .. } => bytes.len() + size_of_val(&spans[..]),
             Unhandled::Held { bytes, .. } => bytes.len(),
         });
         let queued = self.transaction.as_ref().map_or(0, |transaction| transaction.bytes);
-        let blocked = server.store.waiting_bytes(self.caller.client);
+        let blocked = state.keyspace.waiting_bytes(self.caller.client);
         let bytes = input + queued + blocked + self.watched_bytes + self.subscriptions.bytes();
         let before = self.memory.take().map_or(0, |memory| memory.bytes());
         if bytes <= USUAL_MEMORY_BYTES {
             return;
         }
         let budget =
-            if self.user.is_some() { &server.connection_memory } else { &server.anonymous_memory };
+            if self.user.is_some() { &state.connection_memory } else { &state.anonymous_memory };
         self.memory =
             if bytes <= before { Some(budget.count(bytes)) } else { budget.reserve(bytes) };
         if self.memory.is_none() && !self.is_closing() {
             self.unhandled = None;
-            server.store.forget_client(self.caller.client);
+            state.keyspace.forget_client(self.caller.client);
             self.fail(
                 &"ERR the connections of this store use too much memory: send less at once",
                 output,
@@ -165,8 +165,8 @@ impl Session {
     }
 
     /// Whether the next request must wait for an earlier request of this client, or for the script of another client.
-    fn must_wait(&self, server: &Server) -> bool {
-        self.is_waiting() || server.scripts.blocks_silently()
+    fn must_wait(&self, state: &StoreState) -> bool {
+        self.is_waiting() || state.scripts.blocks_silently()
     }
 
     /// Keeps `bytes[handled..]`, so that the requests in it can run later. Closes the connection if too many bytes are waiting.
@@ -193,34 +193,34 @@ impl Session {
     fn serve(
         &mut self,
         input: &[u8],
-        server: &mut Server,
+        state: &mut StoreState,
         scratch: &mut Scratch,
         output: &mut Vec<u8>,
     ) -> usize {
         let output_bytes =
-            if server.output_budget.is_full() { TURN_BYTES_SCARCE } else { TURN_BYTES };
+            if state.output_budget.is_full() { TURN_BYTES_SCARCE } else { TURN_BYTES };
         let (mut rest, output_max, mut started) = (input, output.len() + output_bytes, None);
-        let measured_max = server.timing.measured + TURN_TIME;
+        let measured_max = state.timing.measured + TURN_TIME;
         while !rest.is_empty() && !self.is_closing() {
             let handled = input.len() - rest.len();
             // The clock is first read after one batch, so that a single command does not pay for it.
             let mut is_late = || {
-                let now = server.timing.time();
+                let now = state.timing.time();
                 now.since(*started.get_or_insert(now)) > TURN_TIME
             };
             if handled > TURN_BYTES
                 || output.len() > output_max
-                || server.timing.measured > measured_max
-                || handled > 0 && (is_crowded(&server.store) || is_late())
+                || state.timing.measured > measured_max
+                || handled > 0 && (is_crowded(&state.keyspace) || is_late())
             {
                 self.waits.get_or_insert(Waits::Output);
             }
-            if self.must_wait(server) {
+            if self.must_wait(state) {
                 return handled;
             }
-            let (used, end) = parse_batch(rest, self.request_limits(), &server.store, scratch);
+            let (used, end) = parse_batch(rest, self.request_limits(), &state.keyspace, scratch);
             let (handled, spans) =
-                self.run_batch(rest, server, scratch, output, (output_max, measured_max));
+                self.run_batch(rest, state, scratch, output, (output_max, measured_max));
             rest = &rest[handled..];
             if handled < used || self.is_waiting() || self.is_closing() {
                 continue;
@@ -228,7 +228,7 @@ impl Session {
             match end {
                 End::Full => {}
                 End::Inline(length) => {
-                    self.run_inline(&rest[..length], server, output);
+                    self.run_inline(&rest[..length], state, output);
                     if self.waits != Some(Waits::Pause) {
                         rest = &rest[length..];
                     }
@@ -250,7 +250,7 @@ impl Session {
     fn run_batch(
         &mut self,
         input: &[u8],
-        server: &mut Server,
+        state: &mut StoreState,
         scratch: &mut Scratch,
         output: &mut Vec<u8>,
         (output_max, measured_max): (usize, Duration),
@@ -258,19 +258,19 @@ impl Session {
         if scratch.pending.len() > 1 {
             scratch.locations.clear();
             scratch.locations.extend(scratch.pending.iter().map(|pending| pending.at));
-            server.store.touch(&scratch.locations);
+            state.keyspace.touch(&scratch.locations);
         }
         let (mut first, mut handled) = (0, 0);
         for &Pending { command, end, bytes, at } in &scratch.pending {
             let args = Arguments::new(input, &scratch.spans[first..end]);
-            if self.begins_pause(args, server) {
+            if self.begins_pause(args, state) {
                 break;
             }
-            self.run(args, command, at, server, output);
+            self.run(args, command, at, state, output);
             (first, handled) = (end, bytes);
             let is_full = output.len() > output_max
-                || server.timing.measured > measured_max
-                || is_crowded(&server.store);
+                || state.timing.measured > measured_max
+                || is_crowded(&state.keyspace);
             if self.is_waiting() || self.is_closing() || is_full {
                 break;
             }
@@ -278,12 +278,12 @@ impl Session {
         (handled, first)
     }
 
-    fn run_inline(&mut self, line: &[u8], server: &mut Server, output: &mut Vec<u8>) {
+    fn run_inline(&mut self, line: &[u8], state: &mut StoreState, output: &mut Vec<u8>) {
         match inline::split(line) {
-            Ok(args) if self.begins_pause(args.borrow(), server) => {}
+            Ok(args) if self.begins_pause(args.borrow(), state) => {}
             Ok(args) => {
-                let (command, at) = find(args.borrow(), &server.store);
-                self.run(args.borrow(), command, at, server, output);
+                let (command, at) = find(args.borrow(), &state.keyspace);
+                self.run(args.borrow(), command, at, state, output);
             }
             Err(error) => self.fail(&error, output),
         }
@@ -291,14 +291,14 @@ impl Session {
 }
 
 /// Whether messages or writes must be passed on before a pipeline continues.
-fn is_crowded(store: &Store) -> bool {
-    store.pubsub.is_crowded() || store.log_len() > TURN_LOG_BYTES
+fn is_crowded(keyspace: &Keyspace) -> bool {
+    keyspace.pubsub.is_crowded() || keyspace.log_len() > TURN_LOG_BYTES
 }
 
 /// Finds the command of a request, and locates its first key.
-fn find(args: Arguments<'_>, store: &Store) -> (Option<&'static Command>, KeyLocation) {
+fn find(args: Arguments<'_>, keyspace: &Keyspace) -> (Option<&'static Command>, KeyLocation) {
     let command = args.get(0).and_then(command::find).filter(|command| !command.is_subcommand);
-    let at = command.map_or(KeyLocation::default(), |command| store.locate_first(command, args));
+    let at = command.map_or(KeyLocation::default(), |command| keyspace.locate_first(command, args));
     (command, at)
 }
 
@@ -306,7 +306,7 @@ fn find(args: Arguments<'_>, store: &Store) -> (Option<&'static Command>, KeyLoc
 fn parse_batch(
     input: &[u8],
     limits: RequestLimits,
-    store: &Store,
+    keyspace: &Keyspace,
     scratch: &mut Scratch,
 ) -> (usize, End) {
     scratch.spans.clear();
@@ -322,7 +322,7 @@ fn parse_batch(
                     span.end += used as u32;
                 }
                 used += length;
-                let (command, at) = find(Arguments::new(input, &scratch.spans[first..]), store);
+                let (command, at) = find(Arguments::new(input, &scratch.spans[first..]), keyspace);
                 scratch.pending.push(Pending {
                     command,
                     end: scratch.spans.len(),

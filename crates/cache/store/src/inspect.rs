@@ -2,7 +2,7 @@
 
 mod stores;
 
-use crate::clients::Clients;
+use crate::store::Store;
 use edge::{CacheKey, CacheReply, CacheRequest, HotCacheKey};
 use keyspace::{Caller, ClientId, OwnedArguments, Rights, command};
 
@@ -13,7 +13,7 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-impl Clients {
+impl Store {
     /// Answers a request. The caller has checked the rights.
     pub fn answer(&mut self, request: CacheRequest) -> CacheReply {
         let uses_keys = matches!(request, CacheRequest::Key(_) | CacheRequest::Set { .. });
@@ -22,19 +22,19 @@ impl Clients {
         //   transaction.
         // - The store is loading. The request could delete an expired key that later commands in
         //   the append-only file still use.
-        if uses_keys && (self.is_running_script() || self.server.store.is_loading) {
+        if uses_keys && (self.is_running_script() || self.state.keyspace.is_loading) {
             return CacheReply::Unavailable;
         }
-        if let Some(redirect) = self.server.redirect_operator(&request) {
+        if let Some(redirect) = self.state.redirect_operator(&request) {
             return CacheReply::Redirect(redirect);
         }
-        let store = &mut self.server.store;
+        let keyspace = &mut self.state.keyspace;
         match request {
             // A store cannot restart itself.
             CacheRequest::Restart { .. } => CacheReply::Unavailable,
             CacheRequest::Status => CacheReply::Status(Box::new(self.store_state())),
             CacheRequest::Keys { pattern, cursor, limit, store: _ } => {
-                match store.list_keys(pattern.as_bytes(), cursor, limit) {
+                match keyspace.list_keys(pattern.as_bytes(), cursor, limit) {
                     Ok((keys, next)) => {
                         CacheReply::Keys(keys.iter().map(|key| text(key)).collect(), next)
                     }
@@ -42,7 +42,7 @@ impl Clients {
                 }
             }
             CacheRequest::Key(key) => {
-                let view = store.view_key(key.as_bytes());
+                let view = keyspace.view_key(key.as_bytes());
                 CacheReply::Key(view.map(|view| CacheKey {
                     kind: view.kind,
                     ttl_ms: view.ttl_ms,
@@ -65,7 +65,7 @@ impl Clients {
                 CacheReply::Set(self.run_for_operator(&args))
             }
             CacheRequest::HotKeys { limit } => {
-                let (samples, keys) = store.hot_keys(limit);
+                let (samples, keys) = keyspace.hot_keys(limit);
                 let keys = keys.into_iter().map(|hot| HotCacheKey {
                     key: text(&hot.key),
                     slot: keyspace::slot(&hot.key),
@@ -74,7 +74,7 @@ impl Clients {
                 CacheReply::HotKeys(samples, keys.collect())
             }
             CacheRequest::Slots { limit } => {
-                let largest = store.largest_slots(limit);
+                let largest = keyspace.largest_slots(limit);
                 CacheReply::Slots(Box::new(self.store_state()), largest)
             }
             CacheRequest::Explain(subject) => CacheReply::Slot(Box::new(self.slot_state(&subject))),
@@ -87,21 +87,21 @@ impl Clients {
         let Some(command) = command::find(&args[0]) else {
             return Err("there is no such command".to_owned());
         };
-        self.server.check_state(command, true).map_err(|error| error.to_string())?;
-        if self.server.pause.is_some() {
+        self.state.check_state(command, true).map_err(|error| error.to_string())?;
+        if self.state.pause.is_some() {
             return Err("writes are paused by `CLIENT PAUSE`, `MIGRATE` or a failover".to_owned());
         }
-        if !self.has_write_lease(self.server.now.instant) {
+        if !self.has_write_lease(self.state.now.instant) {
             return Err(
                 "the store has no write lease: most primaries have not answered it".to_owned()
             );
         }
-        let store = &mut self.server.store;
-        let (rights, at) = (Rights::all(), store.locate(&args[1]));
+        let keyspace = &mut self.state.keyspace;
+        let (rights, at) = (Rights::all(), keyspace.locate(&args[1]));
         let caller = Caller::new(OPERATOR, rights);
         let mut output = Vec::new();
-        store.run(command, args, at, &caller, &mut output);
-        store.serve_waiting();
+        keyspace.run(command, args, at, &caller, &mut output);
+        keyspace.serve_waiting();
         self.deliver();
         match output.strip_prefix(b"-") {
             Some(error) => Err(text(error).trim_end().to_owned()),
@@ -120,7 +120,7 @@ mod tests {
     /// including those of operators.
     #[test]
     fn operator_cannot_write_during_pause() {
-        let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
+        let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
         let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
         let set = CacheRequest::Set { key: "a".into(), value: "1".into(), ttl_ms: None };
         clients.receive(client, b"client pause 1000 write\r\n");

@@ -1,11 +1,10 @@
 //! Edge for clients of Redis: RESP2, RESP3 and inline commands.
 //!
-//! [`Clients`] has no sockets, threads or clocks. The caller passes received bytes and sends the output. The caller
+//! [`Store`] has no sockets, threads or clocks. The caller passes received bytes and sends the output. The caller
 //! works in *turns*: a turn is one iteration of the event loop of the store's thread.
 #![forbid(unsafe_code)]
 
 mod accounts;
-mod clients;
 mod cluster;
 mod commands;
 mod error_counts;
@@ -20,8 +19,9 @@ mod persistence;
 mod pushes;
 mod replication;
 mod scripts;
-mod server;
 mod session;
+mod state;
+mod store;
 mod subscriptions;
 mod timing;
 mod tracking;
@@ -30,7 +30,6 @@ pub use accounts::{
     AccountInput, AccountOperation, AccountOutput, AccountReply, AccountRequest, AccountSession,
     DEFAULT_USER,
 };
-pub use clients::Clients;
 pub use cluster::{ClusterBus, LinkTraffic, PendingOutputs, PreferredEndpoint};
 pub use commands::command_table;
 pub use lua::LogLevel;
@@ -39,4 +38,5 @@ pub use persistence::{FilesStatus, SaveRequest, SaveStatus};
 pub use pushes::SHARED_BYTES_MIN;
 pub use replication::{FullSync, LinkRequest, ReplicationEvent, ReplicationStatus};
 pub use scripts::ScriptSettings;
-pub use server::{Facts, LOGIN_TIMEOUT, ResourceUsage};
+pub use state::{Facts, LOGIN_TIMEOUT, ResourceUsage};
+pub use store::Store;

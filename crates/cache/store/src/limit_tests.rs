@@ -1,6 +1,6 @@
 //! Short requests that would cause much output, memory or work.
 
-use crate::{Clients, Facts};
+use crate::{Facts, Store};
 use base::{Budget, Duration, Instant, Now, Rng};
 use edge::{CacheReply, CacheRequest};
 use keyspace::{ClientId, Protocol, Reply};
@@ -10,16 +10,16 @@ const MIB: usize = 1 << 20;
 const NO_ROOM: &str = "-ERR no room for the reply within push_size_all";
 const TOO_LONG: &str = "-ERR the reply is longer than 4194304 bytes";
 
-struct Store {
-    clients: Clients,
+struct Keyspace {
+    clients: Store,
     budget: Budget,
 }
 
-impl Store {
+impl Keyspace {
     /// Creates a store with an output budget of 8 MiB.
     fn new(login: bool) -> Self {
         let facts = Facts { login, ..Facts::default() };
-        let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), facts);
+        let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), facts);
         let budget = Budget::new(8 * MIB);
         clients.limit_output(budget.clone());
         Self { clients, budget }
@@ -71,10 +71,10 @@ fn words(pattern: &str, count: usize) -> String {
 
 #[test]
 fn reply_that_repeats_a_value_is_limited() {
-    let (mut store, value) = (Store::new(false), "x".repeat(MIB));
-    let client = store.connect();
+    let (mut keyspace, value) = (Keyspace::new(false), "x".repeat(MIB));
+    let client = keyspace.connect();
     for setup in ["set k V", "hset h f V", "sadd s V", "zadd z 1 V", "rpush l k k k k k k"] {
-        store.ask(client, &setup.replace('V', &value));
+        keyspace.ask(client, &setup.replace('V', &value));
     }
     for command in [
         "mget k k k k k k",
@@ -88,37 +88,37 @@ fn reply_that_repeats_a_value_is_limited() {
         "sort l by nosort get * store copy",
         &format!("command info {}", words("client", 2000)),
     ] {
-        store.expect(client, command, TOO_LONG);
+        keyspace.expect(client, command, TOO_LONG);
     }
-    store.expect(client, "mget k k k", "*3\r\n$1048576");
-    assert_eq!(store.budget.used(), 0);
+    keyspace.expect(client, "mget k k k", "*3\r\n$1048576");
+    assert_eq!(keyspace.budget.used(), 0);
 }
 
 #[test]
 fn replies_of_all_clients_share_one_budget() {
-    let mut store = Store::new(false);
-    let clients: Vec<ClientId> = (0..50).map(|_| store.connect()).collect();
-    store.ask(clients[0], &format!("rpush l {}", "x".repeat(MIB)));
-    clients.iter().for_each(|client| store.send(*client, "lindex l 0"));
-    assert!(store.budget.used() <= 8 * MIB);
-    let outputs = store.outputs();
+    let mut keyspace = Keyspace::new(false);
+    let clients: Vec<ClientId> = (0..50).map(|_| keyspace.connect()).collect();
+    keyspace.ask(clients[0], &format!("rpush l {}", "x".repeat(MIB)));
+    clients.iter().for_each(|client| keyspace.send(*client, "lindex l 0"));
+    assert!(keyspace.budget.used() <= 8 * MIB);
+    let outputs = keyspace.outputs();
     assert_eq!(outputs.values().filter(|reply| reply.starts_with(NO_ROOM)).count(), 43);
 
-    let _other_ports = store.budget.count(8 * MIB);
-    store.expect(clients[0], "llen l", ":1");
-    store.expect(clients[0], "lrange l 0 0", NO_ROOM);
-    store.expect(clients[0], "lpop l", "$1048576");
+    let _other_ports = keyspace.budget.count(8 * MIB);
+    keyspace.expect(clients[0], "llen l", ":1");
+    keyspace.expect(clients[0], "lrange l 0 0", NO_ROOM);
+    keyspace.expect(clients[0], "lpop l", "$1048576");
 }
 
 #[test]
 fn replies_of_a_transaction_are_limited() {
-    let mut store = Store::new(false);
-    let client = store.connect();
-    store.ask(client, &format!("set k {}", "x".repeat(MIB)));
-    store.ask(client, "multi");
-    (0..100).for_each(|_| store.expect(client, "get k", "+QUEUED"));
-    store.ask(client, "incr n");
-    let replies = store.ask(client, "exec");
+    let mut keyspace = Keyspace::new(false);
+    let client = keyspace.connect();
+    keyspace.ask(client, &format!("set k {}", "x".repeat(MIB)));
+    keyspace.ask(client, "multi");
+    (0..100).for_each(|_| keyspace.expect(client, "get k", "+QUEUED"));
+    keyspace.ask(client, "incr n");
+    let replies = keyspace.ask(client, "exec");
     assert!(
         replies.len() < 9 * MIB
             && replies.ends_with("push_size_all: ask for less, or try again in a moment\r\n:1\r\n")
@@ -127,14 +127,14 @@ fn replies_of_a_transaction_are_limited() {
 
 #[test]
 fn subscribers_share_the_bytes_of_a_message() {
-    let mut store = Store::new(false);
-    let [publisher, first, second] = [(); 3].map(|()| store.connect());
-    store.ask(first, &format!("psubscribe {}", words("[a#]", 4000)));
-    store.ask(second, "subscribe a");
+    let mut keyspace = Keyspace::new(false);
+    let [publisher, first, second] = [(); 3].map(|()| keyspace.connect());
+    keyspace.ask(first, &format!("psubscribe {}", words("[a#]", 4000)));
+    keyspace.ask(second, "subscribe a");
     let message = "x".repeat(4096);
-    store.send(publisher, &format!("publish a {message}"));
-    assert!(store.clients.output().len() < MIB / 4);
-    let outputs = store.outputs();
+    keyspace.send(publisher, &format!("publish a {message}"));
+    assert!(keyspace.clients.output().len() < MIB / 4);
+    let outputs = keyspace.outputs();
     assert_eq!(outputs[&publisher], ":4001\r\n");
     assert_eq!(
         outputs[&second],
@@ -145,24 +145,24 @@ fn subscribers_share_the_bytes_of_a_message() {
 
 #[test]
 fn subscriber_that_misses_a_message_is_disconnected() {
-    let mut store = Store::new(false);
-    let [publisher, costly, greedy, usual] = [(); 4].map(|()| store.connect());
-    store.ask(costly, &format!("psubscribe *{}b", "a".repeat(1000)));
-    store.ask(greedy, &format!("psubscribe {}", words("[b#]", 20_000)));
-    store.ask(usual, "psubscribe [ab]*");
-    store.send(publisher, &format!("publish {} x", "a".repeat(10_000)));
-    assert_eq!(store.outputs()[&costly], "<closed>");
-    store.send(publisher, &format!("publish b {}", "x".repeat(1000)));
-    let outputs = store.outputs();
+    let mut keyspace = Keyspace::new(false);
+    let [publisher, costly, greedy, usual] = [(); 4].map(|()| keyspace.connect());
+    keyspace.ask(costly, &format!("psubscribe *{}b", "a".repeat(1000)));
+    keyspace.ask(greedy, &format!("psubscribe {}", words("[b#]", 20_000)));
+    keyspace.ask(usual, "psubscribe [ab]*");
+    keyspace.send(publisher, &format!("publish {} x", "a".repeat(10_000)));
+    assert_eq!(keyspace.outputs()[&costly], "<closed>");
+    keyspace.send(publisher, &format!("publish b {}", "x".repeat(1000)));
+    let outputs = keyspace.outputs();
     assert!(outputs[&greedy].ends_with("<closed>") && outputs[&greedy].len() < 9 * MIB);
     assert!(outputs[&usual].ends_with("x\r\n"));
 }
 
 #[test]
 fn names_of_a_connection_are_limited() {
-    let mut store = Store::new(false);
-    let [client, subscriber] = [(); 2].map(|()| store.connect());
-    let replies = store.ask(subscriber, &format!("subscribe {}", words("#", 40_000)));
+    let mut keyspace = Keyspace::new(false);
+    let [client, subscriber] = [(); 2].map(|()| keyspace.connect());
+    let replies = keyspace.ask(subscriber, &format!("subscribe {}", words("#", 40_000)));
     assert!(replies.ends_with("039999\r\n:40000\r\n"));
     let (long, huge) = ("x".repeat(1025), "x".repeat(33 * MIB));
     for (command, start) in [
@@ -179,16 +179,16 @@ fn names_of_a_connection_are_limited() {
         ("client tracking on bcast prefix 0005".into(), "-ERR Prefix '0005' overlaps"),
         ("client tracking on bcast prefix other".into(), "-ERR a client can track 1000"),
     ] {
-        store.expect(client, &command, start);
+        keyspace.expect(client, &command, start);
     }
 }
 
 #[test]
 fn command_cannot_read_one_value_again_and_again() {
-    let mut store = Store::new(false);
-    let client = store.connect();
+    let mut keyspace = Keyspace::new(false);
+    let client = keyspace.connect();
     for setup in ["sadd s a", "zadd z 1 a", "set b a", "pfadd p a"] {
-        store.ask(client, setup);
+        keyspace.ask(client, setup);
     }
     for (command, key) in [
         ("sunion", "s"),
@@ -200,111 +200,119 @@ fn command_cannot_read_one_value_again_and_again() {
         ("pfcount", "p"),
     ] {
         let command = format!("{command} {}", words(key, 5000));
-        store.expect(client, &command, "-ERR the command would read more than 64 MiB");
+        keyspace.expect(client, &command, "-ERR the command would read more than 64 MiB");
     }
-    store.expect(client, "zunion 5 z z z z z withscores", "*2\r\n$1\r\na\r\n$1\r\n5");
+    keyspace.expect(client, "zunion 5 z z z z z withscores", "*2\r\n$1\r\na\r\n$1\r\n5");
 }
 
 #[test]
 fn slow_pipeline_continues_in_a_later_turn() {
-    let mut store = Store::new(false);
-    let client = store.connect();
+    let mut keyspace = Keyspace::new(false);
+    let client = keyspace.connect();
     let seconds = Cell::new(0);
-    store.clients.measure_time(move || {
+    keyspace.clients.measure_time(move || {
         seconds.set(seconds.get() + 1);
         Instant::default().after(Duration::from_secs(seconds.get()))
     });
-    store.clients.receive(client, "*2\r\n$4\r\nkeys\r\n$1\r\n*\r\n".repeat(3).as_bytes());
+    keyspace.clients.receive(client, "*2\r\n$4\r\nkeys\r\n$1\r\n*\r\n".repeat(3).as_bytes());
     for _ in 0..3 {
-        assert_eq!(store.outputs()[&client], "*0\r\n");
-        store.clients.resume(client);
+        assert_eq!(keyspace.outputs()[&client], "*0\r\n");
+        keyspace.clients.resume(client);
     }
 }
 
 #[test]
 fn input_before_the_login_has_a_small_budget() {
-    let mut store = Store::new(true);
+    let mut keyspace = Keyspace::new(true);
     let flood = format!("auth a b\r\n{}", "ping\r\n".repeat(MIB / 6));
     for _ in 0..20 {
-        let client = store.connect();
-        store.clients.receive(client, flood.as_bytes());
+        let client = keyspace.connect();
+        keyspace.clients.receive(client, flood.as_bytes());
     }
-    assert_eq!(store.outputs().values().filter(|it| it.ends_with("<closed>")).count(), 4);
-    let client = store.connect();
-    store.expect(client, "get a", "-NOAUTH");
+    assert_eq!(keyspace.outputs().values().filter(|it| it.ends_with("<closed>")).count(), 4);
+    let client = keyspace.connect();
+    keyspace.expect(client, "get a", "-NOAUTH");
 }
 
 #[test]
 fn unread_replies_do_not_extend_the_time_for_a_login() {
-    let mut store = Store::new(true);
-    let client = store.connect();
-    store.clients.pause(client);
-    store.clients.begin_turn(Now::START.after(Duration::from_secs(5)));
-    assert_eq!(store.outputs()[&client], "-ERR no login within 5 s\r\n<closed>");
+    let mut keyspace = Keyspace::new(true);
+    let client = keyspace.connect();
+    keyspace.clients.pause(client);
+    keyspace.clients.begin_turn(Now::START.after(Duration::from_secs(5)));
+    assert_eq!(keyspace.outputs()[&client], "-ERR no login within 5 s\r\n<closed>");
 }
 
 #[test]
 fn blocked_commands_count_as_memory_of_connections() {
-    let mut store = Store::new(false);
-    store.clients.server.connection_memory = Budget::new(4 * MIB);
-    let [first, second, third] = [(); 3].map(|()| store.connect());
+    let mut keyspace = Keyspace::new(false);
+    keyspace.clients.state.connection_memory = Budget::new(4 * MIB);
+    let [first, second, third] = [(); 3].map(|()| keyspace.connect());
     let key = "k".repeat(MIB);
-    assert_eq!(store.ask(first, &format!("blpop {key} 0")), "");
-    store.expect(second, &format!("blpop {key} 0"), "-ERR the connections of this store use too");
-    store.expect(third, &format!("blpop {} 0", key.repeat(22)), "-ERR the waiting command would");
-    store.expect(third, &format!("rpush {key} a b"), ":2");
-    store.expect(third, &format!("llen {key}"), ":1");
-    assert_eq!(store.clients.server.connection_memory.used(), 0);
+    assert_eq!(keyspace.ask(first, &format!("blpop {key} 0")), "");
+    keyspace.expect(
+        second,
+        &format!("blpop {key} 0"),
+        "-ERR the connections of this store use too",
+    );
+    keyspace.expect(
+        third,
+        &format!("blpop {} 0", key.repeat(22)),
+        "-ERR the waiting command would",
+    );
+    keyspace.expect(third, &format!("rpush {key} a b"), ":2");
+    keyspace.expect(third, &format!("llen {key}"), ":1");
+    assert_eq!(keyspace.clients.state.connection_memory.used(), 0);
 }
 
 #[test]
 fn commands_without_data_are_short() {
-    let (mut store, long) = (Store::new(false), "x".repeat(MIB));
-    let client = store.connect();
+    let (mut keyspace, long) = (Keyspace::new(false), "x".repeat(MIB));
+    let client = keyspace.connect();
     for name in ["hello 3", "auth a", "info", "client setinfo a", "command list filterby pattern"] {
-        let reply = store.ask(client, &format!("{name} {long}"));
+        let reply = keyspace.ask(client, &format!("{name} {long}"));
         assert!(reply.contains("is longer than 1 MiB"), "{name}: {reply:.120}");
     }
-    store.expect(client, &format!("eval #!{long}\n 0"), "-ERR Invalid script shebang");
-    store.expect(client, &format!("echo {long}"), "$1048576");
-    store.expect(client, &format!("command getkeys set k {long}"), "*1");
+    keyspace.expect(client, &format!("eval #!{long}\n 0"), "-ERR Invalid script shebang");
+    keyspace.expect(client, &format!("echo {long}"), "$1048576");
+    keyspace.expect(client, &format!("command getkeys set k {long}"), "*1");
 }
 
 #[test]
 fn transaction_ends_at_its_limit_for_the_log() {
-    let mut store = Store::new(false);
-    let client = store.connect();
-    store.ask(client, &format!("rpush l {}", "x".repeat(16 * MIB)));
-    store.clients.server.store.record_log(true);
-    store.ask(client, "multi");
-    (0..20).for_each(|_| store.expect(client, "sort l by nosort store d", "+QUEUED"));
-    let replies = store.ask(client, "exec");
+    let mut keyspace = Keyspace::new(false);
+    let client = keyspace.connect();
+    keyspace.ask(client, &format!("rpush l {}", "x".repeat(16 * MIB)));
+    keyspace.clients.state.keyspace.record_log(true);
+    keyspace.ask(client, "multi");
+    (0..20).for_each(|_| keyspace.expect(client, "sort l by nosort store d", "+QUEUED"));
+    let replies = keyspace.ask(client, "exec");
     assert_eq!(replies.matches("-ERR not run: the transaction has written").count(), 3);
 }
 
 #[test]
 fn transaction_ends_at_the_time_limit() {
-    let mut store = Store::new(false);
-    let client = store.connect();
-    store.ask(client, "multi");
-    (0..20).for_each(|_| store.expect(client, "incr n", "+QUEUED"));
+    let mut keyspace = Keyspace::new(false);
+    let client = keyspace.connect();
+    keyspace.ask(client, "multi");
+    (0..20).for_each(|_| keyspace.expect(client, "incr n", "+QUEUED"));
     let seconds = Cell::new(0);
-    store.clients.measure_time(move || {
+    keyspace.clients.measure_time(move || {
         seconds.set(seconds.get() + 1);
         Instant::default().after(Duration::from_secs(seconds.get()))
     });
-    let replies = store.ask(client, "exec");
+    let replies = keyspace.ask(client, "exec");
     assert!(replies.starts_with("*20\r\n:1\r\n"), "{replies}");
     assert!(replies.ends_with("reached cache.script_time_limit: split it\r\n"), "{replies}");
 }
 
 #[test]
 fn search_with_a_pattern_takes_linear_work() {
-    let (mut store, name) = (Store::new(false), "a".repeat(100_000));
-    let [client, subscriber] = [(); 2].map(|()| store.connect());
-    store.ask(subscriber, &format!("subscribe {name}"));
+    let (mut keyspace, name) = (Keyspace::new(false), "a".repeat(100_000));
+    let [client, subscriber] = [(); 2].map(|()| keyspace.connect());
+    keyspace.ask(subscriber, &format!("subscribe {name}"));
     for setup in ["set N 1", "hset h N 1", "sadd s N", "zadd z 1 N"] {
-        store.ask(client, &setup.replace('N', &name));
+        keyspace.ask(client, &setup.replace('N', &name));
     }
     let slow = format!("*[{}]", "b-c".repeat(300));
     for search in [
@@ -315,18 +323,18 @@ fn search_with_a_pattern_takes_linear_work() {
         "sscan s 0 match",
         "zscan z 0 match",
     ] {
-        store.expect(client, &format!("{search} {slow}"), "-ERR the pattern takes too long");
-        store.expect(client, &format!("{search} *[a-z]a"), "*");
+        keyspace.expect(client, &format!("{search} {slow}"), "-ERR the pattern takes too long");
+        keyspace.expect(client, &format!("{search} *[a-z]a"), "*");
     }
 }
 
 #[test]
 fn operators_see_only_the_start_of_a_long_key() {
-    let mut store = Store::new(false);
-    let client = store.connect();
-    store.ask(client, &format!("set {} 1", "a".repeat(100_000)));
+    let mut keyspace = Keyspace::new(false);
+    let client = keyspace.connect();
+    keyspace.ask(client, &format!("set {} 1", "a".repeat(100_000)));
     let mut list = |pattern: String| {
-        store.clients.answer(CacheRequest::Keys {
+        keyspace.clients.answer(CacheRequest::Keys {
             pattern: pattern.into(),
             cursor: 0,
             limit: 1000,
@@ -340,9 +348,9 @@ fn operators_see_only_the_start_of_a_long_key() {
 
 #[test]
 fn patterns_of_a_store_are_limited() {
-    let mut store = Store::new(false);
-    let [greedy, usual] = [(); 2].map(|()| store.connect());
-    store.expect(greedy, &format!("psubscribe {}", words("#*", 32_768)), "*3");
-    store.expect(greedy, "psubscribe a*", "-ERR this store would have more than 32768 patterns");
-    store.expect(usual, "psubscribe a*", "*3");
+    let mut keyspace = Keyspace::new(false);
+    let [greedy, usual] = [(); 2].map(|()| keyspace.connect());
+    keyspace.expect(greedy, &format!("psubscribe {}", words("#*", 32_768)), "*3");
+    keyspace.expect(greedy, "psubscribe a*", "-ERR this store would have more than 32768 patterns");
+    keyspace.expect(usual, "psubscribe a*", "*3");
 }

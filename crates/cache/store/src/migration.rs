@@ -5,11 +5,11 @@
 //! key after the target store has confirmed that key.
 
 use crate::{
-    Clients,
+    Store,
     commands::Context,
     pause::{Pause, PauseSource},
-    server::Server,
     session::Waits,
+    state::StoreState,
 };
 use base::{Duration, Instant};
 use keyspace::{Caller, ClientId, CommandError, OwnedArguments, Reply, Rights, command};
@@ -104,7 +104,7 @@ pub(crate) fn migrate(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     if !context.session.caller.may_wait {
         return Err("ERR MIGRATE is not available in transactions and scripts".into());
     }
-    keys.retain(|key| context.server.store.contains(key));
+    keys.retain(|key| context.state.keyspace.contains(key));
     if keys.is_empty() {
         context.reply.status("NOKEY");
         return Ok(());
@@ -116,20 +116,20 @@ pub(crate) fn migrate(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     commands.add(&[b"SELECT", database.to_string().as_bytes()]);
     let setup_len = commands.len;
     for key in &keys {
-        context.server.encode_key(key, replaces, &mut commands)?;
+        context.state.encode_key(key, replaces, &mut commands)?;
     }
     let timeout = u64::try_from(timeout).ok().filter(|timeout| *timeout > 0);
     let timeout = timeout.map_or(TIMEOUT, Duration::from_millis);
     // The pause needs no deadline: `end_migration` ends it, and the task that sends the keys always reports a result.
     let pause = Pause { until: Instant::from_nanos(u64::MAX), only_writes: true };
-    context.server.set_pause(PauseSource::Migration, Some(pause));
-    context.server.migration = Some(Migration {
+    context.state.set_pause(PauseSource::Migration, Some(pause));
+    context.state.migration = Some(Migration {
         client: context.session.caller.client,
         keys: keys.into_iter().map(Box::from).collect(),
         keeps_keys,
         setup_len,
     });
-    context.server.migration_request = Some(MigrationRequest {
+    context.state.migration_request = Some(MigrationRequest {
         host: context.text(1),
         port,
         timeout,
@@ -156,7 +156,7 @@ impl Commands {
     }
 }
 
-impl Server {
+impl StoreState {
     /// Adds the command that creates a key in another store.
     fn encode_key(
         &mut self,
@@ -186,18 +186,18 @@ impl Server {
     pub fn run_internally(&mut self, words: &[&[u8]]) -> Vec<u8> {
         let command = command::find(words[0]).expect("the table contains all commands");
         let args: OwnedArguments = words.iter().copied().collect();
-        let at = self.store.locate_first(command, args.borrow());
+        let at = self.keyspace.locate_first(command, args.borrow());
         let caller = Caller::new(ClientId::default(), Rights::all());
         let mut output = Vec::new();
-        self.store.run(command, args.borrow(), at, &caller, &mut output);
+        self.keyspace.run(command, args.borrow(), at, &caller, &mut output);
         output
     }
 }
 
-impl Clients {
+impl Store {
     /// Takes the request of the running `MIGRATE`. The caller sends its commands, and passes the result to `end_migration`.
     pub fn take_migration(&mut self) -> Option<MigrationRequest> {
-        self.server.migration_request.take()
+        self.state.migration_request.take()
     }
 
     /// Ends `MIGRATE`: deletes the keys that the other store has confirmed, and answers the client.
@@ -205,35 +205,35 @@ impl Clients {
         if self.is_running_script() {
             // Defers the deletion until the running script has ended. A read-only script can run during `MIGRATE`, and it
             // must see the same keys from start to end.
-            self.server.migration_result = Some(result);
+            self.state.migration_result = Some(result);
             return;
         }
-        let Some(migration) = self.server.migration.take() else { return };
+        let Some(migration) = self.state.migration.take() else { return };
         let Migration { client, keys, keeps_keys, setup_len } = migration;
         let (setup, confirmed) = result.replies.split_at(setup_len.min(result.replies.len()));
         // This store may have become a replica since the request. Only a primary deletes keys.
-        let is_replica = self.server.replication.link.is_some();
+        let is_replica = self.state.replication.link.is_some();
         if !keeps_keys && !is_replica && setup.iter().all(Result::is_ok) {
             for (key, _) in keys.iter().zip(confirmed).filter(|(_, reply)| reply.is_ok()) {
-                self.server.run_internally(&[b"unlink", key]);
+                self.state.run_internally(&[b"unlink", key]);
             }
             // `serve_waiting` also releases the deletions to the append-only file and the replicas. Without this call, they
             // would be sent only in a later turn.
-            self.server.store.serve_waiting();
+            self.state.keyspace.serve_waiting();
         }
-        self.server.set_pause(PauseSource::Migration, None);
+        self.state.set_pause(PauseSource::Migration, None);
         let refused = result.replies.iter().find_map(|reply| reply.as_ref().err());
         let refused = refused.map(|text| format!("ERR Target instance replied with error: {text}"));
         let failed = result.failure.as_ref();
         let error = refused.or_else(|| failed.map(|reason| format!("IOERR {reason}")));
         let error = error.or_else(|| (is_replica && !keeps_keys).then(|| NOT_DELETED.to_owned()));
-        self.step(client, |session, server, scratch, output| {
+        self.step(client, |session, state, scratch, output| {
             let protocol = session.protocol();
             session.end_wait(output, |output| match error {
                 Some(error) => Reply::new(output, protocol).error(&error),
                 None => Reply::new(output, protocol).ok(),
             });
-            session.receive(&[], server, scratch, output);
+            session.receive(&[], state, scratch, output);
         });
         self.deliver();
     }

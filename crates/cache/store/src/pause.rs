@@ -2,8 +2,8 @@
 
 use crate::{
     commands,
-    server::Server,
     session::{Session, Waits},
+    state::StoreState,
 };
 use base::Instant;
 use keyspace::{Arguments, command::Command};
@@ -40,7 +40,7 @@ pub(crate) enum PauseSource {
     Migration,
 }
 
-impl Server {
+impl StoreState {
     /// Sets the pause of `source`, or ends it if `pause` is `None`. If several sources have a pause, the strictest mode applies.
     pub fn set_pause(&mut self, source: PauseSource, pause: Option<Pause>) {
         match pause {
@@ -68,9 +68,9 @@ impl Server {
 
 impl Session {
     /// If a pause applies to the request, marks the client as waiting and returns true.
-    pub fn begins_pause(&mut self, args: Arguments<'_>, server: &Server) -> bool {
-        let is_paused = server.pause.is_some_and(|pause| self.is_paused(args, pause, server))
-            || server.scripts.gives_way && self.starts_script(args);
+    pub fn begins_pause(&mut self, args: Arguments<'_>, state: &StoreState) -> bool {
+        let is_paused = state.pause.is_some_and(|pause| self.is_paused(args, pause, state))
+            || state.scripts.gives_way && self.starts_script(args);
         if is_paused {
             self.waits = Some(Waits::Pause);
         }
@@ -85,13 +85,13 @@ impl Session {
         })
     }
 
-    fn is_paused(&self, args: Arguments<'_>, pause: Pause, server: &Server) -> bool {
+    fn is_paused(&self, args: Arguments<'_>, pause: Pause, state: &StoreState) -> bool {
         let Ok(command) = commands::resolve(args) else { return false };
         let writes = |command: &Command, args: Arguments<'_>| {
             let is_script = command.name.starts_with("eval") && !command.name.ends_with("_ro");
             command.is_write
                 || REPLICATED.contains(&command.name)
-                || is_script && !server.scripts.only_reads(args)
+                || is_script && !state.scripts.only_reads(args)
         };
         !pause.only_writes
             || writes(command, args)

@@ -1,10 +1,10 @@
 //! State of a store's files, for commands such as `SAVE` and `INFO`. The `server` crate reads and writes the files.
 //! Here, "the log" is the store's append-only file (AOF), not the Raft log.
 
-use crate::server::Server;
+use crate::state::StoreState;
 use base::Instant;
 use edge::CacheDisk;
-use keyspace::{ClientId, CommandError, Dialect, Store, command::Command};
+use keyspace::{ClientId, CommandError, Dialect, Keyspace, command::Command};
 use std::{collections::VecDeque, sync::Arc};
 
 /// Type of file that a client can ask the store to write.
@@ -59,7 +59,7 @@ struct SaveTask {
     /// reaches this number.
     number: u64,
     started: Instant,
-    /// Value of `Store::changes` when the task began.
+    /// Value of `Keyspace::changes` when the task began.
     changes: u64,
 }
 
@@ -82,7 +82,7 @@ pub(crate) struct Persistence {
     pub requests: VecDeque<SaveRequest>,
     /// Clients that wait for the end of `SAVE`.
     pub waiting: Vec<ClientId>,
-    /// Value of [`Store::changes`] when the last successful dump began. Before the first dump, the value at the end of loading.
+    /// Value of [`Keyspace::changes`] when the last successful dump began. Before the first dump, the value at the end of loading.
     pub changes_saved: u64,
     dump: SaveTask,
     base: SaveTask,
@@ -140,23 +140,23 @@ impl Persistence {
 }
 
 /// Methods that the `server` crate calls on the store's thread.
-impl crate::Clients {
+impl crate::Store {
     /// Marks the store as loading its keys from files. Until [`Self::end_loading`], most commands are refused. `sync`
     /// is the value of Redis's setting `appendfsync`.
     pub fn begin_loading(&mut self, sync: &'static str) {
-        self.server.persistence.sync = Some(sync);
-        self.server.persistence.loading = Some(Loading::default());
-        self.server.store.is_loading = true;
+        self.state.persistence.sync = Some(sync);
+        self.state.persistence.loading = Some(Loading::default());
+        self.state.keyspace.is_loading = true;
     }
 
     /// Calls `read` to load a part of the files into the store. `read` returns the number of bytes that were read so
     /// far, and the total length of all files.
     pub fn load<E>(
         &mut self,
-        read: impl FnOnce(&mut Store) -> Result<(u64, u64), E>,
+        read: impl FnOnce(&mut Keyspace) -> Result<(u64, u64), E>,
     ) -> Result<(), E> {
-        let (bytes, bytes_total) = read(&mut self.server.store)?;
-        if let Some(loading) = &mut self.server.persistence.loading {
+        let (bytes, bytes_total) = read(&mut self.state.keyspace)?;
+        if let Some(loading) = &mut self.state.persistence.loading {
             (loading.bytes, loading.bytes_total) = (bytes, bytes_total);
         }
         Ok(())
@@ -164,33 +164,33 @@ impl crate::Clients {
 
     /// Ends loading. From now on, the store accepts commands and records their changes for the append-only log.
     pub fn end_loading(&mut self) {
-        let Server { persistence, store, .. } = &mut self.server;
+        let StoreState { persistence, keyspace, .. } = &mut self.state;
         persistence.loading = None;
-        persistence.changes_saved = store.changes();
-        store.is_loading = false;
-        store.reset_statistics();
-        store.record_log(true);
-        self.server.adopt_slots();
+        persistence.changes_saved = keyspace.changes();
+        keyspace.is_loading = false;
+        keyspace.reset_statistics();
+        keyspace.record_log(true);
+        self.state.adopt_slots();
         self.take_next_role();
     }
 
     /// Number of changes that commands have made to keys since the start.
     #[must_use]
     pub fn changes(&self) -> u64 {
-        self.server.store.changes()
+        self.state.keyspace.changes()
     }
 
     /// Whether a file of this type is being written or has been requested.
     #[must_use]
     pub fn is_saving(&self, request: SaveRequest) -> bool {
-        self.server.persistence.is_saving(request)
+        self.state.persistence.is_saving(request)
     }
 
     /// Takes a snapshot of all keys, to be written to a file. The previous task of this type must have ended. No script
     /// may be running, because the snapshot would contain only a part of the script's changes.
     #[must_use]
     pub fn snapshot(&mut self, request: SaveRequest) -> keyspace::SnapshotWriter {
-        let Server { persistence, store, .. } = &mut self.server;
+        let StoreState { persistence, keyspace, .. } = &mut self.state;
         let mut about = Vec::new();
         let task = match request {
             SaveRequest::Dump => &mut persistence.dump,
@@ -199,19 +199,19 @@ impl crate::Clients {
                 &mut persistence.base
             }
         };
-        let (number, started) = (task.number + 1, store.now().instant);
-        *task = SaveTask { number, started, changes: store.changes() };
-        self.server.snapshot(Dialect::default(), &about)
+        let (number, started) = (task.number + 1, keyspace.now().instant);
+        *task = SaveTask { number, started, changes: keyspace.changes() };
+        self.state.snapshot(Dialect::default(), &about)
     }
 
     /// Next file that a client has requested.
     pub fn take_save_request(&mut self) -> Option<SaveRequest> {
-        self.server.persistence.requests.pop_front()
+        self.state.persistence.requests.pop_front()
     }
 
     /// Sets the state of the files, and answers the clients that wait for a dump.
     pub fn set_files_status(&mut self, status: FilesStatus) {
-        let persistence = &mut self.server.persistence;
+        let persistence = &mut self.state.persistence;
         if status.dump.completed > persistence.status.dump.completed {
             persistence.changes_saved = persistence.dump.changes;
         }
@@ -229,16 +229,16 @@ impl crate::Clients {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Clients, Facts};
+    use crate::{Facts, Store};
     use base::{Now, Rng};
 
-    fn clients() -> (Clients, ClientId) {
-        let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
+    fn clients() -> (Store, ClientId) {
+        let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
         let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
         (clients, client)
     }
 
-    fn ask(clients: &mut Clients, client: ClientId, commands: &str) -> String {
+    fn ask(clients: &mut Store, client: ClientId, commands: &str) -> String {
         clients.begin_turn(Now::START);
         clients.receive(client, commands.as_bytes());
         let mut replies = String::new();

@@ -4,17 +4,17 @@
 //! pushes do not fit into the output budget is disconnected, which tells it that it has missed some.
 
 use crate::{
-    Clients,
+    Store,
     session::Session,
     tracking::{ForgottenKeys, Invalidation},
 };
 use keyspace::{ClientId, Message, Protocol, Reply, SMALL_REPLY_BYTES_MAX, Subscription, Use};
 use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
-/// A part of the output from this size on may belong to several clients; see [`Clients::take_output_range`].
+/// A part of the output from this size on may belong to several clients; see [`Store::take_output_range`].
 pub const SHARED_BYTES_MIN: usize = 1024;
 
-/// State of one call of [`Clients::deliver_pushes`].
+/// State of one call of [`Store::deliver_pushes`].
 #[derive(Default)]
 struct PushTurn {
     /// The last long message, and the place of its channel and content in the output.
@@ -23,18 +23,18 @@ struct PushTurn {
     overdrafts: BTreeMap<ClientId, usize>,
 }
 
-impl Clients {
+impl Store {
     /// Adds all waiting pushes to the output.
     pub(crate) fn deliver_pushes(&mut self) {
         let turn = &mut PushTurn::default();
-        while let Some(message) = self.server.store.pubsub.take_message() {
+        while let Some(message) = self.state.keyspace.pubsub.take_message() {
             self.push_message(message, turn);
         }
-        for client in self.server.store.pubsub.take_lost() {
+        for client in self.state.keyspace.pubsub.take_lost() {
             self.drop_receiver(client);
         }
-        self.server.tracking.enforce_limit();
-        while let Some(Invalidation { client, keys }) = self.server.tracking.messages.pop_front() {
+        self.state.tracking.enforce_limit();
+        while let Some(Invalidation { client, keys }) = self.state.tracking.messages.pop_front() {
             self.invalidate(client, &keys, turn);
         }
     }
@@ -48,12 +48,12 @@ impl Clients {
         following_bytes: usize,
         write: impl FnOnce(&mut Session, &mut Vec<u8>),
     ) -> bool {
-        let session = self.server.sessions.get_mut(&client).and_then(Option::as_mut);
+        let session = self.state.sessions.get_mut(&client).and_then(Option::as_mut);
         let Some(session) = session.filter(|session| !session.is_closing()) else { return false };
         let start = self.output.len();
         write(session, &mut self.output);
         let end = self.output.len();
-        if end + following_bytes > SMALL_REPLY_BYTES_MAX && self.server.output_budget.is_full() {
+        if end + following_bytes > SMALL_REPLY_BYTES_MAX && self.state.output_budget.is_full() {
             let overdraft = turn.overdrafts.entry(client).or_default();
             *overdraft += end - start + following_bytes;
             if *overdraft > SMALL_REPLY_BYTES_MAX {
@@ -67,9 +67,9 @@ impl Clients {
     }
 
     fn drop_receiver(&mut self, client: ClientId) {
-        self.step(client, |session, server, _, _| {
+        self.step(client, |session, state, _, _| {
             session.close();
-            session.end(server);
+            session.end(state);
         });
     }
 
@@ -104,7 +104,7 @@ impl Clients {
     /// Sends an invalidation to a client that uses `CLIENT TRACKING`. If the client has set `REDIRECT`, the
     /// invalidation goes to the redirect target instead.
     fn invalidate(&mut self, client: ClientId, keys: &ForgottenKeys, turn: &mut PushTurn) {
-        let session = self.server.sessions.get(&client).and_then(Option::as_ref);
+        let session = self.state.sessions.get(&client).and_then(Option::as_ref);
         let Some(tracking) = session.and_then(|session| session.tracking.as_ref()) else { return };
         let Some(receiver) = tracking.redirect else {
             self.push(client, turn, 0, |session, output| {
@@ -112,7 +112,7 @@ impl Clients {
             });
             return;
         };
-        if self.server.sessions.contains_key(&receiver) {
+        if self.state.sessions.contains_key(&receiver) {
             self.push(receiver, turn, 0, |session, output| {
                 write_invalidation(keys, true, session, output);
             });

@@ -23,7 +23,7 @@ pub use link::LinkRequest;
 pub use replicas::FullSync;
 pub(crate) use replicas::{Replica, ReplicaState, ReplicaWait};
 
-use crate::{Clients, pause::PauseSource, server::Server, session::Waits};
+use crate::{Store, pause::PauseSource, session::Waits, state::StoreState};
 use backlog::Backlog;
 use base::{Duration, Instant, Rng};
 use guards::Guards;
@@ -106,7 +106,7 @@ pub(crate) struct Replication {
     pub backlog: Backlog,
     /// Newest bytes of the stream, which are not passed to replicas yet.
     unsent: Vec<u8>,
-    /// Encoded changes that `flush_log` has already taken from the store. `Clients::take_log`
+    /// Encoded changes that `flush_log` has already taken from the store. `Store::take_log`
     /// passes them to its caller, which writes them to the append-only file.
     taken: Vec<u8>,
     /// Pub/Sub messages that clients have published and that are not in the stream yet.
@@ -237,13 +237,13 @@ fn new_id(rng: &mut Rng) -> String {
     })
 }
 
-impl Server {
+impl StoreState {
     /// Moves the recorded changes of all completed commands from the store to `Replication::taken`. If this store is a primary
     /// and its backlog is active, also appends the changes to the replication stream.
     pub(crate) fn flush_log(&mut self) {
-        let Self { replication, store, .. } = self;
+        let Self { replication, keyspace, .. } = self;
         let start = replication.taken.len();
-        store.take_log(&mut replication.taken);
+        keyspace.take_log(&mut replication.taken);
         if replication.writes_stream() {
             let log = replication.taken.split_off(start);
             replication.feed_log(&log);
@@ -265,7 +265,7 @@ impl Server {
     /// stream needs the changes.
     fn update_recording(&mut self) {
         let is_needed = self.persistence.sync.is_some() || self.replication.writes_stream();
-        self.store.record_log(is_needed);
+        self.keyspace.record_log(is_needed);
     }
 
     /// Sends a published message to replicas.
@@ -275,7 +275,7 @@ impl Server {
         }
     }
 
-    /// Changes the role of the store, see [`Clients::follow`].
+    /// Changes the role of the store, see [`Store::follow`].
     pub(crate) fn follow(&mut self, primary: Option<(String, u16)>) {
         let link = self.replication.link.as_ref();
         let present = link.map(|link| (&link.host, link.port));
@@ -288,7 +288,7 @@ impl Server {
         // Disconnects this store's replicas, so that they reconnect and learn the new id of the stream.
         self.killed.extend(self.replication.replicas.keys());
         let now = self.now.instant;
-        let has_partial_keys = self.replication.replaces_files && self.store.is_loading;
+        let has_partial_keys = self.replication.replaces_files && self.keyspace.is_loading;
         // Whether the store's keys match a known offset of the stream, as a partial synchronisation
         // requires. False before the first synchronisation, after an incomplete RDB file, and after
         // damaged or unsupported data.
@@ -298,19 +298,19 @@ impl Server {
             Some((host, port)) => {
                 let can_continue = self.replication.backlog.is_active && fits_stream;
                 self.replication.link = Some(Link::new(host, port, now, can_continue));
-                self.store.is_replica = true;
+                self.keyspace.is_replica = true;
                 self.end_blocking();
             }
             None => {
                 self.replication.link = None;
                 self.replication.change_id();
-                self.store.is_replica = false;
+                self.keyspace.is_replica = false;
                 if !fits_stream {
                     self.replication.former = None;
                 }
                 if has_partial_keys {
-                    self.store.clear();
-                    self.store.is_loading = false;
+                    self.keyspace.clear();
+                    self.keyspace.is_loading = false;
                     self.persistence.loading = None;
                 }
             }
@@ -326,7 +326,7 @@ impl Server {
         let blocked: Vec<ClientId> =
             sessions.filter(waits).map(|session| session.caller.client).collect();
         for client in blocked {
-            self.store.end_waiting(client, true);
+            self.keyspace.end_waiting(client, true);
         }
         self.replication.waits.iter_mut().for_each(|wait| wait.until = Some(Instant::default()));
     }
@@ -339,31 +339,31 @@ fn write_command<'a>(output: &mut Vec<u8>, args: impl ExactSizeIterator<Item = &
     args.for_each(|arg| command.bulk(arg));
 }
 
-impl Clients {
+impl Store {
     /// Makes the store a replica of the server at this host and port. If `primary` is `None`, makes the store a primary.
     pub fn follow(&mut self, primary: Option<(String, u16)>) {
-        self.server.follow(primary);
+        self.state.follow(primary);
         self.deliver();
     }
 
     /// Copies the replication role and the login from `former`. Used when this store replaces `former` after a panic.
     pub(crate) fn continue_replication(&mut self, former: &Self) {
-        let Server { replication, cluster, .. } = &former.server;
-        self.server.replication.login = replication.login.clone();
+        let StoreState { replication, cluster, .. } = &former.state;
+        self.state.replication.login = replication.login.clone();
         let present = replication.link.as_ref().map(|link| (link.host.clone(), link.port));
         let next = cluster.as_ref().and_then(|member| member.next_role.clone());
-        self.server.follow(next.unwrap_or(present));
+        self.state.follow(next.unwrap_or(present));
     }
 
     /// Sets the user and password with which the store logs in to its primary.
     pub fn set_primary_login(&mut self, login: Option<(String, String)>) {
-        self.server.replication.login = login;
+        self.state.replication.login = login;
     }
 
     /// Returns the state of the replication.
     #[must_use]
     pub fn replication(&self) -> ReplicationStatus {
-        let replication = &self.server.replication;
+        let replication = &self.state.replication;
         let link = replication.link.as_ref();
         ReplicationStatus {
             offset: replication.backlog.end,
@@ -375,7 +375,7 @@ impl Clients {
 
     /// Takes the next replication event, to be written to the server's diagnostic log.
     pub fn take_replication_event(&mut self) -> Option<ReplicationEvent> {
-        self.server.replication.events.pop_front()
+        self.state.replication.events.pop_front()
     }
 
     /// Whether a full synchronisation has begun, while the store's files on disk still contain the
@@ -383,38 +383,38 @@ impl Clients {
     /// [`Self::begin_replacement`] returns true.
     #[must_use]
     pub fn replaces_files(&self) -> bool {
-        self.server.replication.replaces_files
+        self.state.replication.replaces_files
     }
 
     /// Returns true exactly once per full synchronisation, after all keys have arrived. The caller must then rewrite the
     /// store's files from the new keys.
     pub fn begin_replacement(&mut self) -> bool {
-        let is_complete = self.replaces_files() && !self.server.store.is_loading;
-        self.server.replication.replaces_files &= !is_complete;
+        let is_complete = self.replaces_files() && !self.state.keyspace.is_loading;
+        self.state.replication.replaces_files &= !is_complete;
         is_complete
     }
 
     /// Does the periodic work of the replication. Called at the beginning of each turn.
     pub(crate) fn begin_replication_turn(&mut self, now: Instant) {
-        if self.server.replication.link.is_some() {
+        if self.state.replication.link.is_some() {
             self.check_link(now);
         }
-        if !self.server.replication.replicas.is_empty() {
+        if !self.state.replication.replicas.is_empty() {
             self.check_replicas(now);
         }
-        if !self.server.replication.waits.is_empty() {
+        if !self.state.replication.waits.is_empty() {
             self.end_waits(now);
         }
     }
 
     /// Time at which replication next has work to do. The store must begin a turn by then.
     pub(crate) fn replication_deadline(&self) -> Option<Instant> {
-        let replication = &self.server.replication;
+        let replication = &self.state.replication;
         let has_listeners = replication.writes_stream() && !replication.replicas.is_empty();
         let ping = has_listeners.then_some(replication.next_ping);
         let wait = replication.waits.iter().filter_map(|wait| wait.until).min();
         let link = replication.link.as_ref().and_then(Link::deadline);
-        let offsets = replication.has_offsets.then_some(self.server.now.instant);
+        let offsets = replication.has_offsets.then_some(self.state.now.instant);
         [ping, wait, link, offsets].into_iter().flatten().min()
     }
 }

@@ -5,7 +5,7 @@ use crate::{
     commands::{self, Context, NO_DATABASE},
     input::Unhandled,
     scripts::continue_script,
-    server::Server,
+    state::StoreState,
     subscriptions::Subscriptions,
     tracking::TrackingOptions,
 };
@@ -134,10 +134,10 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    pub fn new(client: ClientId, address: &str, local_address: &str, server: &Server) -> Self {
-        let (facts, now) = (&server.facts, server.now);
+    pub fn new(client: ClientId, address: &str, local_address: &str, state: &StoreState) -> Self {
+        let (facts, now) = (&state.facts, state.now);
         Self {
-            caller: first_caller(client, server),
+            caller: first_caller(client, state),
             user: (!facts.login).then(|| DEFAULT_USER.into()),
             login_due: now.instant,
             address: address.into(),
@@ -204,45 +204,45 @@ impl Session {
         args: Arguments<'_>,
         command: Option<&'static Command>,
         at: KeyLocation,
-        server: &mut Server,
+        state: &mut StoreState,
         output: &mut Vec<u8>,
     ) {
         if args.is_empty() {
             return;
         }
-        server.traffic.commands += 1;
+        state.traffic.commands += 1;
         let start = output.len();
         if let Some(command) = command
             && command.is_built()
             && self.is_plain()
-            && !server.is_busy
-            && !server.refuses_commands()
-            && (server.cluster.is_none() || self.is_served(command, at, server))
+            && !state.is_busy
+            && !state.refuses_commands()
+            && (state.cluster.is_none() || self.is_served(command, at, state))
         {
             self.last_command = command.name;
-            let started = server.timing.begin(command, args.len());
-            if server.store.run(command, args, at, &self.caller, output) {
+            let started = state.timing.begin(command, args.len());
+            if state.keyspace.run(command, args, at, &self.caller, output) {
                 self.waits = Some(Waits::Key);
             }
             if let Some(started) = started {
-                self.end_timing(command, args, started, server);
+                self.end_timing(command, args, started, state);
             }
-            server.timing.observe(command, args.len(), &output[start..]);
-            server.errors.observe(&output[start..]);
-            return server.store.serve_waiting();
+            state.timing.observe(command, args.len(), &output[start..]);
+            state.errors.observe(&output[start..]);
+            return state.keyspace.serve_waiting();
         }
-        if let Err(error) = self.dispatch(args, at, server, output) {
-            commands::resolve(args).into_iter().for_each(|it| server.timing.count_rejection(it));
+        if let Err(error) = self.dispatch(args, at, state, output) {
+            commands::resolve(args).into_iter().for_each(|it| state.timing.count_rejection(it));
             Reply::new(output, self.protocol()).error(&error);
         }
-        server.errors.observe(&output[start..]);
-        if server.scripts.running.is_none() {
+        state.errors.observe(&output[start..]);
+        if state.scripts.running.is_none() {
             // A blocked command has no reply yet. `CLIENT REPLY` is applied later, when that reply
             // is written.
             if !self.is_waiting() {
                 self.suppress(start, output);
             }
-            server.store.serve_waiting();
+            state.keyspace.serve_waiting();
         }
     }
 
@@ -258,11 +258,11 @@ impl Session {
 
     /// Whether a command can use the fast path in a cluster: it has one key, and this store serves the slot of that
     /// key. A write also needs the write lease.
-    fn is_served(&self, command: &Command, at: KeyLocation, server: &mut Server) -> bool {
-        let now = server.store.now().instant;
+    fn is_served(&self, command: &Command, at: KeyLocation, state: &mut StoreState) -> bool {
+        let now = state.keyspace.now().instant;
         let client = self.caller.client;
         self.asking != Asking::Next
-            && server.cluster.as_mut().is_some_and(|member| member.serves(client, command, at, now))
+            && state.cluster.as_mut().is_some_and(|member| member.serves(client, command, at, now))
     }
 
     /// Runs or queues a request with all checks. Returns an error only if the request is refused before it runs.
@@ -270,7 +270,7 @@ impl Session {
         &mut self,
         args: Arguments<'_>,
         at: KeyLocation,
-        server: &mut Server,
+        state: &mut StoreState,
         output: &mut Vec<u8>,
     ) -> Result<(), CommandError> {
         if is_http(args) {
@@ -279,21 +279,21 @@ impl Session {
         }
         if let Some(database) = other_database(args)
             && self.user.is_some()
-            && server.cluster.is_none()
+            && state.cluster.is_none()
         {
             // Some clients ignore any error of `SELECT`, and would go on in database 0. For example, Laravel then flushes its job
             // queue. So this precedes all other checks, and the queue of a transaction.
-            server.refused_database = Some((self.address.clone(), database));
+            state.refused_database = Some((self.address.clone(), database));
             self.close();
             return Err(NO_DATABASE.into());
         }
         self.asking = if self.asking == Asking::Next { Asking::Present } else { Asking::No };
-        let command = self.admit(args).map_err(|error| self.reject(args, error, server))?;
-        if let Err(redirect) = self.check_slot(command, args, server) {
-            self.fail_transaction(args, server);
+        let command = self.admit(args).map_err(|error| self.reject(args, error, state))?;
+        if let Err(redirect) = self.check_slot(command, args, state) {
+            self.fail_transaction(args, state);
             return Err(redirect.into());
         }
-        self.check_state(command, server).map_err(|error| self.reject(args, error, server))?;
+        self.check_state(command, state).map_err(|error| self.reject(args, error, state))?;
         self.last_command = command.name;
         if let Some(transaction) = &mut self.transaction
             && !commands::runs_in_transaction(command.name)
@@ -302,7 +302,7 @@ impl Session {
             Reply::new(output, self.protocol()).status("QUEUED");
             return Ok(());
         }
-        self.execute(command, args, at, server, output);
+        self.execute(command, args, at, state, output);
         if let Some(tracking) = &mut self.tracking
             && !command.name.starts_with("client|")
             && self.transaction.is_none()
@@ -317,9 +317,9 @@ impl Session {
         &mut self,
         args: Arguments<'_>,
         error: CommandError,
-        server: &mut Server,
+        state: &mut StoreState,
     ) -> CommandError {
-        self.fail_transaction(args, server);
+        self.fail_transaction(args, state);
         if !args[0].eq_ignore_ascii_case(b"exec") {
             return error;
         }
@@ -329,7 +329,7 @@ impl Session {
     }
 
     /// Marks the transaction as failed because of a refused command. A refused `EXEC` ends the transaction.
-    fn fail_transaction(&mut self, args: Arguments<'_>, server: &mut Server) {
+    fn fail_transaction(&mut self, args: Arguments<'_>, state: &mut StoreState) {
         let Some(transaction) = &mut self.transaction else { return };
         if !args[0].eq_ignore_ascii_case(b"exec") {
             transaction.is_broken = true;
@@ -337,7 +337,7 @@ impl Session {
         }
         self.transaction = None;
         if mem::take(&mut self.watched_bytes) > 0 {
-            server.store.unwatch(self.caller.client);
+            state.keyspace.unwatch(self.caller.client);
         }
     }
 
@@ -348,26 +348,26 @@ impl Session {
         command: &'static Command,
         args: Arguments<'_>,
         at: KeyLocation,
-        server: &mut Server,
+        state: &mut StoreState,
         output: &mut Vec<u8>,
     ) {
-        let (start, started) = (output.len(), server.timing.begin(command, args.len()));
-        if let Err(error) = self.execute_unmeasured(command, args, at, server, output) {
+        let (start, started) = (output.len(), state.timing.begin(command, args.len()));
+        if let Err(error) = self.execute_unmeasured(command, args, at, state, output) {
             output.truncate(start);
             Reply::new(output, self.protocol()).error(&error);
         }
         if self.waits == Some(Waits::Script)
-            && let Some(running) = &mut server.scripts.running
+            && let Some(running) = &mut state.scripts.running
         {
-            let started = started.unwrap_or_else(|| server.timing.time());
+            let started = started.unwrap_or_else(|| state.timing.time());
             running.command.get_or_insert_with(|| (command, args.into(), started));
             return;
         }
         if let Some(started) = started {
-            self.end_timing(command, args, started, server);
+            self.end_timing(command, args, started, state);
         }
-        server.timing.observe(command, args.len(), &output[start..]);
-        self.remember_keys(command, args, server);
+        state.timing.observe(command, args.len(), &output[start..]);
+        self.remember_keys(command, args, state);
     }
 
     fn end_timing(
@@ -375,29 +375,29 @@ impl Session {
         command: &'static Command,
         args: Arguments<'_>,
         started: Instant,
-        server: &mut Server,
+        state: &mut StoreState,
     ) {
-        let now = server.now;
-        if let Some(duration) = server.timing.end(command, started, now) {
+        let now = state.now;
+        if let Some(duration) = state.timing.end(command, started, now) {
             let client = (self.address.clone(), self.name.clone());
-            server.timing.log_slow(args, duration, now, client);
+            state.timing.log_slow(args, duration, now, client);
         }
     }
 
     /// Adds the keys that a command has read to the table of `CLIENT TRACKING`. If a script has called a read-only command,
     /// all keys in the arguments of its `EVAL` are added.
-    fn remember_keys(&self, command: &Command, args: Arguments<'_>, server: &mut Server) {
+    fn remember_keys(&self, command: &Command, args: Arguments<'_>, state: &mut StoreState) {
         if !self.tracking.as_ref().is_some_and(|tracking| tracking.remembers_reads())
-            || server.scripts.running.is_some()
+            || state.scripts.running.is_some()
         {
             return;
         }
         let client = self.caller.client;
         let is_script = command.name.starts_with("eval");
-        if if is_script { server.scripts.has_read } else { command.flags.contains(&"readonly") } {
-            server.report_changes(client);
+        if if is_script { state.scripts.has_read } else { command.flags.contains(&"readonly") } {
+            state.report_changes(client);
             let keys = command.keys_in(args);
-            keys.iter().for_each(|(number, _)| server.tracking.remember(client, &args[*number]));
+            keys.iter().for_each(|(number, _)| state.tracking.remember(client, &args[*number]));
         }
     }
 
@@ -406,20 +406,20 @@ impl Session {
         command: &'static Command,
         args: Arguments<'_>,
         at: KeyLocation,
-        server: &mut Server,
+        state: &mut StoreState,
         output: &mut Vec<u8>,
     ) -> Result<(), CommandError> {
         if let Some(handler) = commands::handler(command) {
             self.caller.rights.check(command, args)?;
             commands::check_size(command, args)?;
             // Most of these commands have effects, so their room is that of a write.
-            let budget = server.output_budget.clone();
+            let budget = state.output_budget.clone();
             let reply =
                 Reply::new(output, self.protocol()).within(Some(ReplyRoom::new(&budget, true)));
-            let mut context = Context { session: self, server, args, reply };
+            let mut context = Context { session: self, state, args, reply };
             return handler(&mut context).and(context.reply.finish());
         }
-        if server.store.run(command, args, at, &self.caller, output) {
+        if state.keyspace.run(command, args, at, &self.caller, output) {
             self.waits = Some(Waits::Key);
         }
         Ok(())
@@ -455,18 +455,18 @@ impl Session {
     }
 
     /// Checks whether the store can run a command in its present state.
-    fn check_state(&self, command: &Command, server: &mut Server) -> Result<(), CommandError> {
-        if server.is_busy && !command.flags.contains(&"allow_busy") {
+    fn check_state(&self, command: &Command, state: &mut StoreState) -> Result<(), CommandError> {
+        if state.is_busy && !command.flags.contains(&"allow_busy") {
             return Err(CommandError::from(
                 "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.",
             ));
         }
-        if server.refuses_commands() {
+        if state.refuses_commands() {
             let writes = command.name == "exec" && self.queued().any(|(queued, _)| queued.is_write);
-            server.check_state(command, writes)?;
+            state.check_state(command, writes)?;
             let needs_keys = |(queued, _): &(&Command, _)| !queued.flags.contains(&"stale");
             if command.name == "exec" && self.queued().any(needs_keys) {
-                server.replication.check_freshness()?;
+                state.replication.check_freshness()?;
             }
         }
         // Checks the memory limit for the commands of a transaction. Outside a transaction, the
@@ -476,7 +476,7 @@ impl Session {
             let is_exec = command.name == "exec";
             let mut needed = queued.filter(|_| is_exec).chain([command]);
             if needed.any(|command| command.denies_oom) {
-                server.store.check_memory()?;
+                state.keyspace.check_memory()?;
             }
         }
         Ok(())
@@ -511,54 +511,54 @@ impl Session {
 
     /// Continues the script of this connection. If the script ends and is part of a transaction, runs the rest of the
     /// transaction.
-    pub fn continue_script(&mut self, input: Input, server: &mut Server, output: &mut Vec<u8>) {
+    pub fn continue_script(&mut self, input: Input, state: &mut StoreState, output: &mut Vec<u8>) {
         let start = output.len();
         self.waits = None;
-        let command = server.scripts.running.as_mut().and_then(|running| running.command.take());
-        continue_script(self, server, input, output);
-        server.errors.observe(&output[start..]);
+        let command = state.scripts.running.as_mut().and_then(|running| running.command.take());
+        continue_script(self, state, input, output);
+        state.errors.observe(&output[start..]);
         if let Some((command, args, started)) = command {
-            if let Some(running) = &mut server.scripts.running {
+            if let Some(running) = &mut state.scripts.running {
                 running.command = Some((command, args, started));
             } else {
-                self.end_timing(command, args.borrow(), started, server);
-                server.timing.observe(command, args.borrow().len(), &output[start..]);
-                self.remember_keys(command, args.borrow(), server);
+                self.end_timing(command, args.borrow(), started, state);
+                state.timing.observe(command, args.borrow().len(), &output[start..]);
+                self.remember_keys(command, args.borrow(), state);
             }
         }
-        commands::transaction::resume_exec(self, server, output);
+        commands::transaction::resume_exec(self, state, output);
         if !self.is_waiting() {
             self.suppress(start, output);
         }
     }
 
     /// Ends `CLIENT TRACKING`.
-    pub fn end_tracking(&mut self, server: &mut Server) {
+    pub fn end_tracking(&mut self, state: &mut StoreState) {
         if let Some(options) = self.tracking.take() {
-            server.tracking.disable(self.caller.client, &options);
-            server.store.record_changes(!server.tracking.is_idle());
+            state.tracking.disable(self.caller.client, &options);
+            state.keyspace.record_changes(!state.tracking.is_idle());
         }
     }
 
     /// Removes everything that the store knows about the connection.
-    pub fn end(&mut self, server: &mut Server) {
+    pub fn end(&mut self, state: &mut StoreState) {
         let client = self.caller.client;
-        self.end_tracking(server);
-        server.store.forget_client(client);
-        server.forget_replica(client);
-        server.replication.waits.retain(|wait| wait.client != client);
+        self.end_tracking(state);
+        state.keyspace.forget_client(client);
+        state.forget_replica(client);
+        state.replication.waits.retain(|wait| wait.client != client);
         for kind in [Subscription::Channel, Subscription::Pattern, Subscription::Shard] {
             for name in self.subscriptions.of(kind) {
-                server.store.pubsub.unsubscribe(client, kind, name);
+                state.keyspace.pubsub.unsubscribe(client, kind, name);
             }
         }
     }
 }
 
 /// Returns the initial `Caller` of a connection. If a login is required, the connection starts without rights.
-pub(crate) fn first_caller(client: ClientId, server: &Server) -> Caller {
-    let output_budget = Some(server.output_budget.clone());
-    let rights = if server.facts.login { Arc::default() } else { Rights::all() };
+pub(crate) fn first_caller(client: ClientId, state: &StoreState) -> Caller {
+    let output_budget = Some(state.output_budget.clone());
+    let rights = if state.facts.login { Arc::default() } else { Rights::all() };
     Caller { may_wait: true, output_budget, ..Caller::new(client, rights) }
 }
 

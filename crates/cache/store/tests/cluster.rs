@@ -7,20 +7,20 @@ use slots::{
     Bus, FrameReader, LinkId, NodeAddress, NodesFile, Output, Publication, Settings, StoreId,
 };
 use std::{collections::BTreeMap, net::IpAddr, sync::Arc, task::Waker};
-use store::{Clients, ClusterBus, Facts, PreferredEndpoint};
+use store::{ClusterBus, Facts, PreferredEndpoint, Store};
 
 const IDS: [&str; 2] =
     ["1111111111111111111111111111111111111111", "2222222222222222222222222222222222222222"];
 const ADDRESS: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
 
 /// A store with its cluster bus.
-struct Store {
+struct TestStore {
     bus: Arc<ClusterBus>,
-    clients: Clients,
+    clients: Store,
     client: ClientId,
 }
 
-impl Store {
+impl TestStore {
     fn start(number: usize) -> Self {
         // The first store owns the slots 0 to 9999, and the second store the slots 10000 to 16000. The other slots have no owner.
         let line = |other: usize, slots: &str| {
@@ -39,7 +39,7 @@ impl Store {
         let rng = Rng::from_seed([number as u8; 32]);
         let bus = Bus::new(settings, Some(&file.expect("valid")), Now::START, rng);
         let bus = Arc::new(ClusterBus::new(bus, Waker::noop().clone()));
-        let mut clients = Clients::new(Now::START, Rng::from_seed([9; 32]), Facts::default());
+        let mut clients = Store::new(Now::START, Rng::from_seed([9; 32]), Facts::default());
         clients.join_cluster(bus.clone(), PreferredEndpoint::Ip);
         let client = clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
         Self { bus, clients, client }
@@ -48,7 +48,7 @@ impl Store {
 
 /// The two stores, and the connections between them.
 struct Cluster {
-    stores: [Store; 2],
+    stores: [TestStore; 2],
     /// Connections between the stores. Each entry maps a store index and a link id to the link id at the other store.
     links: BTreeMap<(usize, LinkId), LinkId>,
     now: Now,
@@ -57,7 +57,7 @@ struct Cluster {
 impl Cluster {
     fn start() -> Self {
         let mut cluster = Self {
-            stores: [Store::start(0), Store::start(1)],
+            stores: [TestStore::start(0), TestStore::start(1)],
             links: BTreeMap::new(),
             now: Now::START,
         };
@@ -131,7 +131,7 @@ impl Cluster {
 
     /// Sends lines to a store, and returns the replies.
     fn ask(&mut self, number: usize, lines: &str) -> String {
-        let Store { clients, client, .. } = &mut self.stores[number];
+        let TestStore { clients, client, .. } = &mut self.stores[number];
         clients.begin_turn(self.now);
         clients.receive(*client, format!("{lines}\r\n").as_bytes());
         self.replies(number)
@@ -246,7 +246,7 @@ fn writes_without_lease_are_refused() {
     cluster.advance(Duration::from_secs(10));
     assert_eq!(cluster.ask(0, &format!("set {MINE} 3")), "+OK");
     // Simulates a process that is suspended after a write. The write lease expires before the reply is sent.
-    let Store { clients, client, .. } = &mut cluster.stores[0];
+    let TestStore { clients, client, .. } = &mut cluster.stores[0];
     clients.begin_turn(cluster.now);
     clients.receive(*client, format!("set {MINE} 4\r\n").as_bytes());
     clients.confirm_writes(cluster.now.after(Duration::from_secs(13)).instant);
@@ -282,7 +282,7 @@ fn slow_script_is_confirmed_only_with_lease() {
     let mut cluster = Cluster::start();
     let slow = "redis.call(\"set\", KEYS[1], 1) for i = 1, 300 do redis.call(\"ping\") end";
     assert_eq!(cluster.ask(0, &format!("eval '{slow} return 7' 1 {MINE}")), "");
-    let Store { clients, client, .. } = &mut cluster.stores[0];
+    let TestStore { clients, client, .. } = &mut cluster.stores[0];
     clients.confirm_writes(cluster.now.instant);
     let later = cluster.now.after(Duration::from_secs(13));
     clients.begin_turn(later);
@@ -294,7 +294,7 @@ fn slow_script_is_confirmed_only_with_lease() {
 #[test]
 fn publications_beyond_limit_are_dropped() {
     let mut cluster = Cluster::start();
-    let Store { bus, clients, .. } = &mut cluster.stores[0];
+    let TestStore { bus, clients, .. } = &mut cluster.stores[0];
     let publication = Publication { channel: b"news".to_vec(), message: vec![0; 20 << 20] };
     let admitted = [(); 4].map(|()| bus.admit_publication(&publication));
     assert_eq!(admitted, [true, true, true, false]);

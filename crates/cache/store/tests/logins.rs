@@ -3,11 +3,11 @@
 
 use base::{Now, Rng};
 use edge::Password;
-use store::{AccountOperation, AccountReply, Clients, Facts};
+use store::{AccountOperation, AccountReply, Facts, Store};
 
 fn reply_to_login(answer: AccountReply) -> String {
     let facts = Facts { login: true, ..Facts::default() };
-    let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), facts);
+    let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), facts);
     clients.begin_turn(Now::START);
     let client = clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
     clients.receive(client, b"HELLO 3 AUTH bob secret\r\n");

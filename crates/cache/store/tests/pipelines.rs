@@ -3,14 +3,14 @@
 
 use base::{Now, Rng};
 use keyspace::ClientId;
-use store::{Clients, Facts};
+use store::{Facts, Store};
 
 const VALUE_BYTES: usize = 100_000;
 
 /// Creates a store, connects a client, and stores a value of `VALUE_BYTES` bytes under the key `a`.
-fn connected() -> (Clients, ClientId) {
+fn connected() -> (Store, ClientId) {
     let facts = Facts::default();
-    let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), facts);
+    let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), facts);
     clients.begin_turn(Now::START);
     let client = clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
     clients.receive(client, format!("SETRANGE a {} x\r\n", VALUE_BYTES - 1).as_bytes());
@@ -19,7 +19,7 @@ fn connected() -> (Clients, ClientId) {
     (clients, client)
 }
 
-fn output_bytes(clients: &mut Clients) -> usize {
+fn output_bytes(clients: &mut Store) -> usize {
     let mut bytes = 0;
     while let Some((_, output)) = clients.take_output() {
         assert!(!output.is_empty(), "the connection stays open");

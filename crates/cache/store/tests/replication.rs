@@ -4,19 +4,19 @@
 use base::{Duration, Now, Rng};
 use edge::{CacheReply, CacheRequest};
 use keyspace::{ClientId, SnapshotWriter};
-use store::{Clients, Facts, FullSync, LinkRequest, ReplicationEvent};
+use store::{Facts, FullSync, LinkRequest, ReplicationEvent, Store};
 
 /// Maximum number of turns that a test waits for the replica to catch up with the primary.
 const TURNS_MAX: usize = 1000;
 
-struct Store {
-    clients: Clients,
+struct TestStore {
+    clients: Store,
     user: ClientId,
 }
 
-impl Store {
+impl TestStore {
     fn new(seed: u8) -> Self {
-        let mut clients = Clients::new(Now::START, Rng::from_seed([seed; 32]), Facts::default());
+        let mut clients = Store::new(Now::START, Rng::from_seed([seed; 32]), Facts::default());
         let user = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
         Self { clients, user }
     }
@@ -71,8 +71,8 @@ impl Store {
 struct Pair {
     now: Now,
     rng: Rng,
-    primary: Store,
-    replica: Store,
+    primary: TestStore,
+    replica: TestStore,
     /// Connection of the replica to the primary.
     link: Option<ClientId>,
     /// Bytes that the primary has sent and the replica has not received yet.
@@ -83,7 +83,7 @@ struct Pair {
 impl Pair {
     fn new(seed: u8) -> Self {
         let rng = Rng::from_seed([seed; 32]);
-        let (primary, replica) = (Store::new(seed), Store::new(seed.wrapping_add(100)));
+        let (primary, replica) = (TestStore::new(seed), TestStore::new(seed.wrapping_add(100)));
         Self { now: Now::START, rng, primary, replica, link: None, pipe: Vec::new(), file: None }
     }
 
@@ -333,7 +333,7 @@ fn unsupported_command_stops_replication() {
 /// The replica refuses an RDB file, because its second key has an unsupported type. Clients must not see the first key either.
 #[test]
 fn keys_of_refused_file_are_never_served() {
-    let mut store = Store::new(1);
+    let mut store = TestStore::new(1);
     store.clients.follow(Some(("10.0.0.1".to_owned(), 6379)));
     store.clients.open_link();
     let greeting = format!("+PONG\r\n+OK\r\n+OK\r\n+OK\r\n+FULLRESYNC {} 0\r\n", "a".repeat(40));
@@ -355,7 +355,7 @@ fn keys_of_refused_file_are_never_served() {
 #[test]
 fn masterauth_names_the_settings_of_trine() {
     for name in ["masterauth", "masteruser", "primaryauth", "primaryuser"] {
-        let mut store = Store::new(1);
+        let mut store = TestStore::new(1);
         store.clients.measure_time(|| Now::START.instant);
         store.ask("config set slowlog-log-slower-than 0");
         let reply = store.ask(&format!("config set {name} secret"));
@@ -377,7 +377,7 @@ fn new_keys_disconnect_replicas_of_replica() {
     assert_eq!(pair.replica.info("connected_slaves"), "1");
     // The primary restarts without its keys.
     pair.cut();
-    pair.primary = Store::new(2);
+    pair.primary = TestStore::new(2);
     pair.replica.clients.end_link("cut");
     pair.catch_up();
     assert_eq!(pair.replica.info("connected_slaves"), "0");
@@ -385,7 +385,7 @@ fn new_keys_disconnect_replicas_of_replica() {
 
 #[test]
 fn late_bytes_of_old_primary_are_ignored() {
-    let mut store = Store::new(1);
+    let mut store = TestStore::new(1);
     store.clients.follow(Some(("10.0.0.1".to_owned(), 6379)));
     store.clients.receive_from_primary(b"-ERR late\r\n");
     store.clients.open_link();
@@ -399,7 +399,7 @@ fn late_bytes_of_old_primary_are_ignored() {
 /// follows the file at once, without waiting for `REPLCONF ACK`.
 #[test]
 fn sync_without_mark_announces_length() {
-    let mut store = Store::new(1);
+    let mut store = TestStore::new(1);
     store.ask("set before 1");
     let tool = store.clients.connect("10.0.0.2:9", "10.0.0.1:6379");
     store.clients.receive(tool, b"sync\r\n");
@@ -451,13 +451,13 @@ fn offset_report_during_script_keeps_writes_allowed() {
 
 #[test]
 fn replica_without_progress_is_disconnected() {
-    let mut store = Store::new(1);
+    let mut store = TestStore::new(1);
     let replica = store.clients.connect("10.0.0.2:9", "10.0.0.1:6379");
     store.clients.receive(replica, b"replconf capa eof\r\npsync ? -1\r\n");
     store.clients.take_log(&mut Vec::new());
     assert!(store.clients.begin_full_sync().is_some());
     let mut now = Now::START;
-    let mut is_dropped_after_40_s = |clients: &mut Clients| {
+    let mut is_dropped_after_40_s = |clients: &mut Store| {
         now = now.after(Duration::from_secs(40));
         clients.begin_turn(now);
         clients.take_dropped_replica() == Some(replica)

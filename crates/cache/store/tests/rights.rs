@@ -5,17 +5,17 @@ use access::{Permission, User, View};
 use base::{Duration, Now, Revision, Rng};
 use keyspace::ClientId;
 use std::collections::BTreeMap;
-use store::{AccountReply, Clients, Facts, ScriptSettings};
+use store::{AccountReply, Facts, ScriptSettings, Store};
 
-struct Store {
-    clients: Clients,
+struct TestStore {
+    clients: Store,
     received: BTreeMap<ClientId, String>,
 }
 
-impl Store {
+impl TestStore {
     fn new() -> Self {
         let facts = Facts { login: true, ..Facts::default() };
-        let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), facts);
+        let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), facts);
         clients.begin_turn(Now::START);
         let mut store = Self { clients, received: BTreeMap::new() };
         store.permit(&["cache/a*"]);
@@ -73,7 +73,7 @@ impl Store {
 
 #[test]
 fn tracking_names_only_readable_keys() {
-    let mut store = Store::new();
+    let mut store = TestStore::new();
     let (ann, bob) = (store.log_in("ann"), store.log_in("bob"));
     assert_eq!(store.ask(ann, "client tracking on bcast"), "+OK ");
     store.ask(bob, "set secret 1");
@@ -86,7 +86,7 @@ fn tracking_names_only_readable_keys() {
 
 #[test]
 fn lost_permission_ends_subscriptions_and_waits() {
-    let mut store = Store::new();
+    let mut store = TestStore::new();
     let [subscriber, waiter, idle, bob] =
         ["ann", "ann", "ann", "bob"].map(|user| store.log_in(user));
     store.ask(subscriber, "subscribe alerts");
@@ -102,7 +102,7 @@ fn lost_permission_ends_subscriptions_and_waits() {
 
 #[test]
 fn user_may_sort_own_keys_but_not_flush_scripts() {
-    let mut store = Store::new();
+    let mut store = TestStore::new();
     let ann = store.log_in("ann");
     store.ask(ann, "rpush a 2 1");
     assert_eq!(store.ask(ann, "sort a"), "*2 $1 1 $1 2 ");
@@ -118,7 +118,7 @@ fn user_may_sort_own_keys_but_not_flush_scripts() {
 fn login_with_fewer_rights_closes_receiving_connection() {
     for command in ["subscribe secret", "psync ? -1"] {
         for (user, is_closed) in [("ann", true), ("bob", false)] {
-            let mut store = Store::new();
+            let mut store = TestStore::new();
             let client = store.log_in("bob");
             store.ask(client, command);
             let reply = store.authenticate(client, user);
@@ -132,7 +132,7 @@ fn login_with_fewer_rights_closes_receiving_connection() {
 /// store before the result of the check.
 #[test]
 fn login_of_removed_user_is_refused() {
-    let mut store = Store::new();
+    let mut store = TestStore::new();
     let client = store.clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
     assert!(store.authenticate(client, "removed").starts_with("-WRONGPASS"));
 }
@@ -141,7 +141,7 @@ fn login_of_removed_user_is_refused() {
 /// timeout and `TIME` must not use that clock.
 #[test]
 fn new_connection_can_log_in_during_long_script() {
-    let mut store = Store::new();
+    let mut store = TestStore::new();
     store
         .clients
         .configure_scripts(ScriptSettings { are_enabled: true, time_limit: Duration::ZERO });
@@ -158,7 +158,7 @@ fn new_connection_can_log_in_during_long_script() {
     assert_eq!(store.take(bob), ":1 ");
 }
 
-impl Store {
+impl TestStore {
     /// Begins a turn at this second.
     fn turn(&mut self, second: u64) {
         self.clients.begin_turn(Now::START.after(Duration::from_secs(second)));
@@ -167,7 +167,7 @@ impl Store {
 
 #[test]
 fn user_kills_only_own_scripts() {
-    let mut store = Store::new();
+    let mut store = TestStore::new();
     let [ann, bob, operator] = ["ann", "bob", "bob"].map(|user| store.log_in(user));
     store.ask(bob, "eval \"while true do end\" 0");
     store.turn(6);
@@ -179,7 +179,7 @@ fn user_kills_only_own_scripts() {
 
 #[test]
 fn scripts_of_one_user_do_not_displace_those_of_another() {
-    let mut store = Store::new();
+    let mut store = TestStore::new();
     let (ann, bob) = (store.log_in("ann"), store.log_in("bob"));
     store.ask(bob, "eval \"return 1\" 0");
     let mut load = |client, number| {

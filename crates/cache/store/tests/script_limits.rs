@@ -3,19 +3,19 @@
 
 use base::{Duration, Now, Rng};
 use keyspace::{ClientId, EvictionPolicy};
-use store::{Clients, Facts, ScriptSettings};
+use store::{Facts, ScriptSettings, Store};
 
 const LOOP: &str = r#"eval "redis.call('incr', 'n') while true do end" 0"#;
 
-struct Store {
-    clients: Clients,
+struct TestStore {
+    clients: Store,
     one: ClientId,
     other: ClientId,
 }
 
-impl Store {
+impl TestStore {
     fn new() -> Self {
-        let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
+        let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
         let [one, other] = [1, 2].map(|_| clients.connect("127.0.0.1:50000", "127.0.0.1:7010"));
         Self { clients, one, other }
     }
@@ -42,7 +42,7 @@ impl Store {
 
 #[test]
 fn script_ends_at_time_limit_and_its_writes_stay() {
-    let mut store = Store::new();
+    let mut store = TestStore::new();
     store.send(store.one, &[LOOP]);
     assert_eq!(store.turn(9), "");
     assert!(store.turn(10).starts_with("-ERR Script stopped at the time limit of 10s"));
@@ -51,7 +51,7 @@ fn script_ends_at_time_limit_and_its_writes_stay() {
 
 #[test]
 fn scripts_of_a_transaction_share_the_time_limit() {
-    let mut store = Store::new();
+    let mut store = TestStore::new();
     store.send(store.one, &["multi", LOOP, LOOP, "get n", "exec"]);
     let replies = store.turn(10);
     assert!(replies.contains("-ERR the transaction has reached the time limit"), "{replies}");
@@ -62,7 +62,7 @@ fn scripts_of_a_transaction_share_the_time_limit() {
 
 #[test]
 fn series_of_scripts_gives_way_to_other_clients() {
-    let mut store = Store::new();
+    let mut store = TestStore::new();
     store.send(store.one, &[LOOP, LOOP, LOOP]);
     store.turn(10);
     assert_eq!(store.send(store.other, &["get n", r#"eval "return 7" 0"#]), "$1 1 ");
@@ -74,7 +74,7 @@ fn series_of_scripts_gives_way_to_other_clients() {
 fn effects_count_as_output() {
     let value = "local v = ('x'):rep(2^20) for i = 1, 150 do";
     for call in ["redis.call('set', i, v)", "redis.call('publish', 'c', v)"] {
-        let mut store = Store::new();
+        let mut store = TestStore::new();
         store.clients.limit_memory(4 << 20, EvictionPolicy::NoEviction);
         let mut reply = store.send(store.one, &[&format!("eval \"{value} {call} end\" 0")]);
         while store.clients.is_running_script() {
@@ -86,7 +86,7 @@ fn effects_count_as_output() {
 
 #[test]
 fn setting_turns_scripts_off() {
-    let mut store = Store::new();
+    let mut store = TestStore::new();
     store.send(store.one, &[r#"eval "return 1" 0"#]);
     store.clients.configure_scripts(ScriptSettings { are_enabled: false, ..Default::default() });
     let id = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";

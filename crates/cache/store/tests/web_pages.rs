@@ -2,12 +2,12 @@
 #![allow(missing_docs)]
 
 use base::{Now, Rng};
-use store::{Clients, Facts};
+use store::{Facts, Store};
 
 #[test]
 fn commands_in_http_request_are_not_run() {
     let facts = Facts::default();
-    let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), facts);
+    let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), facts);
     for start in ["POST / HTTP/1.1\r\n", "PUT / HTTP/1.1\r\nHost: a\r\n"] {
         clients.begin_turn(Now::START);
         let page = clients.connect("127.0.0.1:50000", "127.0.0.1:7010");

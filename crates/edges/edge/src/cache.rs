@@ -3,7 +3,7 @@
 mod stores;
 
 pub use stores::{
-    KeyOrSlot, KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreState,
+    KeyOrSlot, KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreOverview,
     WriteObstacle,
 };
 
@@ -61,7 +61,7 @@ pub enum CacheRequest {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheReply {
     /// Reply to `Status`.
-    Status(Box<StoreState>),
+    Status(Box<StoreOverview>),
     /// Reply to `Keys`: the keys, and the cursor for the next ones.
     Keys(Vec<String>, Option<u64>),
     /// Reply to `Keys` if the pattern takes too many steps.
@@ -73,7 +73,7 @@ pub enum CacheReply {
     /// Reply to `HotKeys`: number of sampled commands, and the most frequent keys.
     HotKeys(usize, Vec<HotCacheKey>),
     /// Reply to `Slots`: the state of the store, and slots with their numbers of keys, largest first.
-    Slots(Box<StoreState>, Vec<(u16, usize)>),
+    Slots(Box<StoreOverview>, Vec<(u16, usize)>),
     /// Reply to `Explain`.
     Slot(Box<SlotState>),
     /// Reply to `Key` or `Set` in a Redis Cluster, if this store does not serve the key.

@@ -3,7 +3,7 @@
 //!
 //! # Roles
 //!
-//! An *edge* implements one family of protocols for clients: `nacos` implements Nacos's HTTP and gRPC APIs, `console`
+//! An *edge* implements one family of protocols for clients: `nacos` implements Nacos's HTTP and gRPC APIs, `api`
 //! Trine's own `/v1`. A [`Session`] is the state machine of one edge for one connection. It answers from immutable
 //! [`Views`] if possible. Otherwise it sends a [`Request`] and receives exactly one [`Reply`]. It also receives a
 //! [`Notification`] for each change that its client has subscribed to.
@@ -51,7 +51,8 @@ mod views;
 
 pub use self::cache::{
     CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus, HotCacheKey, KeyOrSlot,
-    KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreState, WriteObstacle,
+    KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreOverview,
+    WriteObstacle,
 };
 pub use anonymous_client::AnonymousClient;
 pub use backup::{Backup, BackupParts, BackupRefusal};

@@ -37,7 +37,7 @@
 //! # Phases
 //!
 //! 1. `Restoring`: reads the state tables and the warm-start snapshot. Requests are answered "starting".
-//! 2. `Forming`: belongs to no cluster yet, see [`cluster`]. Consensus does not run.
+//! 2. `Forming`: belongs to no cluster yet, see [`membership`]. Consensus does not run.
 //! 3. `Joining`: consensus runs. The node requests a read index and waits until it has applied the log up to there.
 //! 4. `Ready`: has caught up.
 //!

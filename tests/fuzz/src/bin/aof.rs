@@ -4,7 +4,7 @@
 
 use aof::{Directory, Error, LogFile, LogWriter, Recovery};
 use base::{Now, Rng};
-use keyspace::Store;
+use keyspace::Keyspace;
 use std::{
     collections::BTreeMap,
     io::{self, ErrorKind, Read},
@@ -40,11 +40,11 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
 
 /// Returns the number of keys.
 fn recover(files: &Files) -> Result<(usize, LogWriter), Error> {
-    let mut store = Store::new(Now::START, Rng::from_seed([1; 32]));
-    store.is_loading = true;
+    let mut keyspace = Keyspace::new(Now::START, Rng::from_seed([1; 32]));
+    keyspace.is_loading = true;
     let mut recovery = Recovery::begin(Arc::new(Memory(files.clone())))?;
-    while recovery.step(&mut store)? {}
-    Ok((store.len(), recovery.finish(1)?))
+    while recovery.step(&mut keyspace)? {}
+    Ok((keyspace.len(), recovery.finish(1)?))
 }
 
 struct Memory(Files);

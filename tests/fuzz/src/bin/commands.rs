@@ -9,7 +9,7 @@
 use base::{Duration, Now, Rng};
 use keyspace::{
     Arguments, Caller, ClientId, EvictionPolicy, LogReader, OwnedArguments, Protocol, Rights,
-    Store, command,
+    Keyspace, command,
 };
 use fuzz::{parts, replies};
 
@@ -18,64 +18,64 @@ const MEMORY_BYTES: usize = 64 * 1024;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     let mut now = Now::START.after(Duration::from_secs(1_700_000_000));
-    let mut store = Store::new(now, Rng::from_seed([1; 32]));
-    let mut copy = Store::new(now, Rng::from_seed([2; 32]));
-    let empty = store.heap_size();
-    store.limit_memory(Some(empty + MEMORY_BYTES), EvictionPolicy::default());
-    store.record_log(true);
+    let mut keyspace = Keyspace::new(now, Rng::from_seed([1; 32]));
+    let mut copy = Keyspace::new(now, Rng::from_seed([2; 32]));
+    let empty = keyspace.heap_size();
+    keyspace.limit_memory(Some(empty + MEMORY_BYTES), EvictionPolicy::default());
+    keyspace.record_log(true);
     let (mut log, mut reader) = (Vec::new(), LogReader::default());
     for line in parts(data, b"\n") {
         if let Some(ms) = line.strip_prefix(b"+") {
             now = now.after(Duration::from_millis(number(ms)));
         }
-        store.begin_turn(now);
-        run_line(&mut store, line, Protocol::V3);
-        store.serve_waiting();
-        store.take_log(&mut log);
+        keyspace.begin_turn(now);
+        run_line(&mut keyspace, line, Protocol::V3);
+        keyspace.serve_waiting();
+        keyspace.take_log(&mut log);
         assert_eq!(reader.apply(&mut copy, &log), Ok(log.len()), "{}", log.escape_ascii());
         log.clear();
     }
     copy.begin_turn(now);
-    assert_eq!(content(&mut copy), content(&mut store));
-    run_line(&mut store, b"flushall", Protocol::V2);
-    while store.deadline().is_some() {
-        store.begin_turn(now);
+    assert_eq!(content(&mut copy), content(&mut keyspace));
+    run_line(&mut keyspace, b"flushall", Protocol::V2);
+    while keyspace.deadline().is_some() {
+        keyspace.begin_turn(now);
     }
-    assert_eq!(store.heap_size(), empty);
+    assert_eq!(keyspace.heap_size(), empty);
 });
 
 fn number(digits: &[u8]) -> u64 {
     std::str::from_utf8(digits).ok().and_then(|text| text.parse::<u32>().ok()).map_or(1, u64::from)
 }
 
-fn run_line(store: &mut Store, line: &[u8], protocol: Protocol) -> Vec<u8> {
-    run(store, line.split(|byte| *byte == b' ').collect::<OwnedArguments>().borrow(), protocol)
+fn run_line(keyspace: &mut Keyspace, line: &[u8], protocol: Protocol) -> Vec<u8> {
+    run(keyspace, line.split(|byte| *byte == b' ').collect::<OwnedArguments>().borrow(), protocol)
 }
 
 /// Runs a command of the store, and returns its reply. Nothing waits.
-fn run(store: &mut Store, args: Arguments<'_>, protocol: Protocol) -> Vec<u8> {
+fn run(keyspace: &mut Keyspace, args: Arguments<'_>, protocol: Protocol) -> Vec<u8> {
     let command = args.get(0).and_then(command::find).filter(|command| command.is_built());
     let Some(command) = command else { return Vec::new() };
-    let at = args.get(command.keys.first).map(|key| store.locate(key)).unwrap_or_default();
+    let at = args.get(command.keys.first).map(|key| keyspace.locate(key)).unwrap_or_default();
     let caller = Caller { protocol, ..Caller::new(ClientId(1), Rights::all()) };
     let mut output = Vec::new();
-    store.run(command, args, at, &caller, &mut output);
+    keyspace.run(command, args, at, &caller, &mut output);
     assert_eq!(replies(&output).len(), 1);
     output
 }
 
 /// Everything that clients can see of all keys, in a fixed order.
-fn content(store: &mut Store) -> Vec<String> {
+fn content(keyspace: &mut Keyspace) -> Vec<String> {
     let mut content = Vec::new();
-    for key in elements(store, &[b"keys", b"*"]) {
+    for key in elements(keyspace, &[b"keys", b"*"]) {
         let mut shown = vec![key.escape_ascii().to_string()];
         for command in ["type", "pexpiretime", "get", "hgetall", "smembers"] {
-            let mut found = elements(store, &[command.as_bytes(), &key]);
+            let mut found = elements(keyspace, &[command.as_bytes(), &key]);
             found.sort();
             shown.extend(found.iter().map(|element| element.escape_ascii().to_string()));
         }
         for command in ["lrange", "zrange"] {
-            let found = elements(store, &[command.as_bytes(), &key, b"0", b"-1"]);
+            let found = elements(keyspace, &[command.as_bytes(), &key, b"0", b"-1"]);
             shown.extend(found.iter().map(|element| element.escape_ascii().to_string()));
         }
         content.push(shown.join(" "));
@@ -85,9 +85,9 @@ fn content(store: &mut Store) -> Vec<String> {
 }
 
 /// The parts of a reply that is an array, or the reply. Nothing for an error, such as a wrong type.
-fn elements(store: &mut Store, words: &[&[u8]]) -> Vec<Vec<u8>> {
+fn elements(keyspace: &mut Keyspace, words: &[&[u8]]) -> Vec<Vec<u8>> {
     let reply =
-        run(store, words.iter().copied().collect::<OwnedArguments>().borrow(), Protocol::V2);
+        run(keyspace, words.iter().copied().collect::<OwnedArguments>().borrow(), Protocol::V2);
     let head = reply.iter().position(|byte| *byte == b'\n').map_or(0, |at| at + 1);
     match reply.first() {
         Some(b'-') | None => Vec::new(),

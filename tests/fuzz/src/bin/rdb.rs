@@ -4,7 +4,7 @@
 #![forbid(unsafe_code)]
 
 use base::{Now, Rng};
-use keyspace::{Caller, ClientId, Loader, OwnedArguments, Rights, Store, command};
+use keyspace::{Caller, ClientId, Loader, OwnedArguments, Rights, Keyspace, command};
 use rdb::{Form, Kind};
 use std::cell::RefCell;
 
@@ -21,54 +21,54 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     restore(&payload);
 });
 
-fn store() -> Store {
-    let mut store = Store::new(Now::START, Rng::from_seed([1; 32]));
-    store.limit_memory(Some(64 << 20), keyspace::EvictionPolicy::NoEviction);
-    store
+fn store() -> Keyspace {
+    let mut keyspace = Keyspace::new(Now::START, Rng::from_seed([1; 32]));
+    keyspace.limit_memory(Some(64 << 20), keyspace::EvictionPolicy::NoEviction);
+    keyspace
 }
 
-fn run<'a>(store: &mut Store, args: impl IntoIterator<Item = &'a [u8]>) -> Vec<u8> {
+fn run<'a>(keyspace: &mut Keyspace, args: impl IntoIterator<Item = &'a [u8]>) -> Vec<u8> {
     let args: OwnedArguments = args.into_iter().collect();
     let args = args.borrow();
     let command = command::find(&args[0]).expect("a known command");
     let caller = Caller::new(ClientId(1), Rights::all());
     let mut output = Vec::new();
-    store.run(command, args, store.locate(&args[1]), &caller, &mut output);
+    keyspace.run(command, args, keyspace.locate(&args[1]), &caller, &mut output);
     output
 }
 
 thread_local! {
     /// A new store takes longer than most inputs.
-    static STORE: RefCell<Store> = RefCell::new(store());
+    static STORE: RefCell<Keyspace> = RefCell::new(store());
 }
 
 /// Restores a value. What was accepted is dumped, and can be restored under another name.
 fn restore(payload: &[u8]) {
-    STORE.with_borrow_mut(|store| {
-        let empty = store.heap_size();
-        let reply = run(store, [&b"restore"[..], b"key", b"0", payload]);
+    STORE.with_borrow_mut(|keyspace| {
+        let empty = keyspace.heap_size();
+        let reply = run(keyspace, [&b"restore"[..], b"key", b"0", payload]);
         if reply.starts_with(b"+OK") {
-            let dump = run(store, [&b"dump"[..], b"key"]);
+            let dump = run(keyspace, [&b"dump"[..], b"key"]);
             let start = dump.iter().position(|byte| *byte == b'\n').expect("a string") + 1;
             // All fields of a hash can have expired.
             if dump != b"$-1\r\n" {
                 let payload = &dump[start..dump.len() - 2];
-                let reply = run(store, [&b"restore"[..], b"copy", b"0", payload]);
+                let reply = run(keyspace, [&b"restore"[..], b"copy", b"0", payload]);
                 assert!(reply.starts_with(b"+OK"), "{}", reply.escape_ascii());
             }
-            run(store, [&b"del"[..], b"key", b"copy"]);
+            run(keyspace, [&b"del"[..], b"key", b"copy"]);
         }
-        assert_eq!(store.heap_size(), empty, "nothing is left");
+        assert_eq!(keyspace.heap_size(), empty, "nothing is left");
     });
 }
 
 /// Reads a file as a whole and in pieces. The result is the same.
 fn load(file: &[u8], piece: usize) {
     let read = |piece: usize| {
-        let (mut store, mut loader) = (store(), Loader::default());
+        let (mut keyspace, mut loader) = (store(), Loader::default());
         let mut pieces = file.chunks(piece);
-        let received = pieces.try_for_each(|bytes| loader.receive(&mut store, bytes).map(drop));
-        (received.and_then(|()| loader.end()), store.len())
+        let received = pieces.try_for_each(|bytes| loader.receive(&mut keyspace, bytes).map(drop));
+        (received.and_then(|()| loader.end()), keyspace.len())
     };
     assert_eq!(read(file.len().max(1)), read(piece));
 }

@@ -5,7 +5,7 @@
 use base::{Duration, Now, Rng};
 use keyspace::{ClientId, EvictionPolicy};
 use fuzz::replies;
-use store::{AccountOperation, AccountReply, Clients, Facts};
+use store::{AccountOperation, AccountReply, Store, Facts};
 
 /// Memory of keys and values. A reply can repeat a value for each argument.
 const MEMORY_BYTES: usize = 256 * 1024;
@@ -19,7 +19,7 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
 });
 
 struct Connection {
-    clients: Clients,
+    clients: Store,
     client: ClientId,
     now: Now,
     output: Vec<u8>,
@@ -30,7 +30,7 @@ impl Connection {
     fn new(login: bool) -> Self {
         let now = Now::START.after(Duration::from_secs(1_700_000_000));
         let facts = Facts { login, ..Facts::default() };
-        let mut clients = Clients::new(now, Rng::from_seed([1; 32]), facts);
+        let mut clients = Store::new(now, Rng::from_seed([1; 32]), facts);
         clients.limit_memory(MEMORY_BYTES, EvictionPolicy::default());
         let client = clients.connect("10.0.0.1:50000", "10.0.0.2:6379");
         Self { clients, client, now, output: Vec::new(), is_open: true }

@@ -11,9 +11,9 @@ mod write;
 use crate::{
     command::Handler,
     error::CommandError,
-    keyspace::KeyLocation,
+    key_map::KeyLocation,
+    keyspace::Keyspace,
     observers::Class,
-    store::Store,
     value::{Collection, Fields, Hash},
 };
 
@@ -48,7 +48,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("hvals", read::hvals),
 ];
 
-impl Store {
+impl Keyspace {
     /// Returns the fields of a key for reading.
     fn fields(&mut self, at: KeyLocation, key: &[u8]) -> Result<Fields<'_>, CommandError> {
         let (hasher, now) = (self.keys.hasher(), self.now.unix_ms);

@@ -4,10 +4,10 @@ use crate::{
     arguments::{Arguments, OwnedArguments, Span},
     client::{Caller, ClientId},
     command,
+    keyspace::Keyspace,
     pubsub::Subscription,
     request::{self, Parsed, Progress, RequestLimits},
     rights::Rights,
-    store::Store,
 };
 use std::mem;
 
@@ -110,30 +110,30 @@ impl LogReader {
     /// # Errors
     /// If the bytes are not valid commands, or if the store refuses a command. The reader never skips a command, so it cannot
     /// continue after an error.
-    pub fn apply(&mut self, store: &mut Store, bytes: &[u8]) -> Result<usize, LogError> {
-        let time = mem::replace(&mut store.now.unix_ms, 0);
+    pub fn apply(&mut self, keyspace: &mut Keyspace, bytes: &[u8]) -> Result<usize, LogError> {
+        let time = mem::replace(&mut keyspace.now.unix_ms, 0);
         let mut done = 0;
         let result = loop {
             if bytes.get(done) == Some(&b'#') {
                 break Ok(done);
             }
-            match self.apply_next(store, &bytes[done..]) {
+            match self.apply_next(keyspace, &bytes[done..]) {
                 Ok(0) => break Ok(done),
                 Ok(length) => done += length,
                 Err(error) => break Err(error),
             }
         };
-        store.now.unix_ms = time;
+        keyspace.now.unix_ms = time;
         result
     }
 
     /// Returns the length of the command, or 0 if it is incomplete.
-    fn apply_next(&mut self, store: &mut Store, bytes: &[u8]) -> Result<usize, LogError> {
+    fn apply_next(&mut self, keyspace: &mut Keyspace, bytes: &[u8]) -> Result<usize, LogError> {
         let length = parse(bytes, &mut self.progress, &mut self.spans)?;
         if length > 0 {
             let mut spans = mem::take(&mut self.spans);
             self.progress = Progress::default();
-            self.accept(store, Arguments::new(bytes, &spans))?;
+            self.accept(keyspace, Arguments::new(bytes, &spans))?;
             self.skip(length as u64);
             spans.clear();
             self.spans = spans;
@@ -141,7 +141,7 @@ impl LogReader {
         Ok(length)
     }
 
-    fn accept(&mut self, store: &mut Store, args: Arguments<'_>) -> Result<(), LogError> {
+    fn accept(&mut self, keyspace: &mut Keyspace, args: Arguments<'_>) -> Result<(), LogError> {
         let name = &args[0];
         let is = |word: &[u8]| name.eq_ignore_ascii_case(word);
         if is(b"multi") && self.transaction.is_none() {
@@ -151,22 +151,22 @@ impl LogReader {
         if is(b"exec")
             && let Some(commands) = self.transaction.take()
         {
-            return commands.iter().try_for_each(|command| self.run(store, command.borrow()));
+            return commands.iter().try_for_each(|command| self.run(keyspace, command.borrow()));
         }
         if let Some(commands) = &mut self.transaction {
             commands.push(args.into());
             return Ok(());
         }
-        self.run(store, args)
+        self.run(keyspace, args)
     }
 
-    fn run(&mut self, store: &mut Store, args: Arguments<'_>) -> Result<(), LogError> {
+    fn run(&mut self, keyspace: &mut Keyspace, args: Arguments<'_>) -> Result<(), LogError> {
         // A log that Redis has written begins with `SELECT 0`. A store has only this database, so
         // the command is skipped.
         if args[0].eq_ignore_ascii_case(b"select") && args.get(1) == Some(b"0") {
             return Ok(());
         }
-        if self.is_stream && self.accept_message(store, args) {
+        if self.is_stream && self.accept_message(keyspace, args) {
             return Ok(());
         }
         let refused = |error: &[u8]| LogError::Refused {
@@ -175,9 +175,9 @@ impl LogReader {
         };
         let command = command::find(&args[0]).filter(|command| command.is_built());
         let command = command.ok_or_else(|| refused(b"the cache does not support this command"))?;
-        let at = store.locate_first(command, args);
+        let at = keyspace.locate_first(command, args);
         self.reply.clear();
-        store.run(command, args, at, &self.caller, &mut self.reply);
+        keyspace.run(command, args, at, &self.caller, &mut self.reply);
         match self.reply.strip_prefix(b"-") {
             Some(error) => Err(refused(error)),
             None => Ok(()),
@@ -187,7 +187,7 @@ impl LogReader {
 
 impl LogReader {
     /// Handles a message in the replication stream, such as `PING` or `PUBLISH`. Returns false if `args` is an ordinary command.
-    fn accept_message(&mut self, store: &mut Store, args: Arguments<'_>) -> bool {
+    fn accept_message(&mut self, keyspace: &mut Keyspace, args: Arguments<'_>) -> bool {
         let is = |number: usize, word: &str| {
             args.get(number).is_some_and(|arg| arg.eq_ignore_ascii_case(word.as_bytes()))
         };
@@ -195,7 +195,7 @@ impl LogReader {
             self.wants_offset = true;
         } else if args.len() == 3 && (is(0, "publish") || is(0, "spublish")) {
             let kind = if is(0, "publish") { Subscription::Channel } else { Subscription::Shard };
-            store.pubsub.publish(kind, &args[1], &args[2]);
+            keyspace.pubsub.publish(kind, &args[1], &args[2]);
         } else if is(0, "cluster") && (is(1, "setslot") || is(1, "syncslots")) {
             // Valkey sends these commands to its replicas when a slot moves. They can be ignored: this store learns slot owners
             // over the cluster bus, and the keys arrive in separate commands.

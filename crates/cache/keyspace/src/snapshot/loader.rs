@@ -1,4 +1,4 @@
-use crate::{segment::NEVER, store::Store, value::Value};
+use crate::{keyspace::Keyspace, segment::NEVER, value::Value};
 use rdb::{Error, Event, FileError, FileReader, KeyFacts};
 
 /// Maximum number of auxiliary fields. Redis writes about ten.
@@ -20,10 +20,10 @@ impl Loader {
     ///
     /// # Errors
     /// If the bytes are damaged, or if the store does not support a feature of the file. No data is skipped.
-    pub fn receive(&mut self, store: &mut Store, bytes: &[u8]) -> Result<bool, FileError> {
+    pub fn receive(&mut self, keyspace: &mut Keyspace, bytes: &[u8]) -> Result<bool, FileError> {
         self.pending.extend_from_slice(bytes);
         let Self { reader, pending, current, facts } = self;
-        let done = reader.read(pending, &mut |event| accept(store, current, facts, event))?;
+        let done = reader.read(pending, &mut |event| accept(keyspace, current, facts, event))?;
         pending.drain(..done);
         Ok(reader.is_complete())
     }
@@ -50,7 +50,7 @@ impl Loader {
 }
 
 fn accept(
-    store: &mut Store,
+    keyspace: &mut Keyspace,
     current: &mut Option<(Box<[u8]>, KeyFacts, Value)>,
     facts: &mut Vec<(String, String)>,
     event: Event<'_>,
@@ -65,30 +65,30 @@ fn accept(
         }
         Event::Key(key, kind, about) => *current = Some((key.into(), about, Value::empty(kind))),
         Event::Element(element) => {
-            let hasher = store.keys.hasher();
+            let hasher = keyspace.keys.hasher();
             if let Some((_, _, value)) = current {
                 value.add(&hasher, element)?;
             }
         }
         Event::KeyEnd => {
             if let Some((key, facts, value)) = current.take() {
-                load(store, &key, facts, &value)?;
+                load(keyspace, &key, facts, &value)?;
             }
         }
     }
     Ok(())
 }
 
-fn load(store: &mut Store, key: &[u8], facts: KeyFacts, value: &Value) -> Result<(), Error> {
+fn load(keyspace: &mut Keyspace, key: &[u8], facts: KeyFacts, value: &Value) -> Result<(), Error> {
     // Old versions of Redis sometimes wrote a collection without elements. Such a key is skipped.
     if value.is_empty() {
         return Ok(());
     }
-    let at = store.locate(key);
-    if store.keys.find(at, key).is_some() {
+    let at = keyspace.locate(key);
+    if keyspace.keys.find(at, key).is_some() {
         return Err(Error::Corrupt("a key occurs twice"));
     }
-    store.set(at, key, value.content(), facts.expires_at.unwrap_or(NEVER));
-    store.restore_access(at, key, facts.idle, facts.frequency);
+    keyspace.set(at, key, value.content(), facts.expires_at.unwrap_or(NEVER));
+    keyspace.restore_access(at, key, facts.idle, facts.frequency);
     Ok(())
 }

@@ -1,7 +1,7 @@
 use crate::{
-    keyspace::Tables,
+    key_map::Tables,
+    keyspace::Keyspace,
     segment::{Entry, NEVER, Segment},
-    store::Store,
     table::{IntoSegments, ReadCursor},
     value::Value,
 };
@@ -35,7 +35,7 @@ pub struct SnapshotWriter {
     announces_length: bool,
 }
 
-impl Store {
+impl Keyspace {
     /// Begins a file with all keys. `facts` are auxiliary fields for the reader, such as the version of the server.
     #[must_use]
     pub fn snapshot(&self, dialect: Dialect, facts: &[(&str, &str)]) -> SnapshotWriter {

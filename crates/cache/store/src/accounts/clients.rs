@@ -2,9 +2,9 @@
 
 use super::{AccountReply, AccountRequest, DEFAULT_USER, STARTING};
 use crate::{
-    Clients, commands,
-    server::Server,
+    Store, commands,
     session::{Session, Waits},
+    state::StoreState,
 };
 use base::Revision;
 use keyspace::{ClientId, Reply, Rights};
@@ -13,10 +13,10 @@ use std::{collections::BTreeMap, mem, sync::Arc};
 const WRONG_PASSWORD: &str = "WRONGPASS invalid username-password pair or user is disabled.";
 const FEWER_RIGHTS: &str = "NOPERM a subscriber or replica cannot change to a user with fewer permissions: open a new connection";
 
-impl Clients {
+impl Store {
     /// Takes the next request that the caller must send to the node.
     pub fn take_account_request(&mut self) -> Option<AccountRequest> {
-        self.server.account_requests.pop_front()
+        self.state.account_requests.pop_front()
     }
 
     /// Handles the reply to an [`AccountRequest`], and continues with the client's next commands.
@@ -24,11 +24,11 @@ impl Clients {
         if let AccountReply::Changed { view, .. } = &reply {
             self.set_access(view.clone());
         }
-        self.step(client, |session, server, scratch, output| {
+        self.step(client, |session, state, scratch, output| {
             let start = output.len();
-            session.end_account_request(reply, server, output);
+            session.end_account_request(reply, state, output);
             session.suppress(start, output);
-            session.receive(&[], server, scratch, output);
+            session.receive(&[], state, scratch, output);
         });
         self.deliver();
     }
@@ -39,28 +39,28 @@ impl Clients {
     /// subscribers, or blocked in a command such as `BLPOP`.
     pub fn set_access(&mut self, view: Arc<access::View>) {
         // Views arrive from two sessions on the node, so an older view can arrive after a newer one.
-        if self.server.access.as_ref().is_some_and(|known| known.revision > view.revision) {
+        if self.state.access.as_ref().is_some_and(|known| known.revision > view.revision) {
             return;
         }
-        self.server.access = Some(view);
+        self.state.access = Some(view);
         let mut known: BTreeMap<Arc<str>, Option<Arc<Rights>>> = BTreeMap::new();
-        let mut sessions = mem::take(&mut self.server.sessions);
+        let mut sessions = mem::take(&mut self.state.sessions);
         for session in sessions.values_mut().flatten() {
             let Some(user) = &session.user else { continue };
             // If no login is required, clients start as the default user and keep all rights.
-            if !self.server.facts.login && &**user == DEFAULT_USER {
+            if !self.state.facts.login && &**user == DEFAULT_USER {
                 continue;
             }
-            let rights = known.entry(user.clone()).or_insert_with(|| self.server.rights(user));
+            let rights = known.entry(user.clone()).or_insert_with(|| self.state.rights(user));
             match rights.as_ref().filter(|rights| session.may_continue_with(rights)) {
                 Some(rights) => session.caller.rights = rights.clone(),
                 None => {
                     session.close();
-                    self.server.killed.push(session.caller.client);
+                    self.state.killed.push(session.caller.client);
                 }
             }
         }
-        self.server.sessions = sessions;
+        self.state.sessions = sessions;
         self.deliver();
     }
 }
@@ -77,12 +77,17 @@ impl Session {
     }
 
     /// Writes the reply to the command that has waited for the node.
-    fn end_account_request(&mut self, answer: AccountReply, server: &Server, output: &mut Vec<u8>) {
+    fn end_account_request(
+        &mut self,
+        answer: AccountReply,
+        state: &StoreState,
+        output: &mut Vec<u8>,
+    ) {
         let waits = self.waits.take();
         let mut reply = Reply::new(output, self.protocol());
         match (answer, waits) {
             (AccountReply::Right { user, revision }, waits) => {
-                let Some(rights) = rights_at_login(server, &user, revision) else {
+                let Some(rights) = rights_at_login(state, &user, revision) else {
                     return reply.error(&WRONG_PASSWORD);
                 };
                 if !self.may_continue_with(&rights) {
@@ -91,7 +96,7 @@ impl Session {
                 self.caller.rights = rights;
                 self.user = Some(user);
                 if waits == Some(Waits::Hello) {
-                    commands::hello::show_server(self.caller.client, server, &mut reply);
+                    commands::hello::show_server(self.caller.client, state, &mut reply);
                 } else {
                     reply.ok();
                 }
@@ -111,13 +116,13 @@ impl Session {
 }
 
 /// Rights of a user whose password was correct at `revision`. `None` if the user is disabled, or was removed since then.
-fn rights_at_login(server: &Server, user: &str, revision: Revision) -> Option<Arc<Rights>> {
+fn rights_at_login(state: &StoreState, user: &str, revision: Revision) -> Option<Arc<Rights>> {
     let is_disabled =
-        |view: &access::View| view.users.contains_key(user) && server.rights(user).is_none();
-    match &server.access {
-        Some(view) if view.revision >= revision || is_disabled(view) => server.rights(user),
+        |view: &access::View| view.users.contains_key(user) && state.rights(user).is_none();
+    match &state.access {
+        Some(view) if view.revision >= revision || is_disabled(view) => state.rights(user),
         // The store's view is older than the login, and may not contain the user yet. The login
-        // still succeeds; `Clients::set_access` sets the rights when the newer view arrives.
-        Some(_) | None => Some(server.rights(user).unwrap_or_default()),
+        // still succeeds; `Store::set_access` sets the rights when the newer view arrives.
+        Some(_) | None => Some(state.rights(user).unwrap_or_default()),
     }
 }

@@ -1,7 +1,7 @@
 //! State that a store keeps as a member of a cluster.
 
 use super::{ClusterBus, ClusterView};
-use crate::{Clients, server::Server};
+use crate::{Store, state::StoreState};
 use base::{Instant, Now};
 use keyspace::{ClientId, KeyLocation, command::Command};
 use slots::{Keys, SLOTS, ShardNode, SlotSet};
@@ -144,7 +144,7 @@ impl Member {
     }
 }
 
-impl Server {
+impl StoreState {
     /// Deletes the remaining old keys of each slot that the store has lost and now owns or imports
     /// again. Otherwise, clients could read keys from before the loss.
     pub fn clear_regained_slots(&mut self) {
@@ -160,14 +160,14 @@ impl Server {
     /// keys of slots that the store does not own.
     pub fn adopt_slots(&self) {
         let Some(member) = &self.cluster else { return };
-        let slots = (0..SLOTS as u16).filter(|slot| self.store.slot_len(*slot) > 0).collect();
+        let slots = (0..SLOTS as u16).filter(|slot| self.keyspace.slot_len(*slot) > 0).collect();
         let now = self.now;
         member.bus.change(|bus| bus.adopt_keys(now, &slots));
     }
 }
 
 /// Functions for a store in a cluster.
-impl Clients {
+impl Store {
     /// Makes the store a member of a cluster.
     pub fn join_cluster(&mut self, bus: Arc<ClusterBus>, endpoint: PreferredEndpoint) {
         let view = bus.view();
@@ -182,20 +182,20 @@ impl Clients {
             lost_slots: SlotSet::default(),
             writers: Vec::new(),
         };
-        self.server.cluster = Some(member);
-        self.server.store.is_in_cluster = true;
+        self.state.cluster = Some(member);
+        self.state.keyspace.is_in_cluster = true;
     }
 
     /// Checks the write lease at the end of a turn. Returns the clients that have written in this turn.
     /// If the lease has expired, another store may have taken over the slots. These clients are then disconnected
     /// without a reply.
     pub fn confirm_writes(&mut self, now: Instant) -> Vec<ClientId> {
-        let Some(member) = &mut self.server.cluster else { return Vec::new() };
+        let Some(member) = &mut self.state.cluster else { return Vec::new() };
         let writers = std::mem::take(&mut member.writers);
         // A script that is still running replies in a later turn. If it has written, its client stays in `writers` until then.
         member
             .writers
-            .extend(self.server.scripts.client().filter(|client| writers.contains(client)));
+            .extend(self.state.scripts.client().filter(|client| writers.contains(client)));
         if !writers.is_empty() && !member.view.has_lease(now) {
             self.drop_replies(&writers);
         }
@@ -205,12 +205,12 @@ impl Clients {
     /// Whether the store may still acknowledge writes that it has already run. Always true outside a cluster.
     #[must_use]
     pub fn has_write_lease(&self, now: Instant) -> bool {
-        self.server.cluster.as_ref().is_none_or(|member| member.view.has_lease(now))
+        self.state.cluster.as_ref().is_none_or(|member| member.view.has_lease(now))
     }
 
     /// Clients that have changed the cluster in this turn. Their replies must wait until the changes are durable.
     pub fn take_cluster_commanders(&mut self) -> Vec<ClientId> {
-        let member = self.server.cluster.as_mut();
+        let member = self.state.cluster.as_mut();
         member.map(|member| std::mem::take(&mut member.commanders)).unwrap_or_default()
     }
 
@@ -218,7 +218,7 @@ impl Clients {
     /// Commands that were refused by the bus or changed nothing count too.
     #[must_use]
     pub fn cluster_commands(&self) -> (u64, u64) {
-        let member = self.server.cluster.as_ref();
+        let member = self.state.cluster.as_ref();
         member.map_or((0, 0), |member| (member.last_command, member.bus.commands_carried_out()))
     }
 }

@@ -2,9 +2,9 @@
 
 use super::Redirect;
 use crate::{
-    Clients,
+    Store,
     pause::{Pause, PauseSource},
-    server::Server,
+    state::StoreState,
 };
 use keyspace::{ClientId, CommandError, Reply, Subscription};
 use slots::{Output, Publication, SlotSet, StoreReport};
@@ -12,42 +12,42 @@ use slots::{Output, Publication, SlotSet, StoreReport};
 /// Maximum number of keys that are deleted from lost slots in one turn.
 const DELETED_KEYS: usize = 1000;
 
-impl Clients {
+impl Store {
     /// Carries out an output of the cluster bus that concerns the store.
     pub fn follow_bus(&mut self, output: Output) {
         match output {
             Output::SlotMapChanged => self.follow_slot_map(),
             Output::Follow { primary, address } => {
-                if let Some(member) = &mut self.server.cluster {
+                if let Some(member) = &mut self.state.cluster {
                     member.primary = Some(primary);
                 }
                 self.take_role(address.ip.map(|ip| (ip.to_string(), address.port)));
             }
             Output::Lead => self.take_role(None),
             Output::DeleteKeys(slots) => {
-                if let Some(member) = &mut self.server.cluster {
+                if let Some(member) = &mut self.state.cluster {
                     member.lose_slots(&slots);
                 }
             }
             Output::PauseWrites(until) => {
                 let pause = Pause { until, only_writes: true };
-                self.server.set_pause(PauseSource::Failover, Some(pause));
+                self.state.set_pause(PauseSource::Failover, Some(pause));
                 // Delays the next `PING` to replicas, because it would raise the replication offset. During a manual failover,
                 // the offset must stay fixed so that the replica can catch up.
-                self.server.replication.delay_ping(until);
+                self.state.replication.delay_ping(until);
                 self.report_to_cluster();
             }
             Output::ResumeWrites => {
-                self.server.set_pause(PauseSource::Failover, None);
+                self.state.set_pause(PauseSource::Failover, None);
                 self.report_to_cluster();
             }
             Output::Publish { publication, sharded } => {
-                if let Some(member) = &self.server.cluster {
+                if let Some(member) = &self.state.cluster {
                     member.bus.take_publication(&publication);
                 }
                 let Publication { channel, message } = publication;
                 let kind = if sharded { Subscription::Shard } else { Subscription::Channel };
-                self.server.store.pubsub.publish(kind, &channel, &message);
+                self.state.keyspace.pubsub.publish(kind, &channel, &message);
             }
             // The bus task carries out these outputs.
             Output::Save { .. }
@@ -66,9 +66,9 @@ impl Clients {
     /// script or its transaction.
     fn take_role(&mut self, primary: Option<(String, u16)>) {
         let reads_files =
-            self.server.persistence.loading.is_some() && self.server.replication.link.is_none();
+            self.state.persistence.loading.is_some() && self.state.replication.link.is_none();
         let must_wait = reads_files || self.is_running_script();
-        match &mut self.server.cluster {
+        match &mut self.state.cluster {
             Some(member) if must_wait => member.next_role = Some(primary),
             _ => self.follow(primary),
         }
@@ -76,7 +76,7 @@ impl Clients {
 
     /// Applies the role change that [`Self::take_role`] has deferred, if there is one.
     pub(crate) fn take_next_role(&mut self) {
-        let member = self.server.cluster.as_mut();
+        let member = self.state.cluster.as_mut();
         if let Some(primary) = member.and_then(|member| member.next_role.take()) {
             self.follow(primary);
         }
@@ -86,17 +86,17 @@ impl Clients {
     /// not hung.
     pub fn report_to_cluster(&mut self) {
         // Moves the changes of earlier commands to the replication stream first, so that the reported offset includes them.
-        self.server.flush_log();
+        self.state.flush_log();
         let status = self.replication();
-        let now = self.server.now.instant;
-        let pause = self.server.pauses.get(&PauseSource::Failover);
+        let now = self.state.now.instant;
+        let pause = self.state.pauses.get(&PauseSource::Failover);
         // While a script or `MIGRATE` is running, the offset is not final, because both can still add changes to the stream.
-        let is_final = !self.is_running_script() && self.server.migration.is_none();
+        let is_final = !self.is_running_script() && self.state.migration.is_none();
         let pause = pause.filter(|pause| pause.until > now && is_final);
         // During a manual failover, the store behaves like a replica and does not delete expired
         // keys. Such deletions would raise the replication offset, which must stay fixed.
-        self.server.store.is_replica = status.is_replica || pause.is_some();
-        let Some(member) = &self.server.cluster else { return };
+        self.state.keyspace.is_replica = status.is_replica || pause.is_some();
+        let Some(member) = &self.state.cluster else { return };
         member.bus.report(StoreReport {
             offset: status.offset,
             primary_contact: status.primary_contact,
@@ -107,20 +107,20 @@ impl Clients {
     /// Switches to the newest slot map. Redirects blocked clients whose keys have moved, and ends the subscriptions to
     /// sharded channels whose slots have moved.
     fn follow_slot_map(&mut self) {
-        if let Some(member) = &mut self.server.cluster {
+        if let Some(member) = &mut self.state.cluster {
             member.view = member.bus.view();
         }
-        self.server.clear_regained_slots();
-        let Some(member) = &mut self.server.cluster else { return };
-        let store = &mut self.server.store;
-        let waiting: Vec<(ClientId, Redirect)> = store
+        self.state.clear_regained_slots();
+        let Some(member) = &mut self.state.cluster else { return };
+        let keyspace = &mut self.state.keyspace;
+        let waiting: Vec<(ClientId, Redirect)> = keyspace
             .waiting_keys()
             .filter_map(|(client, key)| Some((client, member.redirect_waiting(key)?)))
             .collect();
         for (client, redirect) in waiting {
-            store.refuse_waiting(client, &CommandError::from(redirect));
+            keyspace.refuse_waiting(client, &CommandError::from(redirect));
         }
-        let channels = store.pubsub.names(Subscription::Shard);
+        let channels = keyspace.pubsub.names(Subscription::Shard);
         let lost = channels.filter(|channel| !member.serves_channel(channel));
         for channel in lost.cloned().collect::<Vec<_>>() {
             self.end_channel(&channel);
@@ -129,9 +129,9 @@ impl Clients {
 
     /// Ends all subscriptions to a sharded channel, because its slot has moved. The clients subscribe again elsewhere.
     fn end_channel(&mut self, channel: &[u8]) {
-        for client in self.server.store.pubsub.clients(Subscription::Shard, channel) {
-            self.step(client, |session, server, _, output| {
-                server.store.pubsub.unsubscribe(client, Subscription::Shard, channel);
+        for client in self.state.keyspace.pubsub.clients(Subscription::Shard, channel) {
+            self.step(client, |session, state, _, output| {
+                state.keyspace.pubsub.unsubscribe(client, Subscription::Shard, channel);
                 session.subscriptions.remove(Subscription::Shard, channel);
                 let mut reply = Reply::new(output, session.protocol());
                 reply.push(3);
@@ -143,10 +143,12 @@ impl Clients {
     }
 }
 
-impl Server {
+impl StoreState {
     /// Deletes up to `DELETED_KEYS` keys from the slots that this store has lost.
     pub fn delete_lost_keys(&mut self) {
-        let Some(member) = self.cluster.as_ref().filter(|_| !self.store.is_loading) else { return };
+        let Some(member) = self.cluster.as_ref().filter(|_| !self.keyspace.is_loading) else {
+            return;
+        };
         let slots = member.foreign_slots();
         let mut left = DELETED_KEYS;
         for slot in slots.iter() {
@@ -162,11 +164,11 @@ impl Server {
 
     /// Deletes up to `max` keys of a slot. Returns their number.
     pub fn delete_keys(&mut self, slot: u16, max: usize) -> usize {
-        let keys: Vec<Box<[u8]>> = self.store.slot_keys(slot).take(max).map(Box::from).collect();
+        let keys: Vec<Box<[u8]>> = self.keyspace.slot_keys(slot).take(max).map(Box::from).collect();
         for key in &keys {
             self.run_internally(&[b"unlink", key]);
         }
-        self.store.serve_waiting();
+        self.keyspace.serve_waiting();
         keys.len()
     }
 }

@@ -2,10 +2,10 @@
 
 use super::{Member, PreferredEndpoint};
 use crate::{
-    server::{READ_ONLY, Server},
     session::{Asking, Session},
+    state::{READ_ONLY, StoreState},
 };
-use keyspace::{Arguments, CommandError, Store, command::Command};
+use keyspace::{Arguments, CommandError, Keyspace, command::Command};
 use slots::{KeyAccess, KeysPresent, Route, ShardNode};
 
 /// Commands whose first argument is a sharded Pub/Sub channel. A replica also serves these commands.
@@ -62,9 +62,9 @@ impl Session {
         &self,
         command: &Command,
         args: Arguments<'_>,
-        server: &mut Server,
+        state: &mut StoreState,
     ) -> Result<Option<u16>, Redirect> {
-        if server.cluster.is_none() {
+        if state.cluster.is_none() {
             return Ok(None);
         }
         let mut request = Request::default();
@@ -73,38 +73,38 @@ impl Session {
         } else {
             request.add(command, args);
         }
-        self.check_request(request, server)
+        self.check_request(request, state)
     }
 
     /// Checks whether this store can run the remaining commands of a transaction.
-    pub fn check_rest(&self, server: &mut Server) -> Result<(), CommandError> {
+    pub fn check_rest(&self, state: &mut StoreState) -> Result<(), CommandError> {
         let mut request = Request::default();
         self.queued().for_each(|(command, args)| request.add(command, args.borrow()));
-        if request.access.writes && server.replication.link.is_some() {
+        if request.access.writes && state.replication.link.is_some() {
             return Err(READ_ONLY.into());
         }
-        self.check_request(request, server)?;
+        self.check_request(request, state)?;
         Ok(())
     }
 
     fn check_request(
         &self,
         mut request: Request<'_>,
-        server: &mut Server,
+        state: &mut StoreState,
     ) -> Result<Option<u16>, Redirect> {
-        let Server { cluster: Some(member), store, .. } = server else { return Ok(None) };
+        let StoreState { cluster: Some(member), keyspace, .. } = state else { return Ok(None) };
         request.access.asking |= self.asking == Asking::Present;
         request.access.replica_suffices = self.reads_replica || request.has_channels;
         let slot = request.keys.first().map(|first| slots::slot(first));
         if let Some(slot) = slot {
             request.access.slot = slot;
             request.access.several_keys = request.keys.iter().any(|key| *key != request.keys[0]);
-            member.route(&request, store)?;
+            member.route(&request, keyspace)?;
         }
         // Every write needs the write lease, even `FLUSHALL` and a write to a slot that is being
         // imported. Only a store without slots needs no lease, because no failover can replace it.
         let needs_lease = request.access.writes && member.view.map.has_slots();
-        if needs_lease && !member.begin_write(self.caller.client, store.now().instant) {
+        if needs_lease && !member.begin_write(self.caller.client, keyspace.now().instant) {
             return Err(Redirect::ClusterDown);
         }
         Ok(slot)
@@ -125,7 +125,7 @@ impl Member {
         }
     }
 
-    fn route(&self, request: &Request<'_>, store: &mut Store) -> Result<(), Redirect> {
+    fn route(&self, request: &Request<'_>, keyspace: &mut Keyspace) -> Result<(), Redirect> {
         let Request { keys, access, has_channels } = request;
         let map = &self.view.map;
         if map.owner(access.slot).is_none() {
@@ -134,7 +134,7 @@ impl Member {
         if keys.iter().any(|key| slots::slot(key) != access.slot) {
             return Err(Redirect::CrossSlot);
         }
-        let present = || if *has_channels { KeysPresent::All } else { find_keys(keys, store) };
+        let present = || if *has_channels { KeysPresent::All } else { find_keys(keys, keyspace) };
         let other = |kind, node: &ShardNode| {
             Err(Redirect::Other(kind, access.slot, self.endpoint.address(node)))
         };
@@ -149,8 +149,8 @@ impl Member {
     }
 }
 
-fn find_keys(keys: &[&[u8]], store: &mut Store) -> KeysPresent {
-    let found = keys.iter().filter(|key| store.contains(key)).count();
+fn find_keys(keys: &[&[u8]], keyspace: &mut Keyspace) -> KeysPresent {
+    let found = keys.iter().filter(|key| keyspace.contains(key)).count();
     match found {
         0 => KeysPresent::None,
         _ if found == keys.len() => KeysPresent::All,

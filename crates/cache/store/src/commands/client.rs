@@ -26,7 +26,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     }),
     ("client|pause", pause),
     ("client|unpause", |context| {
-        context.server.set_pause(PauseSource::Client, None);
+        context.state.set_pause(PauseSource::Client, None);
         context.reply.ok();
         Ok(())
     }),
@@ -128,7 +128,7 @@ fn list(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn others<'c>(context: &'c Context<'_, '_>) -> impl Iterator<Item = &'c Session> {
-    context.server.sessions.values().flatten().map(|session| &**session)
+    context.state.sessions.values().flatten().map(|session| &**session)
 }
 
 fn client_type(name: &str) -> Result<&'static str, CommandError> {
@@ -151,7 +151,7 @@ fn type_of(session: &Session) -> &'static str {
 
 /// Formats the line of `CLIENT LIST` for a connection. Redis fields that have no meaning in Trine are left out.
 fn describe(session: &Session, context: &Context<'_, '_>) -> String {
-    let now = context.server.now;
+    let now = context.state.now;
     let seconds = |since: base::Now| now.instant.since(since.instant).as_secs();
     let count = |of| session.subscriptions.of(of).len();
     let queued =
@@ -243,10 +243,10 @@ fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     }
     let mut killed = 0;
     for session in
-        context.server.sessions.values_mut().flatten().filter(|session| victims.contains(session))
+        context.state.sessions.values_mut().flatten().filter(|session| victims.contains(session))
     {
         session.close();
-        context.server.killed.push(session.caller.client);
+        context.state.killed.push(session.caller.client);
         killed += 1;
     }
     if !victims.skips_own && victims.contains(context.session) {
@@ -272,7 +272,7 @@ fn unblock(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         }
     };
     let client = ClientId(context.integer(2)? as u64);
-    let ended = context.server.store.end_waiting(client, with_error);
+    let ended = context.state.keyspace.end_waiting(client, with_error);
     context.reply.integer(i64::from(ended));
     Ok(())
 }
@@ -287,11 +287,11 @@ fn pause(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     };
     let millis = context.integer(2).map_err(|_| "ERR timeout is not an integer or out of range")?;
     let millis = u64::try_from(millis).map_err(|_| "ERR timeout is negative")?;
-    let until = context.server.now.instant.after(Duration::from_millis(millis));
+    let until = context.state.now.instant.after(Duration::from_millis(millis));
     let pause = Pause { until, only_writes };
-    let before = context.server.pauses.get(&PauseSource::Client);
+    let before = context.state.pauses.get(&PauseSource::Client);
     let pause = before.map_or(pause, |before| before.merge(pause));
-    context.server.set_pause(PauseSource::Client, Some(pause));
+    context.state.set_pause(PauseSource::Client, Some(pause));
     context.reply.ok();
     Ok(())
 }

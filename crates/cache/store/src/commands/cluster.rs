@@ -44,7 +44,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
 /// Returns the store's state as a cluster member, or an error for the client if the store is not in a cluster.
 fn member<'c>(context: &'c mut Context<'_, '_>) -> Result<&'c mut Member, CommandError> {
     let name = context.text(1).to_lowercase();
-    context.server.cluster.as_mut().ok_or_else(|| {
+    context.state.cluster.as_mut().ok_or_else(|| {
         CommandError::Other(
             format!("ERR unknown command 'cluster|{name}': {}", refused::SINGLE_NODE).into(),
         )

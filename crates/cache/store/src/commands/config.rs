@@ -4,7 +4,7 @@ use super::{Context, Handler};
 use crate::{
     cluster::{ClusterRow, Member, parse_yes_no, yes_no},
     error_counts::ErrorCounts,
-    server::{ClientTraffic, Server},
+    state::{ClientTraffic, StoreState},
     timing::SLOW_ENTRIES_MAX,
 };
 use base::Duration;
@@ -45,8 +45,8 @@ pub(crate) type Overrides = BTreeMap<&'static str, String>;
 struct Number {
     name: &'static str,
     range: RangeInclusive<i64>,
-    get: fn(&Server) -> i64,
-    set: fn(&mut Server, i64),
+    get: fn(&StoreState) -> i64,
+    set: fn(&mut StoreState, i64),
 }
 
 impl Number {
@@ -68,8 +68,8 @@ const fn busy_after(name: &'static str) -> Number {
     Number {
         name,
         range: 0..=i64::MAX,
-        get: |server| server.scripts.busy_after.as_millis() as i64,
-        set: |server, value| server.scripts.busy_after = Duration::from_millis(value as u64),
+        get: |state| state.scripts.busy_after.as_millis() as i64,
+        set: |state, value| state.scripts.busy_after = Duration::from_millis(value as u64),
     }
 }
 
@@ -79,81 +79,81 @@ const NUMBERS: [Number; 10] = [
     Number {
         name: "latency-monitor-threshold",
         range: 0..=i64::MAX,
-        get: |server| server.timing.latency_after.as_millis() as i64,
-        set: |server, value| server.timing.latency_after = Duration::from_millis(value as u64),
+        get: |state| state.timing.latency_after.as_millis() as i64,
+        set: |state, value| state.timing.latency_after = Duration::from_millis(value as u64),
     },
     Number {
         name: "min-replicas-max-lag",
         range: 0..=i32::MAX as i64,
-        get: |server| server.replication.guards.lag_max.as_secs() as i64,
-        set: |server, value| server.replication.guards.lag_max = Duration::from_secs(value as u64),
+        get: |state| state.replication.guards.lag_max.as_secs() as i64,
+        set: |state, value| state.replication.guards.lag_max = Duration::from_secs(value as u64),
     },
     Number {
         name: "min-replicas-to-write",
         range: 0..=i32::MAX as i64,
-        get: |server| server.replication.guards.replicas_min as i64,
-        set: |server, value| server.replication.guards.replicas_min = value as usize,
+        get: |state| state.replication.guards.replicas_min as i64,
+        set: |state, value| state.replication.guards.replicas_min = value as usize,
     },
     Number {
         name: "repl-ping-replica-period",
         range: 1..=i32::MAX as i64,
-        get: |server| server.replication.ping_interval.as_secs() as i64,
-        set: |server, value| server.set_ping_interval(Duration::from_secs(value as u64)),
+        get: |state| state.replication.ping_interval.as_secs() as i64,
+        set: |state, value| state.set_ping_interval(Duration::from_secs(value as u64)),
     },
     Number {
         name: "repl-backlog-size",
         range: 16 * 1024..=1 << 40,
-        get: |server| server.replication.backlog.bytes_max as i64,
-        set: |server, value| server.replication.backlog.bytes_max = value as usize,
+        get: |state| state.replication.backlog.bytes_max as i64,
+        set: |state, value| state.replication.backlog.bytes_max = value as usize,
     },
     Number {
         name: "slowlog-log-slower-than",
         range: -1..=i64::MAX,
-        get: |server| server.timing.slow_after().map_or(-1, |after| after.as_micros() as i64),
-        set: |server, value| {
+        get: |state| state.timing.slow_after().map_or(-1, |after| after.as_micros() as i64),
+        set: |state, value| {
             let after = u64::try_from(value).ok().map(Duration::from_micros);
-            server.timing.configure_slow_log(after, server.timing.slow_entries_max());
+            state.timing.configure_slow_log(after, state.timing.slow_entries_max());
         },
     },
     Number {
         name: "slowlog-max-len",
         range: 0..=SLOW_ENTRIES_MAX as i64,
-        get: |server| server.timing.slow_entries_max() as i64,
-        set: |server, value| {
-            server.timing.configure_slow_log(server.timing.slow_after(), value as usize);
+        get: |state| state.timing.slow_entries_max() as i64,
+        set: |state, value| {
+            state.timing.configure_slow_log(state.timing.slow_after(), value as usize);
         },
     },
     Number {
         name: "tracking-table-max-keys",
         range: 0..=i64::MAX,
-        get: |server| server.tracking.keys_max as i64,
-        set: |server, value| server.tracking.keys_max = value as usize,
+        get: |state| state.tracking.keys_max as i64,
+        set: |state, value| state.tracking.keys_max = value as usize,
     },
 ];
 
 /// All settings with their present values.
 fn values(context: &Context<'_, '_>) -> BTreeMap<&'static str, String> {
-    let server = &context.server;
+    let state = &context.state;
     let mut values: BTreeMap<&'static str, String> =
         WITHOUT_EFFECT.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
-    values.extend(server.overrides.clone());
-    values.extend(NUMBERS.iter().map(|number| (number.name, (number.get)(server).to_string())));
+    values.extend(state.overrides.clone());
+    values.extend(NUMBERS.iter().map(|number| (number.name, (number.get)(state).to_string())));
     values.insert("databases", "1".to_owned());
-    values.insert("maxclients", server.usage().connections_max.to_string());
-    let (limit, policy) = server.store.memory_limit();
+    values.insert("maxclients", state.usage().connections_max.to_string());
+    let (limit, policy) = state.keyspace.memory_limit();
     values.insert("maxmemory", limit.unwrap_or(0).to_string());
     values.insert("maxmemory-policy", policy.name().to_owned());
-    values.insert("notify-keyspace-events", server.store.event_selection().text());
-    values.insert("port", server.facts.port.to_string());
+    values.insert("notify-keyspace-events", state.keyspace.event_selection().text());
+    values.insert("port", state.facts.port.to_string());
     values.insert("proto-max-bulk-len", keyspace::request::BULK_BYTES_MAX.to_string());
-    values.insert("replica-serve-stale-data", yes_no(server.replication.guards.serves_stale));
+    values.insert("replica-serve-stale-data", yes_no(state.replication.guards.serves_stale));
     values.insert("timeout", "0".to_owned());
-    let sync = server.persistence.sync;
+    let sync = state.persistence.sync;
     values.insert("appendonly", yes_no(sync.is_some()));
     values.insert("appendfsync", sync.unwrap_or("no").to_owned());
     values.insert("save", String::new());
-    values.insert("cluster-enabled", yes_no(server.cluster.is_some()));
-    values.extend(server.cluster.iter().flat_map(Member::settings));
+    values.insert("cluster-enabled", yes_no(state.cluster.is_some()));
+    values.extend(state.cluster.iter().flat_map(Member::settings));
     values
 }
 
@@ -180,11 +180,11 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     }
     let known = values(context);
     let mut events = None;
-    let mut serves_stale = context.server.replication.guards.serves_stale;
-    let mut limit = context.server.store.memory_limit();
-    let mut overrides = context.server.overrides.clone();
+    let mut serves_stale = context.state.replication.guards.serves_stale;
+    let mut limit = context.state.keyspace.memory_limit();
+    let mut overrides = context.state.overrides.clone();
     let mut numbers: Vec<(&Number, i64)> = Vec::new();
-    let mut cluster = context.server.cluster.as_ref().map(Member::current_settings);
+    let mut cluster = context.state.cluster.as_ref().map(Member::current_settings);
     for number in (2..context.args.len()).step_by(2) {
         let (name, value) = (context.text(number).to_lowercase(), context.text(number + 1));
         let failed = |reason: &str| {
@@ -227,17 +227,17 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             return Err(failed("it needs a restart: change the settings of Trine"));
         }
     }
-    context.server.overrides = overrides;
-    context.server.replication.guards.serves_stale = serves_stale;
-    if let (Some(settings), Some(member)) = (cluster, &context.server.cluster) {
-        member.configure(context.server.now, settings);
+    context.state.overrides = overrides;
+    context.state.replication.guards.serves_stale = serves_stale;
+    if let (Some(settings), Some(member)) = (cluster, &context.state.cluster) {
+        member.configure(context.state.now, settings);
     }
     for (number, value) in numbers {
-        (number.set)(context.server, value);
+        (number.set)(context.state, value);
     }
-    context.server.store.limit_memory(limit.0, limit.1);
+    context.state.keyspace.limit_memory(limit.0, limit.1);
     if let Some(events) = events {
-        context.server.store.select_events(events);
+        context.state.keyspace.select_events(events);
     }
     context.reply.ok();
     Ok(())
@@ -266,10 +266,10 @@ fn parse_size(text: &str) -> Option<usize> {
 }
 
 fn reset_statistics(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    context.server.traffic = ClientTraffic::default();
-    context.server.errors = ErrorCounts::default();
-    context.server.timing.reset_statistics();
-    context.server.store.reset_statistics();
+    context.state.traffic = ClientTraffic::default();
+    context.state.errors = ErrorCounts::default();
+    context.state.timing.reset_statistics();
+    context.state.keyspace.reset_statistics();
     context.reply.ok();
     Ok(())
 }

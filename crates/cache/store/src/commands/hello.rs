@@ -1,7 +1,7 @@
 //! `HELLO`, with its options `AUTH` and `SETNAME`.
 
 use super::{Context, Handler, login};
-use crate::{server::Server, session::Waits};
+use crate::{session::Waits, state::StoreState};
 use keyspace::{ClientId, CommandError, Protocol, Reply};
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[("hello", hello)];
@@ -47,14 +47,14 @@ fn hello(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         return login::begin(context, user, password, Waits::Hello);
     }
     let client = context.session.caller.client;
-    show_server(client, context.server, &mut context.reply.with_protocol(protocol));
+    show_server(client, context.state, &mut context.reply.with_protocol(protocol));
     Ok(())
 }
 
 /// Writes the map that describes the server.
-pub(crate) fn show_server(client: ClientId, server: &Server, reply: &mut Reply<'_>) {
+pub(crate) fn show_server(client: ClientId, state: &StoreState, reply: &mut Reply<'_>) {
     reply.map(7);
-    for (key, value) in [("server", "redis"), ("version", server.facts.redis_version)] {
+    for (key, value) in [("server", "redis"), ("version", state.facts.redis_version)] {
         reply.bulk(key.as_bytes());
         reply.bulk(value.as_bytes());
     }
@@ -63,8 +63,8 @@ pub(crate) fn show_server(client: ClientId, server: &Server, reply: &mut Reply<'
     reply.bulk(b"id");
     reply.integer(client.0 as i64);
     // Without a cluster, the mode is `standalone`. Clients then know that one command may use keys of different slots.
-    let mode = if server.cluster.is_some() { "cluster" } else { "standalone" };
-    let role = if server.replication.link.is_some() { "replica" } else { "master" };
+    let mode = if state.cluster.is_some() { "cluster" } else { "standalone" };
+    let role = if state.replication.link.is_some() { "replica" } else { "master" };
     for (key, value) in [("mode", mode), ("role", role)] {
         reply.bulk(key.as_bytes());
         reply.bulk(value.as_bytes());

@@ -61,17 +61,17 @@ fn lines(fields: impl IntoIterator<Item = (impl Display, String)>) -> String {
 }
 
 fn server(context: &Context<'_, '_>) -> Fields {
-    let (server, now) = (&context.server, context.server.now);
-    let uptime = now.instant.since(server.started.instant).as_secs();
+    let (state, now) = (&context.state, context.state.now);
+    let uptime = now.instant.since(state.started.instant).as_secs();
     vec![
-        ("redis_version", server.facts.redis_version.to_owned()),
+        ("redis_version", state.facts.redis_version.to_owned()),
         ("redis_mode", "cluster".to_owned()),
         ("server_name", "trine".to_owned()),
-        ("trine_version", server.facts.version.to_owned()),
+        ("trine_version", state.facts.version.to_owned()),
         ("arch_bits", usize::BITS.to_string()),
-        ("process_id", server.facts.process_id.to_string()),
-        ("run_id", server.facts.run_id.clone()),
-        ("tcp_port", server.facts.port.to_string()),
+        ("process_id", state.facts.process_id.to_string()),
+        ("run_id", state.facts.run_id.clone()),
+        ("tcp_port", state.facts.port.to_string()),
         ("server_time_usec", (now.unix_ms * 1000).to_string()),
         ("uptime_in_seconds", uptime.to_string()),
         ("uptime_in_days", (uptime / 86_400).to_string()),
@@ -79,46 +79,46 @@ fn server(context: &Context<'_, '_>) -> Fields {
 }
 
 fn clients(context: &Context<'_, '_>) -> Fields {
-    let sessions = context.server.sessions.values().flatten();
+    let sessions = context.state.sessions.values().flatten();
     let blocked = sessions.filter(|session| session.is_waiting()).count();
     vec![
-        ("connected_clients", context.server.sessions.len().to_string()),
-        ("maxclients", context.server.usage().connections_max.to_string()),
+        ("connected_clients", context.state.sessions.len().to_string()),
+        ("maxclients", context.state.usage().connections_max.to_string()),
         ("blocked_clients", blocked.to_string()),
-        ("tracking_clients", context.server.tracking.counts()[0].to_string()),
+        ("tracking_clients", context.state.tracking.counts()[0].to_string()),
     ]
 }
 
 fn memory(context: &Context<'_, '_>) -> Fields {
-    let used = context.server.store.heap_size();
-    let (limit, policy) = context.server.store.memory_limit();
+    let used = context.state.keyspace.heap_size();
+    let (limit, policy) = context.state.keyspace.memory_limit();
     vec![
         ("used_memory", used.to_string()),
-        ("used_memory_rss", context.server.usage().resident_bytes.to_string()),
+        ("used_memory_rss", context.state.usage().resident_bytes.to_string()),
         ("used_memory_dataset", used.to_string()),
-        ("number_of_cached_scripts", context.server.scripts.len().to_string()),
+        ("number_of_cached_scripts", context.state.scripts.len().to_string()),
         ("maxmemory", limit.unwrap_or(0).to_string()),
         ("maxmemory_policy", policy.name().to_owned()),
     ]
 }
 
 fn persistence(context: &Context<'_, '_>) -> Fields {
-    let (server, now) = (&context.server, context.server.now.instant);
-    let Persistence { sync, status, loading, changes_saved, .. } = &server.persistence;
+    let (state, now) = (&context.state, context.state.now.instant);
+    let Persistence { sync, status, loading, changes_saved, .. } = &state.persistence;
     let flag = |is_set: bool| u8::from(is_set).to_string();
     let outcome = |has_failed| if has_failed { "err" } else { "ok" }.to_owned();
     let [dumping, rewriting] =
-        [SaveRequest::Dump, SaveRequest::Base].map(|save| server.persistence.started(save));
+        [SaveRequest::Dump, SaveRequest::Base].map(|save| state.persistence.started(save));
     let running = |started: Option<Instant>| {
         started.map_or("-1".to_owned(), |started| now.since(started).as_secs().to_string())
     };
     let last =
         |save: &SaveStatus| save.last_seconds.map_or("-1".to_owned(), |last| last.to_string());
     let (dump, base) = (&status.dump, &status.base);
-    let saved_ms = if dump.completed > 0 { dump.completed_ms } else { server.started.unix_ms };
+    let saved_ms = if dump.completed > 0 { dump.completed_ms } else { state.started.unix_ms };
     let mut fields = vec![
         ("loading", flag(loading.is_some())),
-        ("rdb_changes_since_last_save", (server.store.changes() - changes_saved).to_string()),
+        ("rdb_changes_since_last_save", (state.keyspace.changes() - changes_saved).to_string()),
         ("rdb_bgsave_in_progress", flag(dumping.is_some())),
         ("rdb_last_save_time", (saved_ms / 1000).to_string()),
         ("rdb_last_bgsave_status", outcome(dump.has_failed)),
@@ -154,10 +154,10 @@ fn persistence(context: &Context<'_, '_>) -> Fields {
 }
 
 fn statistics(context: &Context<'_, '_>) -> Fields {
-    let [_, keys, items, prefixes] = context.server.tracking.counts();
-    let lookups = context.server.store.lookups();
-    let syncs = context.server.replication.counts;
-    let (traffic, pubsub) = (&context.server.traffic, &context.server.store.pubsub);
+    let [_, keys, items, prefixes] = context.state.tracking.counts();
+    let lookups = context.state.keyspace.lookups();
+    let syncs = context.state.replication.counts;
+    let (traffic, pubsub) = (&context.state.traffic, &context.state.keyspace.pubsub);
     vec![
         ("total_connections_received", traffic.connections_accepted.to_string()),
         ("rejected_connections", traffic.connections_rejected.to_string()),
@@ -168,13 +168,13 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
         ("pubsub_patterns", pubsub.count(Subscription::Pattern).to_string()),
         ("keyspace_hits", lookups.hits.to_string()),
         ("keyspace_misses", lookups.misses.to_string()),
-        ("expired_keys", context.server.store.expired_keys.to_string()),
-        ("evicted_keys", context.server.store.evicted_keys.to_string()),
-        ("total_error_replies", context.server.errors.total.to_string()),
-        ("longest_turn_cpu_usec", context.server.timing.longest_turn.as_micros().to_string()),
+        ("expired_keys", context.state.keyspace.expired_keys.to_string()),
+        ("evicted_keys", context.state.keyspace.evicted_keys.to_string()),
+        ("total_error_replies", context.state.errors.total.to_string()),
+        ("longest_turn_cpu_usec", context.state.timing.longest_turn.as_micros().to_string()),
         // Time for which the last snapshot blocked the store. In Redis, this is the duration of `fork`. Trine does not fork, but
         // keeps the field name for monitoring tools.
-        ("latest_fork_usec", context.server.timing.latest_snapshot.as_micros().to_string()),
+        ("latest_fork_usec", context.state.timing.latest_snapshot.as_micros().to_string()),
         // Always 0, because each `MIGRATE` opens its own connection.
         ("migrate_cached_sockets", "0".to_owned()),
         ("sync_full", syncs.full.to_string()),
@@ -188,14 +188,14 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
 }
 
 fn cpu(context: &Context<'_, '_>) -> Fields {
-    let usage = context.server.usage();
+    let usage = context.state.usage();
     let seconds = |time: Duration| format!("{:.6}", time.as_secs_f64());
     vec![("used_cpu_sys", seconds(usage.system_time)), ("used_cpu_user", seconds(usage.user_time))]
 }
 
 /// Formats the section `Commandstats`. The durations are estimates: for fast commands, only some calls are timed.
 fn command_statistics(context: &Context<'_, '_>) -> String {
-    let all = command::all().iter().zip(&context.server.timing.commands);
+    let all = command::all().iter().zip(&context.state.timing.commands);
     let used = all.filter(|(_, counts)| counts.calls + counts.rejected > 0);
     lines(used.map(|(command, counts)| {
         let CommandStatistics { calls, rejected, failed, .. } = counts;
@@ -209,13 +209,13 @@ fn command_statistics(context: &Context<'_, '_>) -> String {
 }
 
 fn errors(context: &Context<'_, '_>) -> String {
-    let counts = context.server.errors.by_code.iter();
+    let counts = context.state.errors.by_code.iter();
     lines(counts.map(|(code, count)| (format!("errorstat_{code}"), format!("count={count}"))))
 }
 
 fn keyspace(context: &Context<'_, '_>) -> Fields {
-    let keys = context.server.store.len();
-    let expires = context.server.store.expiring();
+    let keys = context.state.keyspace.len();
+    let expires = context.state.keyspace.expiring();
     if keys == 0 {
         return Vec::new();
     }

@@ -13,7 +13,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[("auth", auth)];
 /// `AUTH [USER] PASSWORD`
 fn auth(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     match context.args.len() {
-        2 if !context.server.facts.login => Err(CommandError::from(
+        2 if !context.state.facts.login => Err(CommandError::from(
             "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?",
         )),
         2 => begin(context, DEFAULT_USER.to_owned(), context.text(1), Waits::Auth),
@@ -43,7 +43,7 @@ pub(super) fn send_to_node(
         return Err("ERR logins and changes of users are not available in transactions".into());
     }
     let (client, address) = (context.session.caller.client, context.session.address.clone());
-    context.server.account_requests.push_back(AccountRequest { client, address, operation });
+    context.state.account_requests.push_back(AccountRequest { client, address, operation });
     context.session.waits = Some(waits);
     Ok(())
 }

@@ -29,7 +29,7 @@ fn usage(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         }
         _ => return Err(CommandError::Syntax),
     }
-    match context.server.store.key_size(&context.args[2]) {
+    match context.state.keyspace.key_size(&context.args[2]) {
         Some(size) => context.reply.integer(size as i64),
         None => context.reply.null(),
     }
@@ -37,13 +37,13 @@ fn usage(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn statistics(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let (keys, dataset) = (context.server.store.len(), context.server.store.heap_size());
+    let (keys, dataset) = (context.state.keyspace.len(), context.state.keyspace.heap_size());
     let numbers = [
         ("dataset.bytes", dataset),
         ("keys.count", keys),
         ("keys.bytes-per-key", dataset.checked_div(keys).unwrap_or(0)),
-        ("lua.scripts", context.server.scripts.len()),
-        ("tracking.keys", context.server.tracking.counts()[1]),
+        ("lua.scripts", context.state.scripts.len()),
+        ("tracking.keys", context.state.tracking.counts()[1]),
     ];
     context.reply.map(numbers.len());
     for (name, number) in numbers {
@@ -54,8 +54,8 @@ fn statistics(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn doctor(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let used = context.server.store.heap_size();
-    let text = match context.server.store.memory_limit() {
+    let used = context.state.keyspace.heap_size();
+    let text = match context.state.keyspace.memory_limit() {
         (Some(limit), policy) if used > limit / 10 * 9 => format!(
             "Keys and values need {used} of {limit} bytes. Beyond the limit, the policy '{}' applies.",
             policy.name()

@@ -50,7 +50,7 @@ fn subscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), Co
     }
     for name in context.args.iter_from(1) {
         let client = context.session.caller.client;
-        context.server.store.pubsub.subscribe(client, kind, name);
+        context.state.keyspace.pubsub.subscribe(client, kind, name);
         context.session.subscriptions.insert(kind, name);
         let count = context.session.subscriptions.count(kind);
         context.reply.push(3);
@@ -64,7 +64,7 @@ fn subscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), Co
 /// Checks the length of the patterns of a `PSUBSCRIBE`, and that the store has room for them.
 fn check_patterns(context: &Context<'_, '_>) -> Result<(), CommandError> {
     context.args.iter_from(1).try_for_each(keyspace::check_pattern)?;
-    let (pubsub, kind) = (&context.server.store.pubsub, Subscription::Pattern);
+    let (pubsub, kind) = (&context.state.keyspace.pubsub, Subscription::Pattern);
     let new = context.args.iter_from(1).filter(|name| pubsub.subscribers(kind, name) == 0).count();
     let is_usual = context.session.subscriptions.of(kind).len() + new <= USUAL_PATTERNS_MAX;
     let room = if is_usual { PATTERNS_MAX } else { PATTERNS_MAX / 2 };
@@ -84,7 +84,7 @@ fn unsubscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), 
     let none = names.is_empty();
     for name in names.into_iter().map(Some).chain(none.then_some(None)) {
         if let Some(name) = &name {
-            context.server.store.pubsub.unsubscribe(context.session.caller.client, kind, name);
+            context.state.keyspace.pubsub.unsubscribe(context.session.caller.client, kind, name);
             context.session.subscriptions.remove(kind, name);
         }
         let count = context.session.subscriptions.count(kind);
@@ -102,20 +102,20 @@ fn unsubscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), 
 /// `PUBLISH CHANNEL MESSAGE` returns the number of this store's clients that receive the message.
 fn publish(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), CommandError> {
     let (channel, message) = (&context.args[1], &context.args[2]);
-    let is_member = context.server.cluster.is_some();
+    let is_member = context.state.cluster.is_some();
     if is_member && channel.len() + message.len() > MESSAGE_BYTES_MAX {
         return Err(
             "ERR the message is too long for the other stores of the cluster: send at most 15 MiB"
                 .into(),
         );
     }
-    let receivers = context.server.store.pubsub.publish(kind, channel, message);
-    if let Some(member) = &context.server.cluster {
+    let receivers = context.state.keyspace.pubsub.publish(kind, channel, message);
+    if let Some(member) = &context.state.cluster {
         let publication = Publication { channel: channel.into(), message: message.into() };
-        let now = context.server.now;
+        let now = context.state.now;
         member.bus.publish(now, publication, kind == Subscription::Shard);
     } else {
-        context.server.replicate_message(context.args);
+        context.state.replicate_message(context.args);
     }
     context.reply.integer(receivers as i64);
     Ok(())
@@ -124,7 +124,7 @@ fn publish(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), Comm
 /// `PUBSUB CHANNELS [PATTERN]`
 fn channels(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), CommandError> {
     let pattern = context.args.get(2).unwrap_or(b"*");
-    let names = context.server.store.pubsub.search(kind, pattern)?;
+    let names = context.state.keyspace.pubsub.search(kind, pattern)?;
     context.reply.array(names.len());
     names.iter().for_each(|name| context.reply.bulk(name));
     Ok(())
@@ -135,14 +135,14 @@ fn subscribers(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), 
     context.reply.array((context.args.len() - 2) * 2);
     for name in context.args.iter_from(2) {
         context.reply.bulk(name);
-        context.reply.integer(context.server.store.pubsub.subscribers(kind, name) as i64);
+        context.reply.integer(context.state.keyspace.pubsub.subscribers(kind, name) as i64);
     }
     Ok(())
 }
 
 /// `PUBSUB NUMPAT`: number of different patterns.
 fn patterns(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let patterns = context.server.store.pubsub.count(Subscription::Pattern);
+    let patterns = context.state.keyspace.pubsub.count(Subscription::Pattern);
     context.reply.integer(patterns as i64);
     Ok(())
 }

@@ -33,8 +33,8 @@ fn check_rights(context: &Context<'_, '_>) -> Result<(), CommandError> {
 
 /// Returns the state of the replica on this connection. Creates the state on first use.
 fn replica<'c>(context: &'c mut Context<'_, '_>) -> &'c mut Replica {
-    let (session, now) = (&context.session, context.server.now.instant);
-    let replicas = &mut context.server.replication.replicas;
+    let (session, now) = (&context.session, context.state.now.instant);
+    let replicas = &mut context.state.replication.replicas;
     replicas.entry(session.caller.client).or_insert_with(|| Replica::new(&session.address, now))
 }
 
@@ -80,8 +80,8 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// `REPLCONF ACK OFFSET` has no reply.
 fn accept_offset(context: &mut Context<'_, '_>, number: usize) -> Result<(), CommandError> {
     let offset = u64::try_from(context.integer(number)?).unwrap_or(0);
-    let now = context.server.now.instant;
-    let replication = &mut context.server.replication;
+    let now = context.state.now.instant;
+    let replication = &mut context.state.replication;
     if let Some(replica) = replication.replicas.get_mut(&context.session.caller.client) {
         (replica.offset, replica.last_message) = (offset, now);
         if replica.state == ReplicaState::Loading {
@@ -96,14 +96,14 @@ fn accept_offset(context: &mut Context<'_, '_>, number: usize) -> Result<(), Com
 /// replication stream.
 fn begin_sync(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     check_rights(context)?;
-    if context.server.replication.link.as_ref().is_some_and(|link| !link.is_online()) {
+    if context.state.replication.link.as_ref().is_some_and(|link| !link.is_online()) {
         return Err("NOMASTERLINK Can't SYNC while not connected with my master".into());
     }
     if replica(context).state != ReplicaState::Greeting {
         return Err("ERR this connection already receives the stream".into());
     }
     context.session.is_replica = true;
-    context.server.begin_stream();
+    context.state.begin_stream();
     Ok(())
 }
 
@@ -120,7 +120,7 @@ fn synchronise(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let next = context.integer(2)?;
     begin_sync(context)?;
     report_login(context);
-    let replication = &mut context.server.replication;
+    let replication = &mut context.state.replication;
     let known = u64::try_from(next.saturating_sub(1)).ok();
     let stream = known.and_then(|offset| replication.stream_after(&context.args[1], offset));
     if let Some(stream) = stream {
@@ -140,15 +140,15 @@ fn report_login(context: &mut Context<'_, '_>) {
     let Replica { id, port, ref address, .. } = *replica(context);
     let host = address.rsplit_once(':').map_or("", |(host, _)| host.trim_matches(['[', ']']));
     let ip = host.parse().ok().map(|ip: IpAddr| ip.to_canonical());
-    if let Some(member) = &context.server.cluster {
-        let (now, login) = (context.server.now, slots::ReplicaLogin { id, ip, port });
+    if let Some(member) = &context.state.cluster {
+        let (now, login) = (context.state.now, slots::ReplicaLogin { id, ip, port });
         member.bus.change(|bus| bus.replica_logged_in(now, login));
     }
 }
 
 /// `REPLICAOF HOST PORT` or `REPLICAOF NO ONE`
 fn follow(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    if context.server.cluster.is_some() {
+    if context.state.cluster.is_some() {
         return Err("ERR REPLICAOF not allowed in cluster mode.".into());
     }
     let primary = if context.is_word(1, "no") && context.is_word(2, "one") {
@@ -158,9 +158,9 @@ fn follow(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         Some((context.text(1), port.ok_or(CommandError::from("ERR Invalid master port"))?))
     };
     if context.session.caller.may_wait {
-        context.server.follow(primary);
+        context.state.follow(primary);
     } else {
-        context.server.replication.role_after_exec = Some(primary);
+        context.state.replication.role_after_exec = Some(primary);
     }
     context.reply.ok();
     Ok(())
@@ -168,7 +168,7 @@ fn follow(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `ROLE`
 fn role(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let (replication, reply) = (&context.server.replication, &mut context.reply);
+    let (replication, reply) = (&context.state.replication, &mut context.reply);
     if let Some(link) = &replication.link {
         reply.array(5);
         reply.bulk(b"slave");
@@ -199,27 +199,27 @@ fn wait(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let replicas = usize::try_from(context.integer(1)?).unwrap_or(0);
     let timeout = u64::try_from(context.integer(2)?)
         .map_err(|_| CommandError::from("ERR timeout is negative"))?;
-    if context.server.replication.link.is_some() {
+    if context.state.replication.link.is_some() {
         return Err("ERR WAIT cannot be used with replica instances. Please also note that writes to replicas are just local and are not propagated.".into());
     }
-    context.server.flush_log();
-    let offset = context.server.replication.backlog.end;
-    let count = context.server.replicas_at(offset);
+    context.state.flush_log();
+    let offset = context.state.replication.backlog.end;
+    let count = context.state.replicas_at(offset);
     if count >= replicas || !context.session.caller.may_wait {
         context.reply.integer(count as i64);
         return Ok(());
     }
-    let now = context.server.now.instant;
+    let now = context.state.now.instant;
     let until = (timeout > 0).then(|| now.after(Duration::from_millis(timeout)));
     let client = context.session.caller.client;
-    context.server.wait_for_replicas(ReplicaWait { client, replicas, offset, until });
+    context.state.wait_for_replicas(ReplicaWait { client, replicas, offset, until });
     context.session.waits = Some(Waits::Replicas);
     Ok(())
 }
 
 /// The section `Replication` of `INFO`.
 pub(super) fn info(context: &Context<'_, '_>) -> Vec<(&'static str, String)> {
-    let (replication, now) = (&context.server.replication, context.server.now.instant);
+    let (replication, now) = (&context.state.replication, context.state.now.instant);
     let flag = |is_set: bool| u8::from(is_set).to_string();
     let offset = replication.backlog.end.to_string();
     let mut fields = Vec::new();
@@ -279,7 +279,7 @@ pub(super) fn info(context: &Context<'_, '_>) -> Vec<(&'static str, String)> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{Clients, Facts};
+    use crate::{Facts, Store};
     use base::{Now, Rng};
     use keyspace::{Selector, Use};
     use std::sync::Arc;
@@ -292,9 +292,9 @@ mod tests {
         for (pattern, usage, is_allowed) in
             [("*", READ, true), ("*", WRITE, false), ("?", READ, false), ("a*", READ, false)]
         {
-            let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
+            let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
             let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
-            let session = clients.server.sessions.get_mut(&client).and_then(Option::as_mut);
+            let session = clients.state.sessions.get_mut(&client).and_then(Option::as_mut);
             session.expect("a session").caller.rights =
                 Arc::new(Selector::for_patterns([(pattern, usage)]).into());
             for command in ["replconf capa eof", "psync ? -1", "sync"] {

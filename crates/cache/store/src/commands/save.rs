@@ -12,7 +12,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
 ];
 
 fn check(context: &Context<'_, '_>) -> Result<(), CommandError> {
-    if context.server.persistence.sync.is_none() {
+    if context.state.persistence.sync.is_none() {
         return Err("ERR the cache keeps no files: set `persist` in the section `cache`".into());
     }
     Ok(())
@@ -21,11 +21,11 @@ fn check(context: &Context<'_, '_>) -> Result<(), CommandError> {
 /// `SAVE`. Unlike in Redis, only the calling client waits for the file; other clients are still served.
 fn save(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     check(context)?;
-    if context.server.persistence.is_saving(SaveRequest::Dump) {
+    if context.state.persistence.is_saving(SaveRequest::Dump) {
         return Err("ERR Background save already in progress".into());
     }
-    context.server.persistence.requests.push_back(SaveRequest::Dump);
-    context.server.persistence.waiting.push(context.session.caller.client);
+    context.state.persistence.requests.push_back(SaveRequest::Dump);
+    context.state.persistence.waiting.push(context.session.caller.client);
     context.session.waits = Some(Waits::Save);
     Ok(())
 }
@@ -36,17 +36,17 @@ fn save_in_background(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     if context.args.len() > 2 || context.args.len() == 2 && !context.is_word(1, "schedule") {
         return Err(CommandError::Syntax);
     }
-    if context.server.persistence.is_saving(SaveRequest::Dump) {
+    if context.state.persistence.is_saving(SaveRequest::Dump) {
         return Err("ERR Background save already in progress".into());
     }
-    context.server.persistence.requests.push_back(SaveRequest::Dump);
+    context.state.persistence.requests.push_back(SaveRequest::Dump);
     context.reply.status("Background saving started");
     Ok(())
 }
 
 fn rewrite_log(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     check(context)?;
-    let persistence = &mut context.server.persistence;
+    let persistence = &mut context.state.persistence;
     if persistence.is_saving(SaveRequest::Base) {
         return Err("ERR Background append only file rewriting already in progress".into());
     }
@@ -57,8 +57,8 @@ fn rewrite_log(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `LASTSAVE` returns the Unix time of the last successful dump. Before the first dump, it returns the start time of the store.
 fn last_save(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let dump = context.server.persistence.status.dump;
-    let ms = if dump.completed > 0 { dump.completed_ms } else { context.server.started.unix_ms };
+    let dump = context.state.persistence.status.dump;
+    let ms = if dump.completed > 0 { dump.completed_ms } else { context.state.started.unix_ms };
     context.reply.integer((ms / 1000) as i64);
     Ok(())
 }

@@ -47,7 +47,7 @@ fn restore_functions(context: &mut Context<'_, '_>) -> Result<(), CommandError> 
 fn eval(context: &mut Context<'_, '_>, only_reads: bool) -> Result<(), CommandError> {
     let keys = count_keys(context)?;
     let user = admit(context)?;
-    let script = context.server.scripts.define(&user, &context.args[1], false)?;
+    let script = context.state.scripts.define(&user, &context.args[1], false)?;
     run(context, script, keys, only_reads)
 }
 
@@ -55,7 +55,7 @@ fn eval(context: &mut Context<'_, '_>, only_reads: bool) -> Result<(), CommandEr
 fn eval_by_id(context: &mut Context<'_, '_>, only_reads: bool) -> Result<(), CommandError> {
     admit(context)?;
     let script = ScriptId::parse(&context.args[1]);
-    let known = script.filter(|script| context.server.scripts.contains(*script));
+    let known = script.filter(|script| context.state.scripts.contains(*script));
     let known = known.ok_or("NOSCRIPT No matching script. Please use EVAL.");
     let keys = count_keys(context)?;
     run(context, known?, keys, only_reads)
@@ -63,7 +63,7 @@ fn eval_by_id(context: &mut Context<'_, '_>, only_reads: bool) -> Result<(), Com
 
 /// Checks whether a script may be compiled or started. Returns its user.
 fn admit(context: &Context<'_, '_>) -> Result<Arc<str>, CommandError> {
-    context.server.scripts.admit(context.server.now.instant)?;
+    context.state.scripts.admit(context.state.now.instant)?;
     Ok(user(context.session))
 }
 
@@ -87,21 +87,21 @@ fn run(
     keys: usize,
     only_reads: bool,
 ) -> Result<(), CommandError> {
-    let Context { session, server, args, reply } = context;
-    let mut flags = server.scripts.flags(script).unwrap_or_default();
+    let Context { session, state, args, reply } = context;
+    let mut flags = state.scripts.flags(script).unwrap_or_default();
     check_flags(flags, only_reads)?;
-    if flags.refuses_cluster && server.cluster.is_some() {
+    if flags.refuses_cluster && state.cluster.is_some() {
         return Err("ERR Can not run script on cluster, 'no-cluster' flag is set.".into());
     }
     if flags.are_declared && !flags.is_read_only {
-        server.check_write()?;
+        state.check_write()?;
     }
     if !flags.allows_stale {
-        server.replication.check_freshness()?;
+        state.replication.check_freshness()?;
     }
     if flags.are_declared && !flags.is_read_only && !flags.ignores_memory_limit {
         let refused = "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'";
-        server.store.check_memory().map_err(|_| CommandError::from(refused))?;
+        state.keyspace.check_memory().map_err(|_| CommandError::from(refused))?;
     }
     flags.is_read_only |= only_reads;
     let invocation = Invocation {
@@ -110,8 +110,8 @@ fn run(
         arguments: args.iter_from(3 + keys).collect(),
         protocol: reply.protocol(),
     };
-    server.scripts.begin(session.caller.client, user(session), server.now.instant, flags);
-    continue_script(session, server, Input::Run(invocation), reply.output());
+    state.scripts.begin(session.caller.client, user(session), state.now.instant, flags);
+    continue_script(session, state, Input::Run(invocation), reply.output());
     Ok(())
 }
 
@@ -127,7 +127,7 @@ fn check_flags(flags: ScriptFlags, only_reads: bool) -> Result<(), CommandError>
 /// `SCRIPT LOAD SCRIPT`
 fn load(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let user = admit(context)?;
-    let script = context.server.scripts.define(&user, &context.args[2], true)?;
+    let script = context.state.scripts.define(&user, &context.args[2], true)?;
     context.reply.bulk(script.as_bytes());
     Ok(())
 }
@@ -137,7 +137,7 @@ fn exists(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     context.reply.array(context.args.len() - 2);
     for id in context.args.iter_from(2) {
         let known =
-            ScriptId::parse(id).is_some_and(|script| context.server.scripts.contains(script));
+            ScriptId::parse(id).is_some_and(|script| context.state.scripts.contains(script));
         context.reply.integer(i64::from(known));
     }
     Ok(())
@@ -150,9 +150,9 @@ fn flush(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         return Err("ERR SCRIPT FLUSH only support SYNC|ASYNC option".into());
     }
     if context.session.caller.rights.is_administrator {
-        context.server.scripts.clear();
+        context.state.scripts.clear();
     } else {
-        context.server.scripts.clear_share(&user(context.session));
+        context.state.scripts.clear_share(&user(context.session));
     }
     context.reply.ok();
     Ok(())
@@ -160,7 +160,7 @@ fn flush(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `SCRIPT KILL` ends the running script, unless it has changed keys. Only an administrator ends the script of another user.
 fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let running = context.server.scripts.running.as_mut();
+    let running = context.state.scripts.running.as_mut();
     let running = running.ok_or("NOTBUSY No scripts in execution right now.")?;
     if running.user != user(context.session) && !context.session.caller.rights.is_administrator {
         return Err(

@@ -10,11 +10,11 @@ use keyspace::{
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("slowlog|get", get),
     ("slowlog|len", |context| {
-        context.reply.integer(context.server.timing.slow_commands.len() as i64);
+        context.reply.integer(context.state.timing.slow_commands.len() as i64);
         Ok(())
     }),
     ("slowlog|reset", |context| {
-        context.server.timing.slow_commands.clear();
+        context.state.timing.slow_commands.clear();
         context.reply.ok();
         Ok(())
     }),
@@ -40,7 +40,7 @@ fn get(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         },
         _ => return Err(CommandError::Syntax),
     };
-    let (reply, entries) = (&mut context.reply, &context.server.timing.slow_commands);
+    let (reply, entries) = (&mut context.reply, &context.state.timing.slow_commands);
     reply.array(count.min(entries.len()));
     for entry in entries.iter().take(count) {
         reply.array(6);
@@ -56,7 +56,7 @@ fn get(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn latest(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let (reply, events) = (&mut context.reply, &context.server.timing.events);
+    let (reply, events) = (&mut context.reply, &context.state.timing.events);
     reply.array(events.len());
     for (name, event) in events {
         let (second, millis) = event.samples.back().copied().unwrap_or_default();
@@ -68,7 +68,7 @@ fn latest(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn event<'c>(context: &'c Context<'_, '_>) -> Option<&'c LatencyEvent> {
-    context.server.timing.events.get(context.text(2).as_str())
+    context.state.timing.events.get(context.text(2).as_str())
 }
 
 /// `LATENCY HISTORY EVENT`
@@ -87,7 +87,7 @@ fn history(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let names: Vec<String> =
         (2..context.args.len()).map(|number| context.text(number).to_lowercase()).collect();
-    let events = &mut context.server.timing.events;
+    let events = &mut context.state.timing.events;
     let before = events.len();
     events.retain(|name, _| !names.is_empty() && !names.iter().any(|reset| reset == name));
     let forgotten = before - events.len();
@@ -107,7 +107,7 @@ fn graph(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let (high, low) = (millis().max().unwrap_or(0), millis().min().unwrap_or(0));
     let longest = event.longest;
     let mut text = format!("{name} - high {high} ms, low {low} ms (all time high {longest} ms)\n");
-    let now = context.server.now.unix_ms / 1000;
+    let now = context.state.now.unix_ms / 1000;
     for (second, millis) in &event.samples {
         let bar = "#".repeat((millis * 60 / high.max(1)) as usize);
         text += &format!("{:>7} s ago {millis:>7} ms {bar}\n", now.saturating_sub(*second));
@@ -117,7 +117,7 @@ fn graph(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn doctor(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let timing = &context.server.timing;
+    let timing = &context.state.timing;
     let mut text = String::new();
     if timing.latency_after.is_zero() {
         text += "The latency monitor is off. Switch it on: CONFIG SET latency-monitor-threshold <milliseconds>\n";
@@ -136,7 +136,7 @@ fn doctor(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `LATENCY HISTOGRAM [COMMAND...]`
 fn histogram(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let all = &context.server.timing.commands;
+    let all = &context.state.timing.commands;
     let mut shown: Vec<(&Command, &CommandStatistics)> = Vec::new();
     let has_calls = |command: &&Command| all[command.number].measured > 0;
     if context.args.len() == 2 {

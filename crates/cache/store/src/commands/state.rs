@@ -58,18 +58,18 @@ fn quit(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// `RESET`: returns the connection to its initial state.
 fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     end_watches(context);
-    let login = context.server.facts.login;
-    context.session.end(context.server);
+    let login = context.state.facts.login;
+    context.session.end(context.state);
     let session = &mut *context.session;
     session.transaction = None;
     session.subscriptions = Default::default();
     session.replies = Replies::On;
     session.name = Box::default();
     (session.asking, session.reads_replica) = (Asking::No, false);
-    session.caller = first_caller(session.caller.client, context.server);
+    session.caller = first_caller(session.caller.client, context.state);
     session.user = (!login).then(|| DEFAULT_USER.into());
     if login {
-        session.login_due = context.server.expect_login(session.caller.client);
+        session.login_due = context.state.expect_login(session.caller.client);
     }
     context.reply.status("RESET");
     Ok(())
@@ -79,7 +79,7 @@ fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 fn select(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if context.integer(1)? != 0 {
         let in_cluster = "ERR SELECT is not allowed in cluster mode";
-        return Err(if context.server.cluster.is_some() { in_cluster } else { NO_DATABASE }.into());
+        return Err(if context.state.cluster.is_some() { in_cluster } else { NO_DATABASE }.into());
     }
     context.reply.ok();
     Ok(())
@@ -105,7 +105,7 @@ fn asking(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `TIME`: Unix time in seconds and microseconds.
 fn time(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let ms = context.server.now.unix_ms;
+    let ms = context.state.now.unix_ms;
     context.reply.array(2);
     context.reply.bulk((ms / 1000).to_string().as_bytes());
     context.reply.bulk((ms % 1000 * 1000).to_string().as_bytes());

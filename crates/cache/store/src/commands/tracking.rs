@@ -28,11 +28,11 @@ fn tracking(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             add_prefixes(&mut options, context.session.tracking.as_deref())?;
         }
         let client = context.session.caller.client;
-        context.server.tracking.enable(client, &options);
+        context.state.tracking.enable(client, &options);
         context.session.tracking = Some(Box::new(options));
-        context.server.store.record_changes(true);
+        context.state.keyspace.record_changes(true);
     } else if context.is_word(2, "off") {
-        context.session.end_tracking(context.server);
+        context.session.end_tracking(context.state);
     } else {
         return Err(CommandError::Syntax);
     }
@@ -52,7 +52,7 @@ fn parse(context: &Context<'_, '_>) -> Result<(Vec<Mode>, TrackingOptions), Comm
                 return Err("ERR A client can only redirect to a single other client".into());
             }
             let client = ClientId(context.integer(next)? as u64);
-            let Some(receiver) = context.server.sessions.get(&client) else {
+            let Some(receiver) = context.state.sessions.get(&client) else {
                 return Err("ERR The client ID you want redirect to does not exist".into());
             };
             let is_foreign = receiver.as_ref().is_some_and(|it| it.user != context.session.user);

@@ -2,8 +2,8 @@
 
 use super::{Context, Handler};
 use crate::{
-    server::Server,
     session::Session,
+    state::StoreState,
     subscriptions::{check_names, name_bytes},
 };
 use base::Instant;
@@ -48,45 +48,45 @@ fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     context.reply.array(transaction.commands.len());
     context.session.log_bytes_max = 2 * transaction.bytes + LOG_GROWTH_BYTES_MAX;
     context.session.executing = transaction.commands.into();
-    context.server.scripts.transaction_start.get_or_insert(context.server.now.instant);
-    continue_exec(context.session, context.server, context.reply.output());
+    context.state.scripts.transaction_start.get_or_insert(context.state.now.instant);
+    continue_exec(context.session, context.state, context.reply.output());
     Ok(())
 }
 
 /// Continues a transaction after one of its scripts has ended. During the script, the store may
 /// have lost its primary role, its write lease or the slot of the keys. In that case, the remaining
 /// commands are refused.
-pub(crate) fn resume_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8>) {
+pub(crate) fn resume_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec<u8>) {
     if !session.is_waiting()
         && !session.executing.is_empty()
-        && let Err(error) = session.check_rest(server)
+        && let Err(error) = session.check_rest(state)
     {
         for _ in session.executing.drain(..) {
             Reply::new(output, session.caller.protocol).error(&error);
         }
     }
-    continue_exec(session, server, output);
+    continue_exec(session, state, output);
 }
 
 /// Runs the rest of a transaction, until one of its commands has to wait. If the replies outgrow the output budget, the
 /// remaining commands still run, but an error replaces each reply that does not fit.
-fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8>) {
+fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec<u8>) {
     session.caller.may_wait = false;
-    let (first, mut room) = (output.len(), server.output_budget.count(0));
-    let started = server.timing.time();
+    let (first, mut room) = (output.len(), state.output_budget.count(0));
+    let started = state.timing.time();
     while !session.is_waiting()
         && let Some((command, args)) = session.executing.pop_front()
     {
         let args = args.borrow();
-        let at = server.store.locate_first(command, args);
+        let at = state.keyspace.locate_first(command, args);
         let start = output.len();
-        match check_limits(session, server, started) {
-            Ok(()) => session.execute(command, args, at, server, output),
+        match check_limits(session, state, started) {
+            Ok(()) => session.execute(command, args, at, state, output),
             Err(error) => Reply::new(output, session.protocol()).error(&error),
         }
         let size = output.len() - first;
         let overdraft = if command.is_write { WRITE_OVERDRAFT_BYTES } else { 0 };
-        let is_too_long = start - first > server.output_budget.max().saturating_add(overdraft);
+        let is_too_long = start - first > state.output_budget.max().saturating_add(overdraft);
         if size > SMALL_REPLY_BYTES_MAX
             && output.len() - start > KEPT_REPLY_BYTES_MAX
             && (is_too_long || !room.try_resize(size, overdraft))
@@ -94,31 +94,35 @@ fn continue_exec(session: &mut Session, server: &mut Server, output: &mut Vec<u8
             output.truncate(start);
             Reply::new(output, session.protocol()).error(&CommandError::ReplyLost);
         }
-        server.errors.observe(&output[start..]);
+        state.errors.observe(&output[start..]);
     }
     session.caller.may_wait = true;
-    if server.scripts.running.is_none() {
-        server.scripts.transaction_start = None;
+    if state.scripts.running.is_none() {
+        state.scripts.transaction_start = None;
     }
     if !session.is_waiting()
-        && let Some(primary) = server.replication.role_after_exec.take()
+        && let Some(primary) = state.replication.role_after_exec.take()
     {
         // `serve_waiting` also ends the transaction in the replication stream. It must run before
         // `follow`, because a store that has become a replica no longer sends its own changes.
-        server.store.serve_waiting();
-        server.follow(primary);
+        state.keyspace.serve_waiting();
+        state.follow(primary);
     }
 }
 
 /// Checks whether the next command of a transaction may run. As in a script that fails, earlier writes stay.
-fn check_limits(session: &Session, server: &Server, started: Instant) -> Result<(), CommandError> {
-    if server.store.transaction_log_len() > session.log_bytes_max {
+fn check_limits(
+    session: &Session,
+    state: &StoreState,
+    started: Instant,
+) -> Result<(), CommandError> {
+    if state.keyspace.transaction_log_len() > session.log_bytes_max {
         return Err(
             "ERR not run: the transaction has written too much for disk and replicas: split it"
                 .into(),
         );
     }
-    if server.scripts.settings.is_over(started, server.timing.time()) {
+    if state.scripts.settings.is_over(started, state.timing.time()) {
         return Err(
             "ERR not run: the transaction has reached cache.script_time_limit: split it".into()
         );
@@ -140,7 +144,7 @@ fn watch(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     }
     check_names(context.session.watched_bytes, context.args.iter_from(1), "watched keys")?;
     for key in context.args.iter_from(1) {
-        if context.server.store.watch(context.session.caller.client, key) {
+        if context.state.keyspace.watch(context.session.caller.client, key) {
             context.session.watched_bytes += name_bytes(key);
         }
     }
@@ -157,5 +161,5 @@ fn unwatch(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// Stops watching all keys. Returns true if one of them has changed.
 pub(super) fn end_watches(context: &mut Context<'_, '_>) -> bool {
     let watches = std::mem::take(&mut context.session.watched_bytes) > 0;
-    watches && context.server.store.unwatch(context.session.caller.client)
+    watches && context.state.keyspace.unwatch(context.session.caller.client)
 }

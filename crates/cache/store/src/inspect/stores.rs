@@ -1,26 +1,26 @@
 //! Describes the store, the other members of its Redis Cluster, and their hash slots for operators.
 
-use crate::{clients::Clients, cluster::Member, server::Server};
+use crate::{cluster::Member, state::StoreState, store::Store};
 use edge::{
     CacheRequest, KeyOrSlot, KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth,
-    StoreState, WriteObstacle,
+    StoreOverview, WriteObstacle,
 };
 use slots::{Bus, KeyAccess, KeysPresent, NodeDescription, NodeFlags, Route, SLOTS, StoreId};
 
-impl Clients {
-    pub(super) fn store_state(&self) -> StoreState {
+impl Store {
+    pub(super) fn store_state(&self) -> StoreOverview {
         let status = self.status();
-        let Some(member) = &self.server.cluster else {
-            return StoreState {
+        let Some(member) = &self.state.cluster else {
+            return StoreOverview {
                 status,
-                myself: self.server.describe_single(),
+                myself: self.state.describe_single(),
                 others: Vec::new(),
             };
         };
         let (me, nodes) = member.bus.read(|bus| (bus.id(), bus.nodes()));
         let others =
             nodes.iter().filter(|node| node.id != me && !node.flags.any(NodeFlags::HANDSHAKE));
-        StoreState { status, myself: find(&nodes, me), others: others.map(describe).collect() }
+        StoreOverview { status, myself: find(&nodes, me), others: others.map(describe).collect() }
     }
 
     pub(super) fn slot_state(&self, subject: &KeyOrSlot) -> SlotState {
@@ -28,42 +28,42 @@ impl Clients {
             KeyOrSlot::Key(key) => slots::slot(key.as_bytes()),
             KeyOrSlot::Slot(slot) => *slot,
         };
-        let server = &self.server;
-        let mut state = match &server.cluster {
+        let state = &self.state;
+        let mut overview = match &state.cluster {
             Some(member) => member.bus.read(|bus| slot_in_cluster(bus, slot)),
             None => {
-                let owner = Some(server.describe_single());
+                let owner = Some(state.describe_single());
                 SlotState { slot, owner, is_mine: true, ..SlotState::default() }
             }
         };
-        state.started_unix_ms = server.started.unix_ms;
-        if state.is_mine {
-            state.obstacles.extend(self.write_obstacles());
+        overview.started_unix_ms = state.started.unix_ms;
+        if overview.is_mine {
+            overview.obstacles.extend(self.write_obstacles());
         }
-        state
+        overview
     }
 
     /// Reasons why this store refuses writes to its slots. Only problems of this store are listed; `slot_in_cluster` reports a
     /// failure of the whole cluster.
     fn write_obstacles(&self) -> impl Iterator<Item = WriteObstacle> {
-        let (server, status) = (&self.server, self.status());
-        let link = server.replication.link.as_ref();
+        let (state, status) = (&self.state, self.status());
+        let link = state.replication.link.as_ref();
         let obstacles = [
-            (!status.has_lease(server.now.instant)).then_some(WriteObstacle::NoLease),
-            server.store.is_loading.then_some(WriteObstacle::Loading),
+            (!status.has_lease(state.now.instant)).then_some(WriteObstacle::NoLease),
+            state.keyspace.is_loading.then_some(WriteObstacle::Loading),
             link.map(|link| WriteObstacle::Replica(format!("{}:{}", link.host, link.port))),
-            server.persistence.status.error.as_ref().map(|it| WriteObstacle::Disk(it.to_string())),
-            server.store.is_out_of_memory().then_some(WriteObstacle::Memory {
+            state.persistence.status.error.as_ref().map(|it| WriteObstacle::Disk(it.to_string())),
+            state.keyspace.is_out_of_memory().then_some(WriteObstacle::Memory {
                 bytes_max: status.memory_bytes_max,
                 eviction: status.eviction,
             }),
-            server.pause.is_some().then_some(WriteObstacle::Paused),
+            state.pause.is_some().then_some(WriteObstacle::Paused),
         ];
         obstacles.into_iter().flatten()
     }
 }
 
-impl Server {
+impl StoreState {
     /// Returns a redirect if an operator requests a key that this store does not serve. Routing is the same as for Redis clients.
     pub(super) fn redirect_operator(&mut self, request: &CacheRequest) -> Option<KeyRedirect> {
         let Member { bus, view, .. } = self.cluster.as_ref()?;
@@ -72,7 +72,7 @@ impl Server {
             CacheRequest::Set { key, .. } => (key.as_bytes(), true),
             _ => return None,
         };
-        let (slot, is_here) = (slots::slot(key), self.store.contains(key));
+        let (slot, is_here) = (slots::slot(key), self.keyspace.contains(key));
         // An operator's request is sent to all stores. A store that is importing the key's slot
         // answers only if the request is a read and the key has already arrived.
         let access = KeyAccess { slot, writes, asking: is_here && !writes, ..KeyAccess::default() };

@@ -2,7 +2,7 @@
 //! in a full synchronisation.
 
 use super::{ReplicationEvent, transfer::Transfer, write_command};
-use crate::{Clients, SaveRequest, server::Server};
+use crate::{SaveRequest, Store, state::StoreState};
 use base::{Duration, Instant};
 use keyspace::{ClientId, LogError, LogReader};
 use slots::StoreId;
@@ -28,7 +28,7 @@ const VALKEY_VERSION: &[u8] = b"9.0.0";
 pub enum LinkRequest {
     /// Close the connection to the primary, if there is one.
     Close,
-    /// Connect to this host and port. Then call [`Clients::open_link`] on success, or [`Clients::end_link`] on failure.
+    /// Connect to this host and port. Then call [`Store::open_link`] on success, or [`Store::end_link`] on failure.
     Connect(String, u16),
 }
 
@@ -51,7 +51,7 @@ enum State {
     /// Connects again at this time.
     Waiting(Instant),
     /// The store has refused a command from the primary, and stays disconnected until
-    /// [`Clients::follow`] is called. Reconnecting would start a full synchronisation, which
+    /// [`Store::follow`] is called. Reconnecting would start a full synchronisation, which
     /// deletes the store's keys and would probably fail, too.
     Stopped,
     Connecting,
@@ -201,22 +201,22 @@ impl Failure {
 }
 
 /// Functions for the caller, which owns the socket to the primary.
-impl Clients {
+impl Store {
     /// Next instruction for the connection to the primary.
     pub fn take_link_request(&mut self) -> Option<LinkRequest> {
-        self.server.replication.link_requests.pop_front()
+        self.state.replication.link_requests.pop_front()
     }
 
     /// Moves the new output for the primary to the end of `output`.
     pub fn take_link_output(&mut self, output: &mut Vec<u8>) {
-        if let Some(link) = &mut self.server.replication.link {
+        if let Some(link) = &mut self.state.replication.link {
             output.append(&mut link.output);
         }
     }
 
     /// Starts the replication handshake. Called after the connection to the primary was opened.
     pub fn open_link(&mut self) {
-        let Server { replication, facts, now, cluster, .. } = &mut self.server;
+        let StoreState { replication, facts, now, cluster, .. } = &mut self.state;
         let Some(link) = &mut replication.link else { return };
         link.input.clear();
         let mut questions =
@@ -256,25 +256,25 @@ impl Clients {
 
     /// Handles bytes from the primary.
     pub fn receive_from_primary(&mut self, bytes: &[u8]) {
-        let now = self.server.now.instant;
-        let Some(link) = &mut self.server.replication.link else { return };
+        let now = self.state.now.instant;
+        let Some(link) = &mut self.state.replication.link else { return };
         link.input.extend_from_slice(bytes);
         link.active_at = now;
-        let result = self.server.handle_link_input();
-        if let Some(link) = self.server.replication.link.as_mut().filter(|link| link.is_online()) {
+        let result = self.state.handle_link_input();
+        if let Some(link) = self.state.replication.link.as_mut().filter(|link| link.is_online()) {
             link.contact = Some(now);
         }
         if let Err(failure) = result {
             self.fail_link(failure);
         }
-        self.server.store.serve_waiting();
-        self.server.report_changes(ClientId::default());
+        self.state.keyspace.serve_waiting();
+        self.state.report_changes(ClientId::default());
         self.deliver();
     }
 
     fn fail_link(&mut self, failure: Failure) {
-        let now = self.server.now.instant;
-        let replication = &mut self.server.replication;
+        let now = self.state.now.instant;
+        let replication = &mut self.state.replication;
         let Some(link) = &mut replication.link else { return };
         let pause = if failure.is_unsupported { RETRY_UNSUPPORTED } else { RETRY_INTERVAL };
         if link.is_online() {
@@ -302,8 +302,8 @@ impl Clients {
     /// Does the timed work of the link: reconnects, reports the offset to the primary, or closes the connection after
     /// `TIMEOUT` without data.
     pub(super) fn check_link(&mut self, now: Instant) {
-        let replication = &mut self.server.replication;
-        let reads_disk = self.server.store.is_loading && !replication.replaces_files;
+        let replication = &mut self.state.replication;
+        let reads_disk = self.state.keyspace.is_loading && !replication.replaces_files;
         let Some(link) = &mut replication.link else { return };
         match link.state {
             State::Waiting(until) if until <= now && !reads_disk => {
@@ -325,7 +325,7 @@ impl Clients {
     }
 }
 
-impl Server {
+impl StoreState {
     /// Handles the received bytes as far as possible.
     fn handle_link_input(&mut self) -> Result<(), Failure> {
         loop {
@@ -408,16 +408,16 @@ impl Server {
 
     /// Loads the next part of the primary's RDB file. Returns true if the file is complete.
     fn receive_file(&mut self) -> Result<bool, Failure> {
-        let Self { replication, store, persistence, .. } = self;
+        let Self { replication, keyspace, persistence, .. } = self;
         let Some(link) = &mut replication.link else { return Ok(false) };
         let State::Receiving(transfer) = &mut link.state else { return Ok(false) };
         if !transfer.has_begun() {
             let Some(line) = take_line(&mut link.input)? else { return Ok(false) };
             transfer.begin(&line)?;
-            store.clear();
+            keyspace.clear();
             // The old keys are deleted, so most commands must be refused until a complete RDB file is loaded. The flag is set
             // before parsing, so that it also applies if the file is invalid.
-            store.is_loading = true;
+            keyspace.is_loading = true;
             persistence.loading = Some(transfer.progress());
             replication.replaces_files = true;
             // Drops a pending `BGREWRITEAOF`, because the store's files are rewritten anyway after the full synchronisation.
@@ -426,7 +426,7 @@ impl Server {
             // has only a part of the keys.
             (link.has_synced, link.contact) = (false, None);
         }
-        let is_complete = transfer.receive(store, &mut link.input)?;
+        let is_complete = transfer.receive(keyspace, &mut link.input)?;
         persistence.loading = Some(transfer.progress());
         if is_complete {
             let (id, offset) = (mem::take(&mut transfer.id), transfer.offset);
@@ -437,7 +437,7 @@ impl Server {
 
     fn end_transfer(&mut self, id: String, offset: u64) {
         let now = self.now.instant;
-        self.store.is_loading = false;
+        self.keyspace.is_loading = false;
         self.persistence.loading = None;
         let replication = &mut self.replication;
         (replication.id, replication.former) = (id, None);
@@ -447,7 +447,7 @@ impl Server {
             link.last_failure.clear();
             link.state = State::Streaming(Box::new(Stream::new()));
             link.send_offset(offset, now);
-            let (primary, keys) = (link.endpoint(), self.store.len());
+            let (primary, keys) = (link.endpoint(), self.keyspace.len());
             replication.events.push_back(ReplicationEvent::Synced { primary, keys });
         }
         self.update_recording();
@@ -455,10 +455,10 @@ impl Server {
 
     /// Runs the received commands, and passes them on to the replicas of this store.
     fn apply_stream(&mut self) -> Result<(), Failure> {
-        let Self { replication, store, .. } = self;
+        let Self { replication, keyspace, .. } = self;
         let Some(link) = &mut replication.link else { return Ok(()) };
         let State::Streaming(stream) = &mut link.state else { return Ok(()) };
-        let result = stream.reader.apply(store, &link.input[stream.read..]);
+        let result = stream.reader.apply(keyspace, &link.input[stream.read..]);
         let applied = (stream.reader.offset() - stream.applied) as usize;
         if let Ok(read) = result {
             stream.read += read;
@@ -474,7 +474,7 @@ impl Server {
         // comments, so a comment in the replication stream is an error.
         let has_comment = link.input.get(rest) == Some(&b'#');
         if wants_offset {
-            link.send_offset(replication.backlog.end, store.now().instant);
+            link.send_offset(replication.backlog.end, keyspace.now().instant);
         }
         result.map_err(|error| Failure {
             is_refusal: matches!(error, LogError::Refused { .. }),

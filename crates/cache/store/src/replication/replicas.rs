@@ -1,7 +1,7 @@
 //! The replicas of this store. Here, "the file" is the RDB file with all keys that a replica receives in a full synchronisation.
 
 use super::{ReplicationEvent, new_id, write_command};
-use crate::{Clients, pause::PauseSource, server::Server};
+use crate::{Store, pause::PauseSource, state::StoreState};
 use base::{Duration, Instant};
 use keyspace::{ClientId, Dialect, Reply, SnapshotWriter};
 use std::mem;
@@ -96,7 +96,7 @@ pub struct FullSync {
     pub mark: String,
 }
 
-impl Server {
+impl StoreState {
     /// Forgets a replica after the end of its connection.
     pub(crate) fn forget_replica(&mut self, client: ClientId) {
         let replica = self.replication.replicas.remove(&client);
@@ -132,23 +132,23 @@ impl Server {
     }
 }
 
-impl Clients {
+impl Store {
     /// Appends the new log records to `log`, which the caller writes to disk. Also sends these records to the replicas.
     /// Must be called at the end of each turn, before the output of the turn is sent.
     pub fn take_log(&mut self, log: &mut Vec<u8>) {
-        let Self { server, .. } = self;
-        log.append(&mut server.replication.taken);
+        let Self { state, .. } = self;
+        log.append(&mut state.replication.taken);
         let start = log.len();
-        server.store.take_log(log);
+        state.keyspace.take_log(log);
         // Sends no `REPLCONF GETACK` during a manual failover. The command is part of the stream,
         // so it would raise the offset while the replica is catching up to that offset.
-        let may_ask = !server.pauses.contains_key(&PauseSource::Failover);
-        let replication = &mut server.replication;
+        let may_ask = !state.pauses.contains_key(&PauseSource::Failover);
+        let replication = &mut state.replication;
         if replication.writes_stream() {
             replication.feed_log(&log[start..]);
             // Uses the store's clock, which does not advance during a script. So, as in Redis, no
             // `PING` becomes due while a script runs.
-            let now = server.store.now().instant;
+            let now = state.keyspace.now().instant;
             if !replication.replicas.is_empty() && now >= replication.next_ping {
                 replication.next_ping = now.after(replication.ping_interval);
                 replication.feed(b"*1\r\n$4\r\nPING\r\n");
@@ -165,7 +165,7 @@ impl Clients {
     /// Sends the new part of the stream to the online replicas. Buffers that part for replicas that still receive or
     /// load the file.
     fn send_stream(&mut self) {
-        let replication = &mut self.server.replication;
+        let replication = &mut self.state.replication;
         if replication.unsent.is_empty() {
             return;
         }
@@ -191,25 +191,25 @@ impl Clients {
     /// that the snapshot matches the current offset of the stream. Returns `None` while a script runs, because the
     /// snapshot would contain only a part of the script's changes.
     pub fn begin_full_sync(&mut self) -> Option<FullSync> {
-        let server = &mut self.server;
-        if server.replication.replicas.is_empty() || server.scripts.running.is_some() {
+        let state = &mut self.state;
+        if state.replication.replicas.is_empty() || state.scripts.running.is_some() {
             return None;
         }
-        let mut replicas = server.replication.replicas.iter_mut();
+        let mut replicas = state.replication.replicas.iter_mut();
         let (client, replica) = replicas.find(|(_, it)| it.state == ReplicaState::Requested)?;
         let Replica { is_tool, accepts_mark, dialect, .. } = *replica;
         let client = *client;
         replica.state = ReplicaState::Receiving;
-        replica.last_message = server.now.instant;
-        let mut snapshot = server.snapshot(dialect, &[]);
-        server.replication.needs_select = true;
-        server.replication.counts.full += 1;
-        let (id, offset) = (&server.replication.id, server.replication.backlog.end);
+        replica.last_message = state.now.instant;
+        let mut snapshot = state.snapshot(dialect, &[]);
+        state.replication.needs_select = true;
+        state.replication.counts.full += 1;
+        let (id, offset) = (&state.replication.id, state.replication.backlog.end);
         let mut header =
             if is_tool { String::new() } else { format!("+FULLRESYNC {id} {offset}\r\n") };
         let mut mark = String::new();
         if accepts_mark {
-            mark = new_id(&mut server.replication.rng);
+            mark = new_id(&mut state.replication.rng);
             header += &format!("$EOF:{mark}\r\n");
         } else {
             snapshot.announce_length();
@@ -220,44 +220,44 @@ impl Clients {
 
     /// Records that a replica has read a part of its file, which restarts the replica's timeout.
     pub fn continue_full_sync(&mut self, client: ClientId) {
-        if let Some(replica) = self.server.replication.replicas.get_mut(&client) {
-            replica.last_message = self.server.now.instant;
+        if let Some(replica) = self.state.replication.replicas.get_mut(&client) {
+            replica.last_message = self.state.now.instant;
         }
     }
 
     /// Records that the caller has sent the whole file to a replica, including the end mark if there is one.
     pub fn end_full_sync(&mut self, client: ClientId) {
-        if let Some(replica) = self.server.replication.replicas.get_mut(&client) {
+        if let Some(replica) = self.state.replication.replicas.get_mut(&client) {
             // After a file with an end mark, the stream must wait until the replica has loaded the file. After a file with an
             // announced length, the stream can follow at once.
             replica.state =
                 if replica.accepts_mark { ReplicaState::Loading } else { ReplicaState::Loaded };
-            self.server.replication.has_offsets |= !replica.accepts_mark;
-            replica.last_message = self.server.now.instant;
+            self.state.replication.has_offsets |= !replica.accepts_mark;
+            replica.last_message = self.state.now.instant;
         }
     }
 
     /// Reports that a connection is being closed because its client has not read its output. If the client is a
     /// replica, it is removed and counted as too slow. Other clients are ignored.
     pub fn report_slow_client(&mut self, client: ClientId) {
-        self.server.replication.drop_replica(client);
+        self.state.replication.drop_replica(client);
     }
 
     /// Takes the next replica that was dropped. The caller must close its connection at once.
     pub fn take_dropped_replica(&mut self) -> Option<ClientId> {
-        self.server.replication.dropped.pop()
+        self.state.replication.dropped.pop()
     }
 
     /// Whether a connection belongs to a replica.
     #[must_use]
     pub fn is_replica(&self, client: ClientId) -> bool {
-        self.server.replication.replicas.contains_key(&client)
+        self.state.replication.replicas.contains_key(&client)
     }
 
     /// Disconnects replicas that have been inactive for longer than `TIMEOUT`. A replica is active when it sends data or reads
     /// a part of the file.
     pub(super) fn check_replicas(&mut self, now: Instant) {
-        let Server { replication, sessions, .. } = &mut self.server;
+        let StoreState { replication, sessions, .. } = &mut self.state;
         let is_silent = |client: &ClientId, replica: &Replica| {
             // While a Redis replica loads the file, it sends only empty lines. So all received bytes count as activity, not
             // just commands.
@@ -277,18 +277,18 @@ impl Clients {
 
     /// Answers the clients in `WAIT` whose changes have reached enough replicas, or whose timeout has expired.
     pub(super) fn end_waits(&mut self, now: Instant) {
-        let waits = mem::take(&mut self.server.replication.waits);
+        let waits = mem::take(&mut self.state.replication.waits);
         for wait in waits {
-            let count = self.server.replicas_at(wait.offset);
+            let count = self.state.replicas_at(wait.offset);
             if count < wait.replicas && wait.until.is_none_or(|until| until > now) {
-                self.server.replication.waits.push(wait);
+                self.state.replication.waits.push(wait);
                 continue;
             }
-            self.step(wait.client, |session, server, scratch, output| {
+            self.step(wait.client, |session, state, scratch, output| {
                 let protocol = session.protocol();
                 session
                     .end_wait(output, |output| Reply::new(output, protocol).integer(count as i64));
-                session.receive(&[], server, scratch, output);
+                session.receive(&[], state, scratch, output);
             });
         }
     }
@@ -296,17 +296,17 @@ impl Clients {
     /// Handles the offsets that replicas have reported. Sends the buffered stream to replicas that have loaded their
     /// file, and answers clients that are blocked in `WAIT`.
     pub(crate) fn accept_offsets(&mut self) {
-        if !mem::take(&mut self.server.replication.has_offsets) {
+        if !mem::take(&mut self.state.replication.has_offsets) {
             return;
         }
-        let now = self.server.now.instant;
+        let now = self.state.now.instant;
         let mut streams = Vec::new();
-        for (client, replica) in &mut self.server.replication.replicas {
+        for (client, replica) in &mut self.state.replication.replicas {
             if replica.state == ReplicaState::Loaded {
                 replica.state = ReplicaState::Online;
                 streams.push((*client, mem::take(&mut replica.pending)));
                 let event = ReplicationEvent::ReplicaOnline(replica.address.clone());
-                self.server.replication.events.push_back(event);
+                self.state.replication.events.push_back(event);
             }
         }
         for (client, stream) in streams {
@@ -318,16 +318,16 @@ impl Clients {
 
 #[cfg(test)]
 mod tests {
-    use crate::{Clients, Facts};
+    use crate::{Facts, Store};
     use base::{Now, Rng};
 
     #[test]
     fn disconnected_client_waits_no_longer() {
-        let mut clients = Clients::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
+        let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
         let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
         clients.receive(client, b"wait 1 0\r\n");
-        assert_eq!(clients.server.replication.waits.len(), 1);
+        assert_eq!(clients.state.replication.waits.len(), 1);
         clients.disconnect(client);
-        assert!(clients.server.replication.waits.is_empty());
+        assert!(clients.state.replication.waits.is_empty());
     }
 }

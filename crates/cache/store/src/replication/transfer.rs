@@ -2,7 +2,7 @@
 
 use super::link::Failure;
 use crate::persistence::Loading;
-use keyspace::{Loader, Store};
+use keyspace::{Keyspace, Loader};
 use std::fmt;
 
 /// Length of the mark: a random text that follows the file if the primary has not announced the file's length.
@@ -60,7 +60,11 @@ impl Transfer {
     }
 
     /// Loads keys, and removes the handled bytes from the input. Returns true if the file is complete.
-    pub fn receive(&mut self, store: &mut Store, input: &mut Vec<u8>) -> Result<bool, Failure> {
+    pub fn receive(
+        &mut self,
+        keyspace: &mut Keyspace,
+        input: &mut Vec<u8>,
+    ) -> Result<bool, Failure> {
         let available = match &self.end {
             Some(End::Length(missing)) => {
                 input.len().min(usize::try_from(*missing).unwrap_or(usize::MAX))
@@ -68,7 +72,8 @@ impl Transfer {
             _ => input.len(),
         };
         let unsupported = |error| Failure::unsupported(&error);
-        let is_complete = self.loader.receive(store, &input[..available]).map_err(unsupported)?;
+        let is_complete =
+            self.loader.receive(keyspace, &input[..available]).map_err(unsupported)?;
         self.received += available as u64;
         input.drain(..available);
         match &mut self.end {

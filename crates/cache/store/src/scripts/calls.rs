@@ -5,8 +5,8 @@ use crate::{
     cluster::Redirect,
     commands,
     pause::REPLICATED,
-    server::{READ_ONLY, Server},
     session::{Session, Waits},
+    state::{READ_ONLY, StoreState},
 };
 use keyspace::{Arguments, CommandError, OwnedArguments, Protocol, Reply, command::Command};
 use lua::{Input, Output};
@@ -18,20 +18,20 @@ const CALLS_PER_TURN: usize = 200;
 /// Continues the running script of this session until it ends or pauses.
 pub(crate) fn continue_script(
     session: &mut Session,
-    server: &mut Server,
+    state: &mut StoreState,
     mut input: Input,
     output: &mut Vec<u8>,
 ) {
     let mut calls = 0;
     loop {
-        input = match server.scripts.resume(input) {
+        input = match state.scripts.resume(input) {
             Output::Call { command, protocol, is_replicated } => {
-                server.store.suppress_effects(!is_replicated);
-                let reply = call(session, server, &command, protocol);
-                server.store.suppress_effects(false);
+                state.keyspace.suppress_effects(!is_replicated);
+                let reply = call(session, state, &command, protocol);
+                state.keyspace.suppress_effects(false);
                 calls += 1;
                 if calls == CALLS_PER_TURN
-                    && let Some(running) = &mut server.scripts.running
+                    && let Some(running) = &mut state.scripts.running
                 {
                     running.next = Some(Input::Reply(reply));
                     return session.waits = Some(Waits::Script);
@@ -40,20 +40,20 @@ pub(crate) fn continue_script(
             }
             Output::CheckRights(command) => Input::Reply(check_rights(session, command.borrow())),
             Output::Log(level, line) => {
-                server.log_line(level, line);
+                state.log_line(level, line);
                 Input::Continue
             }
             Output::Pause => return session.waits = Some(Waits::Script),
             Output::Result(reply) => {
                 output.extend_from_slice(&reply);
-                server.errors.end_script(&reply);
-                server.scripts.running = None;
+                state.errors.end_script(&reply);
+                state.scripts.running = None;
                 return;
             }
             Output::Failed => {
-                server.errors.end_script(&[]);
-                server.scripts.clear();
-                server.scripts.running = None;
+                state.errors.end_script(&[]);
+                state.scripts.clear();
+                state.scripts.running = None;
                 return Reply::new(output, session.protocol()).error(&FAILED);
             }
             Output::Defined(_) | Output::Done | Output::Invalid(_) => {
@@ -66,7 +66,7 @@ pub(crate) fn continue_script(
 /// Runs a command with the rights of the client, and returns its reply.
 fn call(
     session: &mut Session,
-    server: &mut Server,
+    state: &mut StoreState,
     command: &OwnedArguments,
     protocol: Protocol,
 ) -> Vec<u8> {
@@ -75,41 +75,41 @@ fn call(
     let caller = session.caller.clone();
     session.caller.protocol = protocol;
     (session.caller.may_wait, session.caller.is_script) = (false, true);
-    match admit(session, server, args) {
+    match admit(session, state, args) {
         Ok(command) => {
-            let at = server.store.locate_first(command, args);
-            let before = (server.store.log_len(), server.store.excess_bytes());
-            session.execute(command, args, at, server, &mut output);
-            count_effects(server, command, args, before);
+            let at = state.keyspace.locate_first(command, args);
+            let before = (state.keyspace.log_len(), state.keyspace.excess_bytes());
+            session.execute(command, args, at, state, &mut output);
+            count_effects(state, command, args, before);
         }
         Err(error) => {
-            commands::resolve(args).into_iter().for_each(|it| server.timing.count_rejection(it));
+            commands::resolve(args).into_iter().for_each(|it| state.timing.count_rejection(it));
             Reply::new(&mut output, protocol).error(&error);
         }
     }
     session.caller = caller;
-    server.errors.observe_script_call(&output);
+    state.errors.observe_script_call(&output);
     output
 }
 
 /// Counts what a command has left in memory: its effects in the log, a published message, and keys beyond the memory limit,
 /// which does not stop a script that has written.
 fn count_effects(
-    server: &Server,
+    state: &StoreState,
     command: &Command,
     args: Arguments<'_>,
     (log_len, excess_bytes): (usize, usize),
 ) {
-    let logged = server.store.log_len().saturating_sub(log_len);
+    let logged = state.keyspace.log_len().saturating_sub(log_len);
     let published = if command.name.ends_with("publish") { args.size() } else { 0 };
-    let stored = server.store.excess_bytes().saturating_sub(excess_bytes);
-    server.scripts.count_effects(logged.max(published) + stored);
+    let stored = state.keyspace.excess_bytes().saturating_sub(excess_bytes);
+    state.scripts.count_effects(logged.max(published) + stored);
 }
 
 /// Checks whether the running script may call a command.
 fn admit(
     session: &mut Session,
-    server: &mut Server,
+    state: &mut StoreState,
     args: Arguments<'_>,
 ) -> Result<&'static Command, CommandError> {
     let command = commands::resolve(args)
@@ -121,25 +121,25 @@ fn admit(
         return Err("ERR This Redis command is not allowed from script".into());
     }
     commands::check_built(command)?;
-    check_slot(session, server, command, args)?;
-    if command.is_write && server.replication.link.is_some() {
+    check_slot(session, state, command, args)?;
+    if command.is_write && state.replication.link.is_some() {
         return Err(READ_ONLY.into());
     }
-    if !command.flags.contains(&"stale") && server.replication.check_freshness().is_err() {
+    if !command.flags.contains(&"stale") && state.replication.check_freshness().is_err() {
         return Err("ERR Can not execute the command on a stale replica".into());
     }
-    let Some(running) = &mut server.scripts.running else { return Ok(command) };
+    let Some(running) = &mut state.scripts.running else { return Ok(command) };
     if running.is_read_only && (command.is_write || REPLICATED.contains(&command.name)) {
         return Err("ERR Write commands are not allowed from read-only scripts.".into());
     }
     // Checks `min-replicas-to-write` and the memory limit only up to the script's first write.
     // After that, the script must be able to finish, or its changes would be half done.
     if command.is_write && !running.has_written {
-        server.replication.check_replicas_min(server.store.now().instant)?;
+        state.replication.check_replicas_min(state.keyspace.now().instant)?;
     }
     session.caller.ignores_memory_limit = running.has_written || running.ignores_memory_limit;
     running.has_written |= command.is_write;
-    server.scripts.has_read |= command.flags.contains(&"readonly");
+    state.scripts.has_read |= command.flags.contains(&"readonly");
     Ok(command)
 }
 
@@ -147,17 +147,17 @@ fn admit(
 /// slot, unless `allows_slots` is set.
 fn check_slot(
     session: &Session,
-    server: &mut Server,
+    state: &mut StoreState,
     command: &Command,
     args: Arguments<'_>,
 ) -> Result<(), CommandError> {
-    let slot = session.check_slot(command, args, server).map_err(|redirect| match redirect {
+    let slot = session.check_slot(command, args, state).map_err(|redirect| match redirect {
         Redirect::ClusterDown => {
             "ERR Script attempted to execute a command while the cluster is down"
         }
         _ => "ERR Script attempted to access a non local key in a cluster node",
     })?;
-    let Some(running) = &mut server.scripts.running else { return Ok(()) };
+    let Some(running) = &mut state.scripts.running else { return Ok(()) };
     let first = slot.map(|slot| *running.slot.get_or_insert(slot));
     if slot != first && !running.allows_slots {
         return Err("ERR Script attempted to access keys that do not hash to the same slot".into());

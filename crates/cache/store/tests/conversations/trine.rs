@@ -4,10 +4,10 @@ use super::Server;
 use base::{Duration, Now, Rng};
 use keyspace::ClientId;
 use std::collections::BTreeMap;
-use store::{Clients, Facts};
+use store::{Facts, Store};
 
 pub struct Trine {
-    clients: Clients,
+    clients: Store,
     ids: BTreeMap<char, ClientId>,
     now: Now,
     received: BTreeMap<char, Vec<u8>>,
@@ -17,7 +17,7 @@ impl Trine {
     pub fn new() -> Self {
         let now = Now::START.after(Duration::from_secs(1_700_000_000));
         Self {
-            clients: Clients::new(now, Rng::from_seed([1; 32]), facts()),
+            clients: Store::new(now, Rng::from_seed([1; 32]), facts()),
             ids: BTreeMap::new(),
             now,
             received: BTreeMap::new(),

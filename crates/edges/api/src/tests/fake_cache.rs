@@ -6,7 +6,7 @@ use base::NodeId;
 use edge::{
     CacheDisk, CacheKey, CacheReply, CacheStatus, HostReply, HotCacheKey, KeyRedirect, Login,
     NodeRead, NodeResponse, OwnerChange, Session as _, SessionEvent, SlotState, StoreDescription,
-    StoreHealth, StoreState, WriteObstacle,
+    StoreHealth, StoreOverview, WriteObstacle,
 };
 use journal::{FailoverObstacle, OwnerCause};
 
@@ -95,7 +95,7 @@ fn reply(name: &str) -> CacheReply {
     }
 }
 
-fn single() -> Box<StoreState> {
+fn single() -> Box<StoreOverview> {
     let status = CacheStatus {
         keys: 3,
         memory_bytes: 1_000_000,
@@ -114,7 +114,7 @@ fn single() -> Box<StoreState> {
     };
     let (address, slots) = (":6379".to_owned(), vec![(0, 16_383)]);
     let myself = StoreDescription { address, slots, ..StoreDescription::default() };
-    Box::new(StoreState { status, myself, others: Vec::new() })
+    Box::new(StoreOverview { status, myself, others: Vec::new() })
 }
 
 /// Members of a Redis Cluster. `new` has replaced `old`, which is cut off and still claims its slots.
@@ -138,7 +138,7 @@ fn store(name: &str) -> StoreDescription {
     }
 }
 
-fn member(name: &str) -> Box<StoreState> {
+fn member(name: &str) -> Box<StoreOverview> {
     let myself = store(name);
     let status = CacheStatus {
         slots: if myself.is_replica { 0 } else { 10_000 },
@@ -151,7 +151,7 @@ fn member(name: &str) -> Box<StoreState> {
         "old" => StoreDescription { health: StoreHealth::Suspect, ..store("replica") },
         _ => StoreDescription { health: StoreHealth::Failed, slots: Vec::new(), ..store("old") },
     };
-    Box::new(StoreState { status, myself, others: vec![other, store("redis")] })
+    Box::new(StoreOverview { status, myself, others: vec![other, store("redis")] })
 }
 
 fn slot(words: &[&str]) -> SlotState {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 /// A store, and the other members of its Redis Cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StoreState {
+pub struct StoreOverview {
     /// Statistics of the store.
     pub status: CacheStatus,
     /// The store itself.

@@ -33,7 +33,7 @@ pub enum PlantedBug {
     IdentityNotWritten,
     /// `host`: after a restart, the hybrid clock ignores the times that it issued before.
     ClockMarkIgnored,
-    /// `cluster`: each machine forms its own cluster.
+    /// `membership`: each machine forms its own cluster.
     OneClusterPerNode,
     /// `consensus`: log writes omit the vote and the term.
     VoteNotWritten,

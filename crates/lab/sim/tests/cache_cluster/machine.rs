@@ -2,10 +2,10 @@
 
 use crate::{planted::PlantedBug, process::Process, turn::Step};
 use base::{Duration, Instant, Now, Rng};
-use keyspace::{Loader, LogReader, Store};
+use keyspace::{Keyspace, Loader, LogReader};
 use slots::{Bus, NodeAddress, NodesFile, Settings};
 use std::{collections::BTreeMap, convert::Infallible, net::IpAddr, sync::Arc, task::Waker};
-use store::{Clients, ClusterBus, Facts, PreferredEndpoint, SaveRequest};
+use store::{ClusterBus, Facts, PreferredEndpoint, SaveRequest, Store};
 
 pub const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 pub const STORE_PORT: u16 = 6379;
@@ -85,7 +85,7 @@ impl Machine {
         let bus = Arc::new(ClusterBus::new(bus, Waker::noop().clone()));
         let facts =
             Facts { port: STORE_PORT, redis_version: "7.2.4", version: "0", ..Facts::default() };
-        let mut clients = Clients::new(clock, self.rng.fork(), facts);
+        let mut clients = Store::new(clock, self.rng.fork(), facts);
         clients.join_cluster(bus.clone(), PreferredEndpoint::Ip);
         clients.begin_loading("always");
         clients.load(|store| Ok::<_, Infallible>(self.disk.load(store))).expect("no error");
@@ -120,7 +120,7 @@ pub fn unix_ms(now: Instant) -> u64 {
 }
 
 impl Disk {
-    fn load(&self, store: &mut Store) -> (u64, u64) {
+    fn load(&self, store: &mut Keyspace) -> (u64, u64) {
         if !self.base.is_empty() {
             let is_complete = Loader::default().receive(store, &self.base).expect("own file");
             assert!(is_complete, "the base has an end");
@@ -136,7 +136,7 @@ impl Disk {
 
     /// Writes the changes of a turn to the files. Returns the new replication offset, or `None` while a full sync is in
     /// progress and the files still contain the old keys.
-    pub fn write(&mut self, clients: &mut Clients, bug: Option<PlantedBug>) -> Option<u64> {
+    pub fn write(&mut self, clients: &mut Store, bug: Option<PlantedBug>) -> Option<u64> {
         self.sync();
         let mut log = Vec::new();
         clients.take_log(&mut log);

@@ -13,7 +13,7 @@ use std::{
     convert::Infallible,
     sync::Arc,
 };
-use store::{Clients, ClusterBus};
+use store::{ClusterBus, Store};
 
 /// A message from the task of the bus to the thread of the store.
 #[derive(Clone, Debug)]
@@ -39,7 +39,7 @@ pub struct Process {
     pub next_report: Instant,
     /// Connections of the bus.
     pub links: BTreeMap<LinkId, usize>,
-    pub clients: Clients,
+    pub clients: Store,
     /// Connection on which the test sends `INFO replication`.
     admin: ClientId,
     /// Connection of an operator. `order` is the next command to send on it.
@@ -72,7 +72,7 @@ pub struct Process {
 }
 
 impl Process {
-    pub fn new(now: Instant, bus: Arc<ClusterBus>, mut clients: Clients) -> Self {
+    pub fn new(now: Instant, bus: Arc<ClusterBus>, mut clients: Store) -> Self {
         let [admin, operator] = [1, 2].map(|_| clients.connect("127.0.0.1:1", "127.0.0.1:6379"));
         Self {
             boot: now,
@@ -166,7 +166,7 @@ impl Process {
     /// Reads all lists without a connection.
     pub fn content(&mut self) -> Content {
         let mut content = Content::new();
-        let read = |store: &mut keyspace::Store| {
+        let read = |store: &mut keyspace::Keyspace| {
             for key in 0..KEYS {
                 let name = format!("key{key}");
                 let args: OwnedArguments =

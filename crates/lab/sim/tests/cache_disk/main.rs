@@ -10,7 +10,7 @@ mod directory;
 use aof::{BaseWriter, DUMP, Error, LogWriter, Recovery};
 use base::{Duration, Now, Rng};
 use directory::{Fault, SimDirectory};
-use keyspace::Store;
+use keyspace::Keyspace;
 use rdb::Dialect;
 use std::{collections::VecDeque, sync::Arc};
 
@@ -23,21 +23,21 @@ fn rng(seed: u64) -> Rng {
     Rng::from_seed(bytes)
 }
 
-fn run(store: &mut Store, line: &str) -> String {
-    let reply = common::run(store, line.split(' ').map(str::as_bytes));
+fn run(keyspace: &mut Keyspace, line: &str) -> String {
+    let reply = common::run(keyspace, line.split(' ').map(str::as_bytes));
     String::from_utf8(reply).expect("text")
 }
 
 /// Expiry time and value of each key.
 type Content = Vec<(u64, String)>;
 
-fn content(store: &mut Store) -> Content {
+fn content(keyspace: &mut Keyspace) -> Content {
     let mut content = Vec::new();
     for key in 0..KEYS {
-        let expiry = run(store, &format!("pexpiretime key{key}"));
+        let expiry = run(keyspace, &format!("pexpiretime key{key}"));
         let expiry: i64 = expiry.trim_start_matches(':').trim().parse().expect("a number");
         let reads = ["get key", "lrange key 0 -1", "zrange key 0 -1 withscores"];
-        let values = reads.map(|read| run(store, &read.replace("key", &format!("key{key}"))));
+        let values = reads.map(|read| run(keyspace, &read.replace("key", &format!("key{key}"))));
         if expiry != -2 {
             content.push((u64::try_from(expiry).unwrap_or(u64::MAX), values.concat()));
         }
@@ -55,7 +55,7 @@ struct Machine {
     directory: SimDirectory,
     rng: Rng,
     now: Now,
-    store: Store,
+    keyspace: Keyspace,
     writer: Option<LogWriter>,
     base: Option<BaseWriter>,
     /// State of the keys after each turn of the event loop, oldest first. The first entry is the newest state that is
@@ -67,13 +67,13 @@ struct Machine {
 impl Machine {
     fn new(seed: u64) -> Self {
         let (directory, now) = (SimDirectory::new(seed), Now::START.after(Duration::from_secs(9)));
-        let mut store = Store::new(now, rng(seed));
-        let contents = VecDeque::from([content(&mut store)]);
+        let mut keyspace = Keyspace::new(now, rng(seed));
+        let contents = VecDeque::from([content(&mut keyspace)]);
         let mut machine = Self {
             directory,
             rng: rng(seed),
             now,
-            store,
+            keyspace,
             writer: None,
             base: None,
             contents,
@@ -85,21 +85,21 @@ impl Machine {
 
     /// Restores the keys from the files, and checks that they match a state since the last successful sync.
     fn start(&mut self) -> Result<(), Error> {
-        let mut store = Store::new(self.now, self.rng.fork());
-        store.is_loading = true;
+        let mut keyspace = Keyspace::new(self.now, self.rng.fork());
+        keyspace.is_loading = true;
         let mut recovery = Recovery::begin(Arc::new(self.directory.clone()))?;
-        while recovery.step(&mut store)? {}
+        while recovery.step(&mut keyspace)? {}
         let writer = recovery.finish(self.rng.next_u64() as u32)?;
-        store.is_loading = false;
-        store.record_log(true);
-        let found = content(&mut store);
+        keyspace.is_loading = false;
+        keyspace.record_log(true);
+        let found = content(&mut keyspace);
         assert!(
             self.contents.iter().any(|content| alive(content, self.now) == found),
             "the keys are those of no moment since the last sync: {found:?}, but {:?}",
             self.contents
         );
         self.contents = VecDeque::from([found]);
-        (self.store, self.writer, self.base, self.appended) = (store, Some(writer), None, 0);
+        (self.keyspace, self.writer, self.base, self.appended) = (keyspace, Some(writer), None, 0);
         Ok(())
     }
 
@@ -110,7 +110,7 @@ impl Machine {
             _ => {}
         }
         self.now = self.now.after(Duration::from_millis(self.rng.below(50)));
-        self.store.begin_turn(self.now);
+        self.keyspace.begin_turn(self.now);
         for _ in 0..self.rng.below(4) {
             let (key, value) = (self.rng.below(KEYS as u64), self.rng.below(1000));
             let commands = [
@@ -126,16 +126,16 @@ impl Machine {
             ];
             let command = commands[self.rng.below(commands.len() as u64) as usize];
             let line = command.replace('K', &format!("key{key}")).replace('V', &value.to_string());
-            run(&mut self.store, &line);
+            run(&mut self.keyspace, &line);
             if self.rng.below(3) > 0 {
                 // Ends the transaction. Without this call, the next command is part of the same transaction.
-                self.store.serve_waiting();
+                self.keyspace.serve_waiting();
             }
         }
-        self.store.serve_waiting();
-        let (mut log, content) = (Vec::new(), content(&mut self.store));
-        self.store.serve_waiting();
-        self.store.take_log(&mut log);
+        self.keyspace.serve_waiting();
+        let (mut log, content) = (Vec::new(), content(&mut self.keyspace));
+        self.keyspace.serve_waiting();
+        self.keyspace.take_log(&mut log);
         self.contents.push_back(content);
         if let Some(writer) = self.writer.as_mut().filter(|_| !log.is_empty()) {
             writer.append(&log)?;
@@ -158,7 +158,7 @@ impl Machine {
     fn write_base(&mut self) -> Result<(), Error> {
         let Some(writer) = &mut self.writer else { return Ok(()) };
         let Some(base) = &mut self.base else {
-            let snapshot = self.store.snapshot(Dialect::Redis, &[]);
+            let snapshot = self.keyspace.snapshot(Dialect::Redis, &[]);
             self.base = Some(writer.begin_base(snapshot, self.rng.next_u64() as u32)?);
             return Ok(());
         };
@@ -179,7 +179,7 @@ impl Machine {
     fn replace_writer(&mut self) -> Result<(), Error> {
         (self.writer, self.base) = (None, None);
         aof::remove_incomplete_base(&self.directory)?;
-        let snapshot = self.store.snapshot(Dialect::Redis, &[]);
+        let snapshot = self.keyspace.snapshot(Dialect::Redis, &[]);
         let directory = Arc::new(self.directory.clone());
         let (writer, base) = LogWriter::replace(directory, snapshot, self.rng.next_u64() as u32)?;
         (self.writer, self.base) = (Some(writer), Some(base));
@@ -242,14 +242,14 @@ fn disk_error_at_every_write_loses_nothing_synced() {
 fn machine_with_log() -> Machine {
     let mut machine = Machine::new(1);
     for number in 0..20 {
-        run(&mut machine.store, &format!("set key1 {number}"));
-        machine.store.serve_waiting();
+        run(&mut machine.keyspace, &format!("set key1 {number}"));
+        machine.keyspace.serve_waiting();
         let mut log = Vec::new();
-        machine.store.take_log(&mut log);
+        machine.keyspace.take_log(&mut log);
         let writer = machine.writer.as_mut().expect("a writer");
         writer.append(&log).and_then(|()| writer.sync()).expect("a disk without faults");
     }
-    machine.contents = VecDeque::from([content(&mut machine.store)]);
+    machine.contents = VecDeque::from([content(&mut machine.keyspace)]);
     machine
 }
 
@@ -285,11 +285,11 @@ fn log_that_redis_has_continued_is_not_cut() {
         let mut machine = machine_with_log();
         machine.directory.write(LOG, log);
         machine.contents.clear();
-        let mut store = Store::new(machine.now, rng(1));
-        store.is_loading = true;
+        let mut keyspace = Keyspace::new(machine.now, rng(1));
+        keyspace.is_loading = true;
         let mut recovery = Recovery::begin(Arc::new(machine.directory.clone()))?;
-        while recovery.step(&mut store)? {}
-        Ok::<_, Error>(run(&mut store, "get a"))
+        while recovery.step(&mut keyspace)? {}
+        Ok::<_, Error>(run(&mut keyspace, "get a"))
     };
     assert_eq!(recover(&[&log, &set[..]].concat()).expect("a log of both"), "$1\r\n1\r\n");
     let last_command = log.iter().rposition(|byte| *byte == b'*').expect("a command");
@@ -313,7 +313,7 @@ fn files_without_manifest_are_refused() {
 #[test]
 fn dump_without_log_is_loaded() {
     let mut machine = machine_with_log();
-    let snapshot = machine.store.snapshot(Dialect::Redis, &[]);
+    let snapshot = machine.keyspace.snapshot(Dialect::Redis, &[]);
     let other = SimDirectory::new(2);
     let dump = BaseWriter::dump(&other, snapshot).expect("a file");
     dump.finish_dump(&other).expect("a disk without faults");
@@ -333,12 +333,12 @@ fn import_of_incomplete_log_leaves_the_original() {
     aof::Directory::create(&directory, "appendonly.aof").expect("a file");
     directory.write("appendonly.aof", log);
     for _ in 0..2 {
-        let mut store = Store::new(machine_with_log().now, rng(1));
-        store.is_loading = true;
+        let mut keyspace = Keyspace::new(machine_with_log().now, rng(1));
+        keyspace.is_loading = true;
         let mut recovery = Recovery::begin(Arc::new(directory.clone())).expect("a log");
-        while recovery.step(&mut store).expect("only the end is incomplete") {}
+        while recovery.step(&mut keyspace).expect("only the end is incomplete") {}
         recovery.finish(1).expect("a disk without faults");
-        assert_eq!(run(&mut store, "get a"), "$1\r\n1\r\n");
+        assert_eq!(run(&mut keyspace, "get a"), "$1\r\n1\r\n");
         assert_eq!(directory.read("appendonly.aof"), log);
     }
 }

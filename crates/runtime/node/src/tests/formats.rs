@@ -13,7 +13,7 @@ fn log_entries_keep_their_encoding() {
     format.check(DIRECTORY, &samples());
 }
 
-/// Covers only one Raft and one cluster message, because the crates `consensus` and `cluster` test their own encodings.
+/// Covers only one Raft and one cluster message, because the crates `consensus` and `membership` test their own encodings.
 #[test]
 fn peer_messages_keep_their_encoding() {
     let format: Format<PeerMessage> = Format {

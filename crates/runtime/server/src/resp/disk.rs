@@ -11,7 +11,7 @@ use base::{Duration, Instant, Rng};
 use host::Host;
 use queue::{Job, Queue};
 use std::{sync::Arc, thread::JoinHandle};
-use store::{Clients, SaveRequest};
+use store::{SaveRequest, Store};
 
 /// After a disk error, the store tries to write again at this interval.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
@@ -76,7 +76,7 @@ impl Disk {
     }
 
     /// Reads the state of the files at the beginning of a turn, and answers clients that wait for a file.
-    pub(super) fn begin_turn(&mut self, clients: &mut Clients) {
+    pub(super) fn begin_turn(&mut self, clients: &mut Store) {
         if let Some((status, wants_base)) = self.queue.take_news() {
             self.has_failed = status.error.is_some();
             self.wants_base |= wants_base;
@@ -85,7 +85,7 @@ impl Disk {
     }
 
     /// Passes the changes of this turn to the worker. Waits if the disk is too slow.
-    pub(super) fn end_turn(&mut self, clients: &mut Clients) {
+    pub(super) fn end_turn(&mut self, clients: &mut Store) {
         let changes = clients.changes();
         self.has_changed = changes != std::mem::replace(&mut self.changes, changes);
         let is_replica = clients.replication().is_replica;
@@ -108,7 +108,7 @@ impl Disk {
 
     /// Starts to write the dumps and bases that clients or the worker have requested. Must be
     /// called after [`Self::end_turn`], because the worker must receive all earlier changes first.
-    pub(super) fn begin_files(&mut self, clients: &mut Clients, now: Instant) {
+    pub(super) fn begin_files(&mut self, clients: &mut Store, now: Instant) {
         if clients.is_running_script() {
             return;
         }
@@ -133,7 +133,7 @@ impl Disk {
         }
     }
 
-    fn save(&self, clients: &mut Clients, request: SaveRequest) {
+    fn save(&self, clients: &mut Store, request: SaveRequest) {
         let snapshot = clients.snapshot(request);
         self.queue.push(if self.has_failed && request == SaveRequest::Base {
             Job::Replace(snapshot)

@@ -10,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
     sync::Arc,
 };
-use store::Clients;
+use store::Store;
 
 /// Maximum time for which one turn reads files. Between these turns, the store answers clients with `LOADING` errors.
 const LOAD_TIME: Duration = Duration::from_millis(20);
@@ -51,7 +51,7 @@ impl Files {
     /// Begins to read the keys, if the settings name a directory.
     pub(super) fn begin(
         settings: Option<&FileSettings>,
-        clients: &mut Clients,
+        clients: &mut Store,
         clock: Clock,
         rng: Rng,
         waker: Arc<mio::Waker>,
@@ -67,7 +67,7 @@ impl Files {
     }
 
     /// Reads the next part of the files. Does nothing unless the store is loading.
-    pub(super) fn load(&mut self, clients: &mut Clients) -> Result<(), FilesError> {
+    pub(super) fn load(&mut self, clients: &mut Store) -> Result<(), FilesError> {
         let Self::Loading(loading) = self else { return Ok(()) };
         let Loading { recovery, context } = &mut **loading;
         let until = context.clock.instant().after(LOAD_TIME);
@@ -107,7 +107,7 @@ fn open(path: &Path) -> Result<Arc<dyn Directory>, FilesError> {
 }
 
 impl Loading {
-    fn finish(mut self, clients: &mut Clients) -> Result<Disk, FilesError> {
+    fn finish(mut self, clients: &mut Store) -> Result<Disk, FilesError> {
         let cut_bytes = self.recovery.cut_bytes();
         if cut_bytes > 0 {
             tracing::warn!(

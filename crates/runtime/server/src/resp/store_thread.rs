@@ -43,7 +43,7 @@ use std::{
     sync::{Arc, Weak, mpsc},
 };
 use stop::Shared;
-use store::{AccountRequest, Clients, Facts, LogLevel, MigrationRequest, ResourceUsage};
+use store::{AccountRequest, Facts, LogLevel, MigrationRequest, ResourceUsage, Store};
 
 const LISTENER: Token = Token(usize::MAX);
 const WAKER: Token = Token(usize::MAX - 1);
@@ -181,7 +181,7 @@ struct Loop {
     waker: Arc<Waker>,
     listener: TcpListener,
     shared: Arc<Shared>,
-    clients: Clients,
+    clients: Store,
     connections: BTreeMap<ClientId, Connection>,
     /// Connections that may have unread data. The next turn reads them, because no new event announces this data. The value
     /// is the `reads_all` argument for [`Self::read`].
@@ -225,7 +225,7 @@ impl Loop {
         requests: Requests,
     ) -> Self {
         let (facts, rng) = (new_facts(&mut context), context.rng.fork());
-        let mut clients = Clients::new(context.clock.now(), rng, facts);
+        let mut clients = Store::new(context.clock.now(), rng, facts);
         configure(&mut clients, &context);
         Self {
             poll,
@@ -622,7 +622,7 @@ impl Loop {
     }
 }
 
-fn configure(clients: &mut Clients, context: &StoreContext) {
+fn configure(clients: &mut Store, context: &StoreContext) {
     let memory = context.settings.memory;
     clients.limit_memory(memory.bytes_max, memory.eviction);
     clients.limit_output(context.host.output_budget().clone());

@@ -14,7 +14,7 @@ fn resolve(len: usize, start: i64, end: i64, in_bits: bool) -> Range<usize> {
 }
 
 pub fn bitcount(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    if call.store.string(call.at, &call.args[1])?.is_none() {
+    if call.keyspace.string(call.at, &call.args[1])?.is_none() {
         call.reply.integer(0);
         return Ok(());
     }
@@ -24,7 +24,7 @@ pub fn bitcount(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         _ => return Err(CommandError::Syntax),
     };
     let in_bits = parse_unit(call, 4)?;
-    let bytes = call.store.string(call.at, &call.args[1])?.unwrap_or_default();
+    let bytes = call.keyspace.string(call.at, &call.args[1])?.unwrap_or_default();
     let is_reversed = start < 0 && end < 0 && start > end;
     let range = if is_reversed { 0..0 } else { resolve(bytes.len(), start, end, in_bits) };
     call.reply.integer(bits::count_ones(bytes, range) as i64);
@@ -37,7 +37,7 @@ pub fn bitpos(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         1 => true,
         _ => return Err("ERR The bit argument must be 1 or 0.".into()),
     };
-    if call.store.string(call.at, &call.args[1])?.is_none() {
+    if call.keyspace.string(call.at, &call.args[1])?.is_none() {
         call.reply.integer(if one { -1 } else { 0 });
         return Ok(());
     }
@@ -48,7 +48,7 @@ pub fn bitpos(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if count > 6 {
         return Err(CommandError::Syntax);
     }
-    let bytes = call.store.string(call.at, &call.args[1])?.unwrap_or_default();
+    let bytes = call.keyspace.string(call.at, &call.args[1])?.unwrap_or_default();
     let range = resolve(bytes.len(), start, end, in_bits);
     // If the client searches for a 0 and gives no end, the bits after the string count as zeros, as in Redis.
     let after = (!one && count <= 4 && !range.is_empty()).then_some(range.end);

@@ -152,15 +152,15 @@ pub fn bitfield(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if len == 0 {
         return read(call, &operations);
     }
-    call.store.ensure_string(call.at, key, len)?;
+    call.keyspace.ensure_string(call.at, key, len)?;
     let mut is_changed = false;
-    let results: Vec<Option<i64>> = call.store.edit_string(call.at, key, |bytes| {
+    let results: Vec<Option<i64>> = call.keyspace.edit_string(call.at, key, |bytes| {
         is_changed = bytes.len() < len;
         extend(bytes, len);
         operations.iter().map(|operation| operation.run(bytes, &mut is_changed)).collect()
     })?;
     if is_changed {
-        call.store.changed(key, Class::String, "setbit");
+        call.keyspace.changed(key, Class::String, "setbit");
     }
     call.reply.array(results.len());
     for result in results {
@@ -181,7 +181,7 @@ pub fn bitfield_ro(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn read(call: &mut Call<'_, '_>, operations: &[Operation]) -> Result<(), CommandError> {
-    let bytes = call.store.string(call.at, &call.args[1])?.unwrap_or_default();
+    let bytes = call.keyspace.string(call.at, &call.args[1])?.unwrap_or_default();
     call.reply.array(operations.len());
     for operation in operations {
         call.reply.integer(operation.kind.read(bytes, operation.offset));

@@ -40,13 +40,13 @@ pub fn bitop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     }
     let mut len = 0;
     for key in call.args.iter_from(3) {
-        let source = call.store.string(call.store.locate(key), key)?;
+        let source = call.keyspace.string(call.keyspace.locate(key), key)?;
         len = len.max(source.map_or(0, <[u8]>::len));
     }
-    call.store.ensure_memory(len)?;
+    call.keyspace.ensure_memory(len)?;
     let mut result = Vec::new();
     for (number, key) in call.args.iter_from(3).enumerate() {
-        let source = call.store.string(call.store.locate(key), key)?.unwrap_or_default();
+        let source = call.keyspace.string(call.keyspace.locate(key), key)?.unwrap_or_default();
         if number == 0 && operation != Operation::Not {
             result = source.to_vec();
         } else {
@@ -55,11 +55,11 @@ pub fn bitop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     }
     let (key, len) = (call.arg(2)?, result.len());
     if len > 0 {
-        call.store.set_bytes(call.at, key, result, NEVER);
-        call.store.changed(key, Class::String, "set");
-    } else if call.store.peek(call.at, key).is_some() {
-        call.store.remove(call.at, key);
-        call.store.changed(key, Class::Generic, "del");
+        call.keyspace.set_bytes(call.at, key, result, NEVER);
+        call.keyspace.changed(key, Class::String, "set");
+    } else if call.keyspace.peek(call.at, key).is_some() {
+        call.keyspace.remove(call.at, key);
+        call.keyspace.changed(key, Class::Generic, "del");
     }
     call.reply.integer(len as i64);
     Ok(())

@@ -16,15 +16,15 @@ pub fn setbit(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         _ => return Err("ERR bit is not an integer or out of range".into()),
     };
     let len = offset / 8 + 1;
-    call.store.ensure_string(call.at, key, len)?;
-    let bytes = call.store.string(call.at, key)?.unwrap_or_default();
+    call.keyspace.ensure_string(call.at, key, len)?;
+    let bytes = call.keyspace.string(call.at, key)?.unwrap_or_default();
     let old = bits::read(bytes, offset, 1);
     if old != bit || len > bytes.len() {
-        call.store.edit_string(call.at, key, |bytes| {
+        call.keyspace.edit_string(call.at, key, |bytes| {
             extend(bytes, len);
             bits::write(bytes, offset, 1, bit);
         })?;
-        call.store.changed(key, Class::String, "setbit");
+        call.keyspace.changed(key, Class::String, "setbit");
     }
     call.reply.integer(old as i64);
     Ok(())
@@ -32,7 +32,7 @@ pub fn setbit(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 pub fn getbit(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let offset = parse_offset(&call.args[2], None)?;
-    let bytes = call.store.string(call.at, &call.args[1])?.unwrap_or_default();
+    let bytes = call.keyspace.string(call.at, &call.args[1])?.unwrap_or_default();
     call.reply.integer(bits::read(bytes, offset, 1) as i64);
     Ok(())
 }

@@ -14,7 +14,7 @@ use rdb::{Dialect, Error};
 
 pub fn dump(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let key = call.arg(1)?;
-    let Some(entry) = call.store.entry(call.at, key) else {
+    let Some(entry) = call.keyspace.entry(call.at, key) else {
         call.reply.null();
         return Ok(());
     };
@@ -75,34 +75,34 @@ impl Options {
 pub fn restore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let options = Options::parse(call)?;
     let (key, payload) = (call.arg(1)?, call.arg(3)?);
-    if !options.replaces && call.store.peek(call.at, key).is_some() {
+    if !options.replaces && call.keyspace.peek(call.at, key).is_some() {
         return Err("BUSYKEY Target key name already exists.".into());
     }
     let ttl = parse_integer(call.arg(2)?).ok_or(CommandError::NotInteger)?;
     let ttl = u64::try_from(ttl).map_err(|_| "ERR Invalid TTL value, must be >= 0")?;
-    let now = call.store.now.unix_ms;
+    let now = call.keyspace.now.unix_ms;
     let expires_at = match ttl {
         0 => NEVER,
         _ if options.is_absolute => ttl,
-        _ => call.store.clock_ms + ttl,
+        _ => call.keyspace.clock_ms + ttl,
     };
     if ttl > 0 && i64::try_from(expires_at).is_err() {
         return Err(CommandError::InvalidExpiry(call.name));
     }
     let value = read(call, payload)?;
     if expires_at <= now {
-        if call.store.remove(call.at, key) {
-            call.store.effects.name([&b"DEL"[..], key]);
-            call.store.changed(key, Class::Generic, "del");
+        if call.keyspace.remove(call.at, key) {
+            call.keyspace.effects.name([&b"DEL"[..], key]);
+            call.keyspace.changed(key, Class::Generic, "del");
         }
     } else {
-        call.store.set(call.at, key, value.content(), expires_at);
-        call.store.restore_access(call.at, key, options.idle, options.frequency);
+        call.keyspace.set(call.at, key, value.content(), expires_at);
+        call.keyspace.restore_access(call.at, key, options.idle, options.frequency);
         let time = if ttl == 0 { 0 } else { expires_at }.to_string();
         let absolute = (ttl > 0 && !options.is_absolute).then_some(&b"ABSTTL"[..]);
         let effect = [b"RESTORE", key, time.as_bytes()].into_iter().chain(call.args.iter_from(3));
-        call.store.effects.name(effect.chain(absolute));
-        call.store.changed(key, Class::Generic, "restore");
+        call.keyspace.effects.name(effect.chain(absolute));
+        call.keyspace.changed(key, Class::Generic, "restore");
     }
     call.reply.ok();
     Ok(())
@@ -115,18 +115,18 @@ fn read(call: &mut Call<'_, '_>, payload: &[u8]) -> Result<Value, CommandError> 
         return Err("ERR DUMP payload version or checksum are wrong".into());
     };
     let mut reader = reader.map_err(|error| refuse(call, error))?;
-    let mut input = input.with_string_max(if call.store.is_loading {
+    let mut input = input.with_string_max(if call.keyspace.is_loading {
         usize::MAX
     } else {
-        call.store.max_memory
+        call.keyspace.max_memory
     });
-    let hasher = call.store.keys.hasher();
+    let hasher = call.keyspace.keys.hasher();
     let mut value = Value::empty(reader.kind());
     loop {
         let has_more = reader
             .read(&mut input, &mut |element| value.add(&hasher, element))
             .map_err(|error| refuse(call, error))?;
-        call.store.ensure_memory(value.heap_size())?;
+        call.keyspace.ensure_memory(value.heap_size())?;
         if !has_more {
             break;
         }

@@ -4,11 +4,11 @@ use super::super::string::TimeUnit::{self, Milliseconds, Seconds};
 use crate::{call::Call, error::CommandError, segment::NEVER};
 
 pub fn expire(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    set_expiry(call, call.store.clock_ms, Seconds)
+    set_expiry(call, call.keyspace.clock_ms, Seconds)
 }
 
 pub fn pexpire(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    set_expiry(call, call.store.clock_ms, Milliseconds)
+    set_expiry(call, call.keyspace.clock_ms, Milliseconds)
 }
 
 pub fn expireat(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
@@ -75,21 +75,21 @@ fn set_expiry(call: &mut Call<'_, '_>, base: u64, unit: TimeUnit) -> Result<(), 
     let time = unit.to_ms(call.integer(2)?).and_then(|time| time.checked_add(base as i64));
     let time = time.ok_or(CommandError::InvalidExpiry(call.name))?;
     let key = call.arg(1)?;
-    let old = call.store.entry(call.at, key).map(|entry| entry.expires_at);
+    let old = call.keyspace.entry(call.at, key).map(|entry| entry.expires_at);
     let is_set = old.is_some_and(|old| conditions.allow(old, time));
     if is_set {
-        call.store.expire_at(call.at, key, u64::try_from(time).unwrap_or(0));
+        call.keyspace.expire_at(call.at, key, u64::try_from(time).unwrap_or(0));
     }
     call.reply.integer(i64::from(is_set));
     Ok(())
 }
 
 pub fn ttl(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    show_expiry(call, call.store.now.unix_ms, Seconds)
+    show_expiry(call, call.keyspace.now.unix_ms, Seconds)
 }
 
 pub fn pttl(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    show_expiry(call, call.store.now.unix_ms, Milliseconds)
+    show_expiry(call, call.keyspace.now.unix_ms, Milliseconds)
 }
 
 pub fn expiretime(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
@@ -101,7 +101,7 @@ pub fn pexpiretime(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn show_expiry(call: &mut Call<'_, '_>, base: u64, unit: TimeUnit) -> Result<(), CommandError> {
-    let expiry = call.store.peek(call.at, &call.args[1]).map(|entry| entry.expires_at);
+    let expiry = call.keyspace.peek(call.at, &call.args[1]).map(|entry| entry.expires_at);
     call.reply.integer(match (expiry, unit) {
         (None, _) => -2,
         (Some(NEVER), _) => -1,
@@ -113,9 +113,9 @@ fn show_expiry(call: &mut Call<'_, '_>, base: u64, unit: TimeUnit) -> Result<(),
 
 pub fn persist(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let key = call.arg(1)?;
-    let expires = call.store.entry(call.at, key).is_some_and(|entry| entry.expires_at != NEVER);
+    let expires = call.keyspace.entry(call.at, key).is_some_and(|entry| entry.expires_at != NEVER);
     if expires {
-        call.store.persist(call.at, key);
+        call.keyspace.persist(call.at, key);
     }
     call.reply.integer(i64::from(expires));
     Ok(())

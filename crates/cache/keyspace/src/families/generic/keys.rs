@@ -5,10 +5,10 @@ use crate::{call::Call, error::CommandError, observers::Class};
 pub fn del(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut count = 0;
     for key in call.args.iter_from(1) {
-        let at = call.store.locate(key);
-        if call.store.peek(at, key).is_some() {
-            call.store.remove(at, key);
-            call.store.changed(key, Class::Generic, "del");
+        let at = call.keyspace.locate(key);
+        if call.keyspace.peek(at, key).is_some() {
+            call.keyspace.remove(at, key);
+            call.keyspace.changed(key, Class::Generic, "del");
             count += 1;
         }
     }
@@ -18,21 +18,23 @@ pub fn del(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 pub fn exists(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let keys = call.args.iter_from(1);
-    let count = keys.filter(|key| call.store.peek(call.store.locate(key), key).is_some()).count();
+    let count =
+        keys.filter(|key| call.keyspace.peek(call.keyspace.locate(key), key).is_some()).count();
     call.reply.integer(count as i64);
     Ok(())
 }
 
 pub fn touch(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    call.store.access.is_kept = false;
+    call.keyspace.access.is_kept = false;
     let keys = call.args.iter_from(1);
-    let count = keys.filter(|key| call.store.entry(call.store.locate(key), key).is_some()).count();
+    let count =
+        keys.filter(|key| call.keyspace.entry(call.keyspace.locate(key), key).is_some()).count();
     call.reply.integer(count as i64);
     Ok(())
 }
 
 pub fn type_of(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let entry = call.store.peek(call.at, &call.args[1]);
+    let entry = call.keyspace.peek(call.at, &call.args[1]);
     call.reply.status(entry.map_or("none", |entry| entry.value.type_name()));
     Ok(())
 }
@@ -42,23 +44,23 @@ pub fn randomkey(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     /// replica cannot remove expired keys, so it might otherwise search forever. A primary needs no
     /// limit, because it removes each expired key that it finds.
     const TRIES_MAX: usize = 100;
-    let (store, mut tries) = (&mut *call.store, 0);
-    while let Some((_, segment)) = store.keys.random_segment(&mut store.rng) {
-        let entry = segment.entry(store.rng.below(segment.len() as u64) as usize);
+    let (keyspace, mut tries) = (&mut *call.keyspace, 0);
+    while let Some((_, segment)) = keyspace.keys.random_segment(&mut keyspace.rng) {
+        let entry = segment.entry(keyspace.rng.below(segment.len() as u64) as usize);
         tries += 1;
-        if entry.expires_at > store.now.unix_ms || store.is_replica && tries == TRIES_MAX {
+        if entry.expires_at > keyspace.now.unix_ms || keyspace.is_replica && tries == TRIES_MAX {
             call.reply.bulk(entry.key);
             return Ok(());
         }
         let key: Box<[u8]> = entry.key.into();
-        store.expire(store.locate(&key), &key);
+        keyspace.expire(keyspace.locate(&key), &key);
     }
     call.reply.null();
     Ok(())
 }
 
 pub fn dbsize(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    call.reply.integer(call.store.len() as i64);
+    call.reply.integer(call.keyspace.len() as i64);
     Ok(())
 }
 
@@ -72,7 +74,7 @@ pub fn flush(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if !is_valid {
         return Err(CommandError::Syntax);
     }
-    call.store.clear();
+    call.keyspace.clear();
     call.reply.ok();
     Ok(())
 }

@@ -17,17 +17,18 @@ const COMPACT_MEMBERS_MAX: usize = 128;
 /// `OBJECT ENCODING`: the encoding that Redis would probably use. Trine encodes values in its own way.
 pub fn encoding(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let key = &call.args[2];
-    let encoding = call.store.peek(call.store.locate(key), key).map(|entry| match entry.value {
-        Stored::Bytes(value) if parse_integer(value).is_some() => "int",
-        Stored::Bytes(value) if value.len() <= EMBEDDED_BYTES_MAX => "embstr",
-        Stored::Bytes(_) | Stored::Object(Value::Text(_)) => "raw",
-        Stored::Object(Value::Hash(hash)) if hash.len() <= COMPACT_FIELDS_MAX => "listpack",
-        Stored::Object(Value::Hash(_)) => "hashtable",
-        Stored::Object(Value::List(_)) => "quicklist",
-        Stored::Object(Value::Set(_)) => "hashtable",
-        Stored::Object(Value::SortedSet(set)) if set.len() <= COMPACT_MEMBERS_MAX => "listpack",
-        Stored::Object(Value::SortedSet(_)) => "skiplist",
-    });
+    let encoding =
+        call.keyspace.peek(call.keyspace.locate(key), key).map(|entry| match entry.value {
+            Stored::Bytes(value) if parse_integer(value).is_some() => "int",
+            Stored::Bytes(value) if value.len() <= EMBEDDED_BYTES_MAX => "embstr",
+            Stored::Bytes(_) | Stored::Object(Value::Text(_)) => "raw",
+            Stored::Object(Value::Hash(hash)) if hash.len() <= COMPACT_FIELDS_MAX => "listpack",
+            Stored::Object(Value::Hash(_)) => "hashtable",
+            Stored::Object(Value::List(_)) => "quicklist",
+            Stored::Object(Value::Set(_)) => "hashtable",
+            Stored::Object(Value::SortedSet(set)) if set.len() <= COMPACT_MEMBERS_MAX => "listpack",
+            Stored::Object(Value::SortedSet(_)) => "skiplist",
+        });
     match encoding {
         Some(encoding) => call.reply.bulk(encoding.as_bytes()),
         None => call.reply.null(),
@@ -37,19 +38,19 @@ pub fn encoding(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 pub fn idletime(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let Some(bits) = last_access(call) else { return Ok(()) };
-    if call.store.access.counts {
+    if call.keyspace.access.counts {
         return Err("ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.".into());
     }
-    call.reply.integer(i64::from(call.store.access.idle(bits)));
+    call.reply.integer(i64::from(call.keyspace.access.idle(bits)));
     Ok(())
 }
 
 pub fn freq(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let Some(bits) = last_access(call) else { return Ok(()) };
-    if !call.store.access.counts {
+    if !call.keyspace.access.counts {
         return Err("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.".into());
     }
-    call.reply.integer(i64::from(call.store.access.count(bits)));
+    call.reply.integer(i64::from(call.keyspace.access.count(bits)));
     Ok(())
 }
 
@@ -64,10 +65,10 @@ pub fn refcount(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 /// If the key does not exist, replies with null and returns `None`.
 fn last_access(call: &mut Call<'_, '_>) -> Option<u16> {
     let key = &call.args[2];
-    let at = call.store.locate(key);
-    if call.store.peek(at, key).is_none() {
+    let at = call.keyspace.locate(key);
+    if call.keyspace.peek(at, key).is_none() {
         call.reply.null();
         return None;
     }
-    call.store.keys.find(at, key).map(|found| found.access())
+    call.keyspace.keys.find(at, key).map(|found| found.access())
 }

@@ -22,25 +22,25 @@ pub fn renamenx(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 fn rename_if(call: &mut Call<'_, '_>, replaces: bool) -> Result<bool, CommandError> {
     let (from, to) = (call.arg(1)?, call.arg(2)?);
-    let to_at = call.store.locate(to);
-    let store = &mut *call.store;
-    let Some(entry) = store.entry(call.at, from) else { return Err(CommandError::NoSuchKey) };
+    let to_at = call.keyspace.locate(to);
+    let keyspace = &mut *call.keyspace;
+    let Some(entry) = keyspace.entry(call.at, from) else { return Err(CommandError::NoSuchKey) };
     let expires_at = entry.expires_at;
     // A short string is copied. A long string has its own allocation, which is moved to the new key.
     let short = match entry.value {
         Stored::Bytes(value) if value.len() <= INLINE_MAX => value.to_vec(),
         _ => Vec::new(),
     };
-    if from == to || (!replaces && store.peek(to_at, to).is_some()) {
+    if from == to || (!replaces && keyspace.peek(to_at, to).is_some()) {
         return Ok(false);
     }
-    let content = match store.keys.remove(call.at, from).flatten() {
+    let content = match keyspace.keys.remove(call.at, from).flatten() {
         Some(object) => Content::Object(object),
         None => Content::Bytes(&short),
     };
-    store.set(to_at, to, content, expires_at);
-    store.changed(from, Class::Generic, "rename_from");
-    store.changed(to, Class::Generic, "rename_to");
+    keyspace.set(to_at, to, content, expires_at);
+    keyspace.changed(from, Class::Generic, "rename_from");
+    keyspace.changed(to, Class::Generic, "rename_to");
     Ok(true)
 }
 
@@ -75,17 +75,17 @@ fn copy_if(
     to: &[u8],
     replaces: bool,
 ) -> Result<bool, CommandError> {
-    let to_at = call.store.locate(to);
-    let store = &mut *call.store;
-    let size = store.entry(call.at, from).map_or(0, |entry| match entry.value {
+    let to_at = call.keyspace.locate(to);
+    let keyspace = &mut *call.keyspace;
+    let size = keyspace.entry(call.at, from).map_or(0, |entry| match entry.value {
         Stored::Bytes(value) => value.len(),
         Stored::Object(value) => value.heap_size(),
     });
-    store.ensure_memory(size)?;
-    if !replaces && store.peek(to_at, to).is_some() {
+    keyspace.ensure_memory(size)?;
+    if !replaces && keyspace.peek(to_at, to).is_some() {
         return Ok(false);
     }
-    let Some(entry) = store.entry(call.at, from) else { return Ok(false) };
+    let Some(entry) = keyspace.entry(call.at, from) else { return Ok(false) };
     let expires_at = entry.expires_at;
     let bytes;
     let content = match entry.value {
@@ -95,8 +95,8 @@ fn copy_if(
         }
         Stored::Object(value) => Content::Object(value.clone()),
     };
-    store.set(to_at, to, content, expires_at);
-    store.changed(to, Class::Generic, "copy_to");
+    keyspace.set(to_at, to, content, expires_at);
+    keyspace.changed(to, Class::Generic, "copy_to");
     Ok(true)
 }
 

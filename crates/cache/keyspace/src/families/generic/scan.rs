@@ -1,16 +1,17 @@
 //! `KEYS` and `SCAN`.
 
 use crate::{
-    call::Call, client::Use, error::CommandError, families::scan, glob::Search, keyspace::Cursor,
+    call::Call, client::Use, error::CommandError, families::scan, glob::Search, key_map::Cursor,
 };
 
 pub fn keys(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let search = Search::new(call.arg(1)?)?;
-    let (store, mut found) = (&*call.store, Vec::new());
+    let (keyspace, mut found) = (&*call.keyspace, Vec::new());
     let mut cursor = Cursor::START;
-    while let Some((_, segment, next)) = store.keys.segment_from(cursor) {
+    while let Some((_, segment, next)) = keyspace.keys.segment_from(cursor) {
         let is_found = |number: &usize| {
-            search.matches(segment.key(*number)) && segment.expires_at(*number) > store.now.unix_ms
+            search.matches(segment.key(*number))
+                && segment.expires_at(*number) > keyspace.now.unix_ms
         };
         found.extend((0..segment.len()).filter(is_found).map(|number| segment.key(number)));
         cursor = next;
@@ -25,10 +26,10 @@ pub fn keys(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 pub fn scan(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let cursor = Cursor::from_number(scan::parse_cursor(call.arg(1)?)?);
     let options = scan::Options::parse(call, 2)?;
-    let (store, rights, mut found) = (&*call.store, &call.caller.rights, Vec::new());
-    let next = store.keys.scan(cursor, options.count, |entry| {
+    let (keyspace, rights, mut found) = (&*call.keyspace, &call.caller.rights, Vec::new());
+    let next = keyspace.keys.scan(cursor, options.count, |entry| {
         let is_kind = |kind: &[u8]| entry.value.type_name().as_bytes().eq_ignore_ascii_case(kind);
-        if entry.expires_at > store.now.unix_ms
+        if entry.expires_at > keyspace.now.unix_ms
             && options.kind.is_none_or(is_kind)
             && options.matches(entry.key)
             && rights.allow(entry.key, Use::READ)

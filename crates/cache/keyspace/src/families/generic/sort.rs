@@ -5,9 +5,9 @@ use crate::{
     call::{Call, parse_float, parse_integer},
     client::Use,
     error::CommandError,
+    keyspace::Keyspace,
     observers::Class,
     segment::{Entry, Stored},
-    store::Store,
     value::{Hash, List, Side, Value},
 };
 use std::cmp::Ordering;
@@ -22,7 +22,7 @@ struct Options<'a> {
     by: Option<&'a [u8]>,
     /// `GET`: patterns that map each element to keys. The values found there replace the element in the result.
     get: Vec<&'a [u8]>,
-    store: Option<&'a [u8]>,
+    target: Option<&'a [u8]>,
 }
 
 impl<'a> Options<'a> {
@@ -42,7 +42,7 @@ impl<'a> Options<'a> {
                 }
                 b"BY" => options.by = Some(value()?),
                 b"GET" => options.get.push(value()?),
-                b"STORE" => options.store = Some(value()?),
+                b"STORE" => options.target = Some(value()?),
                 _ => return Err(CommandError::Syntax),
             }
         }
@@ -82,42 +82,48 @@ enum Weight {
 
 pub fn sort(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let options = Options::read(call.args)?;
-    check_slots(call.store, &options)?;
+    check_slots(call.keyspace, &options)?;
     check_rights(call, &options)?;
     let results = sorted(call, &options)?;
-    let Some(target) = options.store else {
+    let Some(target) = options.target else {
         call.reply.array(results.len());
         results.iter().for_each(|result| call.reply.optional(result.as_deref()));
         return Ok(());
     };
     let results: Vec<Vec<u8>> = results.into_iter().map(Option::unwrap_or_default).collect();
-    call.store.ensure_memory(results.iter().map(Vec::len).sum())?;
+    call.keyspace.ensure_memory(results.iter().map(Vec::len).sum())?;
     let mut list = List::default();
     results.iter().for_each(|result| list.push(Side::Right, result));
-    call.store.set_collection(call.store.locate(target), target, list, Class::List, "sortstore");
+    call.keyspace.set_collection(
+        call.keyspace.locate(target),
+        target,
+        list,
+        Class::List,
+        "sortstore",
+    );
     // Replicas receive the result instead of the command, because a replica may iterate over a set in a different order.
-    call.store.effects.name([&b"DEL"[..], target]);
+    call.keyspace.effects.name([&b"DEL"[..], target]);
     if !results.is_empty() {
         let elements = results.iter().map(Vec::as_slice);
-        call.store.effects.name([&b"RPUSH"[..], target].into_iter().chain(elements));
+        call.keyspace.effects.name([&b"RPUSH"[..], target].into_iter().chain(elements));
     }
     call.reply.integer(results.len() as i64);
     Ok(())
 }
 
 pub fn sort_ro(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    if Options::read(call.args)?.store.is_some() {
+    if Options::read(call.args)?.target.is_some() {
         return Err(CommandError::Syntax);
     }
     sort(call)
 }
 
 /// Refuses `BY` and `GET` patterns in a cluster, because they can refer to keys of other stores.
-fn check_slots(store: &Store, options: &Options<'_>) -> Result<(), CommandError> {
-    if store.is_in_cluster && options.by.is_some() && !options.keeps_order() {
+fn check_slots(keyspace: &Keyspace, options: &Options<'_>) -> Result<(), CommandError> {
+    if keyspace.is_in_cluster && options.by.is_some() && !options.keeps_order() {
         return Err("ERR BY option of SORT denied in Cluster mode.".into());
     }
-    if store.is_in_cluster && !options.get.is_empty() {
+    if keyspace.is_in_cluster && !options.get.is_empty() {
         return Err("ERR GET option of SORT denied in Cluster mode.".into());
     }
     Ok(())
@@ -134,7 +140,7 @@ fn check_rights(call: &Call<'_, '_>, options: &Options<'_>) -> Result<(), Comman
         return Err("ERR GET option of SORT denied due to insufficient ACL permissions.".into());
     }
     let usage = Use { reads: false, writes: true };
-    match options.store.filter(|target| !rights.allow(target, usage)) {
+    match options.target.filter(|target| !rights.allow(target, usage)) {
         Some(target) => Err(CommandError::no_key_right(target)),
         None => Ok(()),
     }
@@ -148,7 +154,7 @@ fn sorted(
     let (mut elements, is_set) = elements(call)?;
     if !options.keeps_order() {
         elements = sort_elements(call, elements, options)?;
-    } else if is_set && (options.store.is_some() || call.caller.is_script) {
+    } else if is_set && (options.target.is_some() || call.caller.is_script) {
         elements.sort();
     } else if options.is_descending {
         elements.reverse();
@@ -171,7 +177,7 @@ fn sorted(
 
 /// Returns the elements of the collection to sort. The flag is true for a set, whose elements have no defined order.
 fn elements(call: &mut Call<'_, '_>) -> Result<(Vec<Vec<u8>>, bool), CommandError> {
-    let value = match call.store.entry(call.at, &call.args[1]) {
+    let value = match call.keyspace.entry(call.at, &call.args[1]) {
         None => return Ok((Vec::new(), false)),
         Some(Entry { value: Stored::Object(value), .. }) => value,
         Some(_) => return Err(CommandError::WrongType),
@@ -227,7 +233,7 @@ fn look_up_counted(
     element: &[u8],
     bytes: &mut usize,
 ) -> Result<Option<Vec<u8>>, CommandError> {
-    let found = look_up(call.store, pattern, element);
+    let found = look_up(call.keyspace, pattern, element);
     *bytes +=
         size_of_val(&found) + pattern.len() + element.len() + found.as_ref().map_or(0, Vec::len);
     call.reply.check_repeated(*bytes)?;
@@ -236,7 +242,7 @@ fn look_up_counted(
 
 /// Looks up a `BY` or `GET` pattern for an element. The pattern `#` returns the element itself.
 /// In other patterns, the element replaces the first `*`: `a*b` reads a string key, and `a*b->field` reads a field of a hash.
-fn look_up(store: &mut Store, pattern: &[u8], element: &[u8]) -> Option<Vec<u8>> {
+fn look_up(keyspace: &mut Keyspace, pattern: &[u8], element: &[u8]) -> Option<Vec<u8>> {
     if pattern == b"#" {
         return Some(element.to_vec());
     }
@@ -249,9 +255,9 @@ fn look_up(store: &mut Store, pattern: &[u8], element: &[u8]) -> Option<Vec<u8>>
         None => (after, None),
     };
     let key = [before, element, after].concat();
-    let at = store.locate(&key);
-    let Some(field) = field else { return store.string(at, &key).ok()?.map(<[u8]>::to_vec) };
-    let (hasher, now) = (store.keys.hasher(), store.now.unix_ms);
-    let found = store.collection::<Hash>(at, &key).ok()??.get(&hasher, field)?;
+    let at = keyspace.locate(&key);
+    let Some(field) = field else { return keyspace.string(at, &key).ok()?.map(<[u8]>::to_vec) };
+    let (hasher, now) = (keyspace.keys.hasher(), keyspace.now.unix_ms);
+    let found = keyspace.collection::<Hash>(at, &key).ok()??.get(&hasher, field)?;
     (found.expires_at > now).then(|| found.value.to_vec())
 }

@@ -62,8 +62,8 @@ pub(super) fn geodist(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 /// Looks up the coordinates of the first `count` members in the arguments.
 fn find_points(call: &mut Call<'_, '_>, count: usize) -> Result<Vec<Option<Point>>, CommandError> {
-    let hasher = call.store.keys.hasher();
-    let set = call.store.collection::<SortedSet>(call.at, &call.args[1])?;
+    let hasher = call.keyspace.keys.hasher();
+    let set = call.keyspace.collection::<SortedSet>(call.at, &call.args[1])?;
     let members = call.args.iter_from(2).take(count);
     Ok(members.map(|member| set?.score(hasher, member).map(Point::from_score)).collect())
 }

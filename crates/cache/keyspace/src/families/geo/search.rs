@@ -61,9 +61,9 @@ fn run<'a>(
 ) -> Result<(), CommandError> {
     let mut query = Query::default();
     let parsed = parse(call, &mut query);
-    let (key, hasher) = (call.arg(source)?, call.store.keys.hasher());
-    let at = call.store.locate(key);
-    let set = call.store.collection::<SortedSet>(at, key)?;
+    let (key, hasher) = (call.arg(source)?, call.keyspace.keys.hasher());
+    let at = call.keyspace.locate(key);
+    let set = call.keyspace.collection::<SortedSet>(at, key)?;
     let centre = match (query.centre, set) {
         (Some(Centre::Point(point)), _) => Some(point),
         (Some(Centre::Member(member)), Some(set)) => Some(Point::from_score(
@@ -134,16 +134,16 @@ fn reply_matches(reply: &mut Reply<'_>, matches: &[Match<'_>], query: &Query<'_>
 /// Stores the result in the destination key. The log gets the result instead of the search command, because rounding or search
 /// order could give a replica a different result.
 fn store(call: &mut Call<'_, '_>, key: &[u8], result: SortedSet) {
-    call.store.effects.name([b"DEL", key]);
+    call.keyspace.effects.name([b"DEL", key]);
     for first in (0..result.len()).step_by(LOGGED_MEMBERS_MAX) {
         let members = result.range(first..result.len().min(first + LOGGED_MEMBERS_MAX));
         let members: Vec<_> =
             members.map(|(member, score)| (format_double(score), member)).collect();
         let pairs = members.iter().flat_map(|(score, member)| [score.as_bytes(), member]);
-        call.store.effects.name([b"ZADD", key].into_iter().chain(pairs));
+        call.keyspace.effects.name([b"ZADD", key].into_iter().chain(pairs));
     }
     call.reply.integer(result.len() as i64);
     let event = if call.name == "geosearchstore" { call.name } else { "georadiusstore" };
-    let at = call.store.locate(key);
-    call.store.set_collection(at, key, result, Class::SortedSet, event);
+    let at = call.keyspace.locate(key);
+    call.keyspace.set_collection(at, key, result, Class::SortedSet, event);
 }

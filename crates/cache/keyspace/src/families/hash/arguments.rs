@@ -27,7 +27,7 @@ impl Unit {
 pub(super) fn expiry(call: &Call<'_, '_>, number: usize, unit: Unit) -> Result<u64, CommandError> {
     let time = call.integer(number)?;
     let time = u64::try_from(time).map_err(|_| "ERR invalid expire time, must be >= 0")?;
-    let origin = if unit.is_relative { call.store.clock_ms } else { 0 };
+    let origin = if unit.is_relative { call.keyspace.clock_ms } else { 0 };
     time.checked_mul(unit.milliseconds)
         .and_then(|time| time.checked_add(origin))
         .filter(|time| *time <= EXPIRY_MAX)

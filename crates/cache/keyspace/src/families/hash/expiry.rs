@@ -55,7 +55,7 @@ fn expire(call: &mut Call<'_, '_>, unit: Unit) -> Result<(), CommandError> {
     let position = 3 + usize::from(condition.is_some());
     let names =
         arguments::fields(call, position, "ERR Parameter `numFields` should be greater than 0")?;
-    let done = if new <= call.store.now.unix_ms { REMOVED } else { DONE };
+    let done = if new <= call.keyspace.now.unix_ms { REMOVED } else { DONE };
     change(call, names, new, |reply, field| {
         let outcome = match field {
             None => MISSING,
@@ -89,11 +89,11 @@ pub(super) fn change(
     mut answer: impl FnMut(&mut Reply<'_>, Option<Element<'_>>) -> bool,
 ) -> Result<(), CommandError> {
     let (key, names) = (&call.args[1], call.args.iter_from(names.start));
-    call.store.expire_named_fields(call.at, key, names.clone())?;
-    let (hasher, now) = (call.store.keys.hasher(), call.store.now.unix_ms);
+    call.keyspace.expire_named_fields(call.at, key, names.clone())?;
+    let (hasher, now) = (call.keyspace.keys.hasher(), call.keyspace.now.unix_ms);
     let reply = &mut call.reply;
     reply.array(names.len());
-    let changed: Vec<&[u8]> = call.store.update::<Hash, _>(call.at, key, |hash| {
+    let changed: Vec<&[u8]> = call.keyspace.update::<Hash, _>(call.at, key, |hash| {
         let mut change = |name: &&[u8]| {
             let changes = answer(reply, hash.get(&hasher, name));
             if changes && expires_at <= now {
@@ -117,15 +117,15 @@ pub(super) fn report(call: &mut Call<'_, '_>, names: &[&[u8]], expires_at: u64) 
     let key = &call.args[1];
     let (time, count) = (expires_at.to_string(), names.len().to_string());
     let (time, count) = (time.as_bytes(), count.as_bytes());
-    let (effect, event): (&[&[u8]], _) = if expires_at <= call.store.now.unix_ms {
+    let (effect, event): (&[&[u8]], _) = if expires_at <= call.keyspace.now.unix_ms {
         (&[b"HDEL", key], "hdel")
     } else if expires_at == NEVER {
         (&[b"HPERSIST", key, b"FIELDS", count], "hpersist")
     } else {
         (&[b"HPEXPIREAT", key, time, b"FIELDS", count], "hexpire")
     };
-    call.store.effects.name(effect.iter().chain(names).copied());
-    call.store.removed_elements(call.at, key, Class::Hash, event);
+    call.keyspace.effects.name(effect.iter().chain(names).copied());
+    call.keyspace.removed_elements(call.at, key, Class::Hash, event);
 }
 
 pub(super) fn httl(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
@@ -146,7 +146,7 @@ pub(super) fn hpexpiretime(call: &mut Call<'_, '_>) -> Result<(), CommandError> 
 
 fn show(call: &mut Call<'_, '_>, time: fn(u64, u64) -> u64) -> Result<(), CommandError> {
     let names = arguments::fields(call, 2, INVALID_NUMBER)?;
-    let fields = call.store.fields(call.at, &call.args[1])?;
+    let fields = call.keyspace.fields(call.at, &call.args[1])?;
     call.reply.array(names.len());
     for name in call.args.iter_from(names.start) {
         call.reply.integer(match fields.get(name).map(|field| field.expires_at) {

@@ -32,7 +32,7 @@ pub(super) fn hgetex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     };
     let names = arguments::fields(call, position, INVALID_NUMBER)?;
     // The size is checked first, because the command cannot be refused once it has changed an expiry.
-    let fields = call.store.fields(call.at, &call.args[1])?;
+    let fields = call.keyspace.fields(call.at, &call.args[1])?;
     let values = names.clone().filter_map(|name| fields.get(&call.args[name]));
     call.reply.check_repeated(values.map(|field| field.value.len()).sum())?;
     expiry::change(call, names, new.unwrap_or(NEVER), |reply, field| {
@@ -109,8 +109,8 @@ pub(super) fn hsetex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let options = SetOptions::parse(call)?;
     let (key, args) = (&call.args[1], call.args);
     let names = (options.fields..args.len()).step_by(2);
-    call.store.expire_named_fields(call.at, key, names.clone().map(|name| &args[name]))?;
-    let fields = call.store.fields(call.at, key)?;
+    call.keyspace.expire_named_fields(call.at, key, names.clone().map(|name| &args[name]))?;
+    let fields = call.keyspace.fields(call.at, key)?;
     if let Some(must_exist) = options.must_exist
         && names.clone().any(|name| fields.get(&args[name]).is_some() != must_exist)
     {
@@ -119,9 +119,9 @@ pub(super) fn hsetex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     }
     let keeps = matches!(options.expiry, Some(NewExpiry::Keep));
     let expires_at = if let Some(NewExpiry::At(time)) = options.expiry { time } else { NEVER };
-    let is_past = expires_at <= call.store.now.unix_ms;
-    let hasher = call.store.keys.hasher();
-    call.store.update::<Hash, _>(call.at, key, |hash| {
+    let is_past = expires_at <= call.keyspace.now.unix_ms;
+    let hasher = call.keyspace.keys.hasher();
+    call.keyspace.update::<Hash, _>(call.at, key, |hash| {
         for name in names.clone() {
             let (key, value) = (&args[name], &args[name + 1]);
             if is_past {
@@ -133,13 +133,13 @@ pub(super) fn hsetex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
             hash.set(&hasher, Element { key, value, expires_at });
         }
     })?;
-    call.store.changed(key, Class::Hash, "hset");
+    call.keyspace.changed(key, Class::Hash, "hset");
     if is_past {
         let names: Vec<&[u8]> = names.map(|name| &args[name]).collect();
         expiry::report(call, &names, expires_at);
     } else {
         if expires_at != NEVER {
-            call.store.changed(key, Class::Hash, "hexpire");
+            call.keyspace.changed(key, Class::Hash, "hexpire");
         }
         name_effect(call, options, expires_at);
     }
@@ -157,5 +157,5 @@ fn name_effect(call: &mut Call<'_, '_>, options: SetOptions, expires_at: u64) {
     };
     let command: [&[u8]; 2] = [b"HSETEX", &call.args[1]];
     let fields = call.args.iter_from(options.fields - 2);
-    call.store.effects.name(command.into_iter().chain(expiry.iter().copied()).chain(fields));
+    call.keyspace.effects.name(command.into_iter().chain(expiry.iter().copied()).chain(fields));
 }

@@ -13,8 +13,8 @@ pub(super) fn hincrby(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let args = call.args;
     let (key, name) = (&args[1], &args[2]);
     let increment = call.integer(3)?;
-    call.store.expire_named_fields(call.at, key, [name].into_iter())?;
-    let field = call.store.fields(call.at, key)?.get(name);
+    call.keyspace.expire_named_fields(call.at, key, [name].into_iter())?;
+    let field = call.keyspace.fields(call.at, key)?.get(name);
     let value = match field {
         Some(field) => parse_integer(field.value).ok_or("ERR hash value is not an integer")?,
         None => 0,
@@ -22,7 +22,7 @@ pub(super) fn hincrby(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let expires_at = field.map_or(NEVER, |field| field.expires_at);
     let value = value.checked_add(increment).ok_or(CommandError::Overflow)?;
     set(call, itoa::Buffer::new().format(value).as_bytes(), expires_at)?;
-    call.store.changed(key, Class::Hash, "hincrby");
+    call.keyspace.changed(key, Class::Hash, "hincrby");
     call.reply.integer(value);
     Ok(())
 }
@@ -34,8 +34,8 @@ pub(super) fn hincrbyfloat(call: &mut Call<'_, '_>) -> Result<(), CommandError> 
     if !increment.is_finite() {
         return Err("ERR value is NaN or Infinity".into());
     }
-    call.store.expire_named_fields(call.at, key, [name].into_iter())?;
-    let field = call.store.fields(call.at, key)?.get(name);
+    call.keyspace.expire_named_fields(call.at, key, [name].into_iter())?;
+    let field = call.keyspace.fields(call.at, key)?.get(name);
     let value = match field {
         Some(field) => LongDouble::parse(field.value).ok_or("ERR hash value is not a float")?,
         None => LongDouble::ZERO,
@@ -49,21 +49,21 @@ pub(super) fn hincrbyfloat(call: &mut Call<'_, '_>) -> Result<(), CommandError> 
     set(call, value.as_bytes(), expires_at)?;
     // Replicas receive the result, because another server could round differently.
     if expires_at == NEVER {
-        call.store.effects.name([b"HSET", key, name, value.as_bytes()]);
+        call.keyspace.effects.name([b"HSET", key, name, value.as_bytes()]);
     } else {
         let fields: [&[u8]; 7] =
             [b"HSETEX", key, b"KEEPTTL", b"FIELDS", b"1", name, value.as_bytes()];
-        call.store.effects.name(fields);
+        call.keyspace.effects.name(fields);
     }
-    call.store.changed(key, Class::Hash, "hincrbyfloat");
+    call.keyspace.changed(key, Class::Hash, "hincrbyfloat");
     call.reply.bulk(value.as_bytes());
     Ok(())
 }
 
 /// Stores the result in the field that the second argument names.
 fn set(call: &mut Call<'_, '_>, value: &[u8], expires_at: u64) -> Result<(), CommandError> {
-    let (hasher, name) = (call.store.keys.hasher(), &call.args[2]);
-    call.store.update::<Hash, _>(call.at, &call.args[1], |hash| {
+    let (hasher, name) = (call.keyspace.keys.hasher(), &call.args[2]);
+    call.keyspace.update::<Hash, _>(call.at, &call.args[1], |hash| {
         hash.set(&hasher, Element { key: name, value, expires_at })
     })?;
     Ok(())

@@ -12,8 +12,8 @@ pub(super) fn hrandfield(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if call.args.len() > 2 {
         return several(call);
     }
-    let mut rng = call.store.rng.fork();
-    let field = call.store.fields(call.at, &call.args[1])?.random(&mut rng);
+    let mut rng = call.keyspace.rng.fork();
+    let field = call.keyspace.fields(call.at, &call.args[1])?.random(&mut rng);
     call.reply.optional(field.map(|field| field.key));
     Ok(())
 }
@@ -28,8 +28,8 @@ fn several(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if with_values && number > i64::MAX as usize / 2 {
         return Err("ERR value is out of range".into());
     }
-    let mut rng = call.store.rng.fork();
-    let fields = call.store.fields(call.at, &call.args[1])?;
+    let mut rng = call.keyspace.rng.fork();
+    let fields = call.keyspace.fields(call.at, &call.args[1])?;
     match count {
         Count::Different(count) => {
             let drawn = fields.sample(count, &mut rng);

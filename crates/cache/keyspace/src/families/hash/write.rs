@@ -27,9 +27,9 @@ fn set(call: &mut Call<'_, '_>) -> Result<usize, CommandError> {
         return Err(CommandError::Arity(call.name));
     }
     let names = (2..args.len()).step_by(2);
-    call.store.expire_named_fields(call.at, key, names.clone().map(|name| &args[name]))?;
-    let hasher = call.store.keys.hasher();
-    let added = call.store.update::<Hash, _>(call.at, key, |hash| {
+    call.keyspace.expire_named_fields(call.at, key, names.clone().map(|name| &args[name]))?;
+    let hasher = call.keyspace.keys.hasher();
+    let added = call.keyspace.update::<Hash, _>(call.at, key, |hash| {
         names
             .filter(|name| {
                 let (key, value) = (&args[*name], &args[name + 1]);
@@ -37,20 +37,20 @@ fn set(call: &mut Call<'_, '_>) -> Result<usize, CommandError> {
             })
             .count()
     })?;
-    call.store.changed(key, Class::Hash, "hset");
+    call.keyspace.changed(key, Class::Hash, "hset");
     Ok(added)
 }
 
 pub(super) fn hsetnx(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (key, name, value) = (&call.args[1], &call.args[2], &call.args[3]);
-    call.store.expire_named_fields(call.at, key, [name].into_iter())?;
-    let is_new = call.store.fields(call.at, key)?.get(name).is_none();
+    call.keyspace.expire_named_fields(call.at, key, [name].into_iter())?;
+    let is_new = call.keyspace.fields(call.at, key)?.get(name).is_none();
     if is_new {
-        let hasher = call.store.keys.hasher();
-        call.store.update::<Hash, _>(call.at, key, |hash| {
+        let hasher = call.keyspace.keys.hasher();
+        call.keyspace.update::<Hash, _>(call.at, key, |hash| {
             hash.set(&hasher, Element { key: name, value, expires_at: NEVER })
         })?;
-        call.store.changed(key, Class::Hash, "hset");
+        call.keyspace.changed(key, Class::Hash, "hset");
     }
     call.reply.integer(i64::from(is_new));
     Ok(())
@@ -58,13 +58,13 @@ pub(super) fn hsetnx(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 pub(super) fn hdel(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (key, names) = (&call.args[1], call.args.iter_from(2));
-    call.store.expire_named_fields(call.at, key, names.clone())?;
-    let hasher = call.store.keys.hasher();
-    let removed = call.store.update::<Hash, _>(call.at, key, |hash| {
+    call.keyspace.expire_named_fields(call.at, key, names.clone())?;
+    let hasher = call.keyspace.keys.hasher();
+    let removed = call.keyspace.update::<Hash, _>(call.at, key, |hash| {
         names.filter(|name| hash.remove(&hasher, name)).count()
     })?;
     if removed > 0 {
-        call.store.removed_elements(call.at, key, Class::Hash, "hdel");
+        call.keyspace.removed_elements(call.at, key, Class::Hash, "hdel");
     }
     call.reply.integer(removed as i64);
     Ok(())

@@ -6,7 +6,7 @@ use super::{
     sketch,
     sparse::Corrupt,
 };
-use crate::{call::Call, error::CommandError, observers::Class, store::Store};
+use crate::{call::Call, error::CommandError, keyspace::Keyspace, observers::Class};
 
 impl From<Corrupt> for CommandError {
     fn from(_: Corrupt) -> Self {
@@ -15,8 +15,8 @@ impl From<Corrupt> for CommandError {
 }
 
 /// Returns the bytes of the HyperLogLog at `key`. Fails if the key holds another kind of value.
-fn find<'s>(store: &'s mut Store, key: &[u8]) -> Result<Option<&'s [u8]>, CommandError> {
-    let value = store.string(store.locate(key), key)?;
+fn find<'s>(keyspace: &'s mut Keyspace, key: &[u8]) -> Result<Option<&'s [u8]>, CommandError> {
+    let value = keyspace.string(keyspace.locate(key), key)?;
     if value.is_some_and(|value| !sketch::is_sketch(value)) {
         return Err("WRONGTYPE Key is not a valid HyperLogLog string value.".into());
     }
@@ -25,8 +25,8 @@ fn find<'s>(store: &'s mut Store, key: &[u8]) -> Result<Option<&'s [u8]>, Comman
 
 pub fn pfadd(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (key, elements) = (call.arg(1)?, call.args.iter_from(2));
-    let mut is_changed = find(call.store, key)?.is_none();
-    let result = call.store.edit_string(call.at, key, |bytes| {
+    let mut is_changed = find(call.keyspace, key)?.is_none();
+    let result = call.keyspace.edit_string(call.at, key, |bytes| {
         if bytes.is_empty() {
             *bytes = sketch::empty();
         }
@@ -38,7 +38,7 @@ pub fn pfadd(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         result
     })?;
     if is_changed {
-        call.store.changed(key, Class::String, "pfadd");
+        call.keyspace.changed(key, Class::String, "pfadd");
     }
     result?;
     call.reply.integer(i64::from(is_changed));
@@ -54,20 +54,20 @@ pub fn pfcount(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 /// Returns the stored estimate, or computes and stores it.
 fn count_one(call: &mut Call<'_, '_>) -> Result<u64, CommandError> {
     let key = call.arg(1)?;
-    let Some(bytes) = find(call.store, key)? else { return Ok(0) };
+    let Some(bytes) = find(call.keyspace, key)? else { return Ok(0) };
     if let Some(estimate) = sketch::stored_estimate(bytes) {
         return Ok(estimate);
     }
     let estimate = sketch::estimate(bytes)?;
-    call.store.edit_string(call.at, key, |bytes| sketch::store_estimate(bytes, estimate))?;
-    call.store.changed_quietly(key);
+    call.keyspace.edit_string(call.at, key, |bytes| sketch::store_estimate(bytes, estimate))?;
+    call.keyspace.changed_quietly(key);
     Ok(estimate)
 }
 
 fn count_union(call: &mut Call<'_, '_>) -> Result<u64, CommandError> {
     let mut registers = Registers::new();
     for key in call.args.iter_from(1) {
-        if let Some(bytes) = find(call.store, key)? {
+        if let Some(bytes) = find(call.keyspace, key)? {
             sketch::merge_into(bytes, &mut registers)?;
         }
     }
@@ -79,13 +79,13 @@ fn count_union(call: &mut Call<'_, '_>) -> Result<u64, CommandError> {
 pub fn pfmerge(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (mut registers, mut is_dense) = (Registers::new(), false);
     for key in call.args.iter_from(1) {
-        if let Some(bytes) = find(call.store, key)? {
+        if let Some(bytes) = find(call.keyspace, key)? {
             is_dense |= sketch::is_dense(bytes);
             sketch::merge_into(bytes, &mut registers)?;
         }
     }
     let key = call.arg(1)?;
-    call.store.edit_string(call.at, key, |bytes| {
+    call.keyspace.edit_string(call.at, key, |bytes| {
         if bytes.is_empty() {
             *bytes = sketch::empty();
         }
@@ -98,7 +98,7 @@ pub fn pfmerge(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         sketch::forget_estimate(bytes);
         Ok::<_, Corrupt>(())
     })??;
-    call.store.changed(key, Class::String, "pfadd");
+    call.keyspace.changed(key, Class::String, "pfadd");
     call.reply.ok();
     Ok(())
 }

@@ -24,7 +24,7 @@ fn pop(call: &mut Call<'_, '_>, side: Side) -> Result<(), CommandError> {
         call.wait_for(keys, timeout);
         return Ok(());
     };
-    call.store.effects.name([side.pop_command(), key]);
+    call.keyspace.effects.name([side.pop_command(), key]);
     call.reply.array(2);
     call.reply.bulk(key);
     take_one(call, at, key, side)

@@ -25,7 +25,7 @@ pub(super) fn rpushx(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn push_to_existing(call: &mut Call<'_, '_>, side: Side) -> Result<(), CommandError> {
-    if call.store.collection::<List>(call.at, &call.args[1])?.is_some() {
+    if call.keyspace.collection::<List>(call.at, &call.args[1])?.is_some() {
         return push(call, side);
     }
     call.reply.integer(0);
@@ -34,22 +34,22 @@ fn push_to_existing(call: &mut Call<'_, '_>, side: Side) -> Result<(), CommandEr
 
 fn push(call: &mut Call<'_, '_>, side: Side) -> Result<(), CommandError> {
     let (key, elements) = (&call.args[1], call.args.iter_from(2));
-    let len = call.store.update(call.at, key, |list: &mut List| {
+    let len = call.keyspace.update(call.at, key, |list: &mut List| {
         elements.for_each(|element| list.push(side, element));
         list.len()
     })?;
-    call.store.changed(key, Class::List, side.push_event());
+    call.keyspace.changed(key, Class::List, side.push_event());
     call.reply.integer(len as i64);
     Ok(())
 }
 
 pub(super) fn lset(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (key, index) = (&call.args[1], call.integer(2));
-    let list = call.store.collection::<List>(call.at, key)?.ok_or(CommandError::NoSuchKey)?;
+    let list = call.keyspace.collection::<List>(call.at, key)?.ok_or(CommandError::NoSuchKey)?;
     let index = resolve_index(index?, list.len()).ok_or("ERR index out of range")?;
     let element = &call.args[3];
-    call.store.update(call.at, key, |list: &mut List| list.elements.set(index, element))?;
-    call.store.changed(key, Class::List, "lset");
+    call.keyspace.update(call.at, key, |list: &mut List| list.elements.set(index, element))?;
+    call.keyspace.changed(key, Class::List, "lset");
     call.reply.ok();
     Ok(())
 }
@@ -60,7 +60,7 @@ pub(super) fn linsert(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         return Err(CommandError::Syntax);
     }
     let (key, pivot, element) = (&call.args[1], &call.args[3], &call.args[4]);
-    let Some(list) = call.store.collection::<List>(call.at, key)? else {
+    let Some(list) = call.keyspace.collection::<List>(call.at, key)? else {
         call.reply.integer(0);
         return Ok(());
     };
@@ -68,18 +68,18 @@ pub(super) fn linsert(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         call.reply.integer(-1);
         return Ok(());
     };
-    let len = call.store.update(call.at, key, |list: &mut List| {
+    let len = call.keyspace.update(call.at, key, |list: &mut List| {
         list.elements.insert(found + usize::from(is_after), element);
         list.len()
     })?;
-    call.store.changed(key, Class::List, "linsert");
+    call.keyspace.changed(key, Class::List, "linsert");
     call.reply.integer(len as i64);
     Ok(())
 }
 
 pub(super) fn lrem(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (key, count, wanted) = (&call.args[1], call.integer(2)?, &call.args[3]);
-    let Some(list) = call.store.collection::<List>(call.at, key)? else {
+    let Some(list) = call.keyspace.collection::<List>(call.at, key)? else {
         call.reply.integer(0);
         return Ok(());
     };
@@ -95,10 +95,10 @@ pub(super) fn lrem(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         found
     };
     if !found.is_empty() {
-        call.store.update(call.at, key, |list: &mut List| {
+        call.keyspace.update(call.at, key, |list: &mut List| {
             found.iter().for_each(|index| list.elements.remove(*index..index + 1));
         })?;
-        call.store.removed_elements(call.at, key, Class::List, "lrem");
+        call.keyspace.removed_elements(call.at, key, Class::List, "lrem");
     }
     call.reply.integer(found.len() as i64);
     Ok(())
@@ -106,13 +106,13 @@ pub(super) fn lrem(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 pub(super) fn ltrim(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (key, first, last) = (&call.args[1], call.integer(2)?, call.integer(3)?);
-    if call.store.collection::<List>(call.at, key)?.is_some() {
-        call.store.update(call.at, key, |list: &mut List| {
+    if call.keyspace.collection::<List>(call.at, key)?.is_some() {
+        call.keyspace.update(call.at, key, |list: &mut List| {
             let kept = resolve_range(first, last, list.len());
             list.elements.remove(kept.end..list.len());
             list.elements.remove(0..kept.start);
         })?;
-        call.store.removed_elements(call.at, key, Class::List, "ltrim");
+        call.keyspace.removed_elements(call.at, key, Class::List, "ltrim");
     }
     call.reply.ok();
     Ok(())

@@ -4,7 +4,7 @@ use crate::{
     call::Call,
     error::CommandError,
     families::keys::ManyKeys,
-    keyspace::KeyLocation,
+    key_map::KeyLocation,
     observers::Class,
     value::{List, Side},
 };
@@ -25,7 +25,7 @@ fn pop(call: &mut Call<'_, '_>, side: Side) -> Result<(), CommandError> {
         _ => return Err(CommandError::Arity(call.name)),
     };
     let key = call.arg(1)?;
-    match (call.store.collection::<List>(call.at, key)?, count) {
+    match (call.keyspace.collection::<List>(call.at, key)?, count) {
         (None, None) => call.reply.null(),
         (None, Some(_)) => call.reply.null_array(),
         (Some(_), Some(0)) => call.reply.array(0),
@@ -43,11 +43,11 @@ pub(super) fn take_one(
     side: Side,
 ) -> Result<(), CommandError> {
     let reply = &mut call.reply;
-    call.store.update(at, key, |list: &mut List| {
+    call.keyspace.update(at, key, |list: &mut List| {
         list.end(side).into_iter().for_each(|element| reply.bulk(element));
         list.pop(side, 1);
     })?;
-    call.store.removed_elements(at, key, Class::List, side.pop_event());
+    call.keyspace.removed_elements(at, key, Class::List, side.pop_event());
     Ok(())
 }
 
@@ -60,7 +60,7 @@ pub(super) fn take_many(
     count: usize,
 ) -> Result<(), CommandError> {
     let reply = &mut call.reply;
-    call.store.update(at, key, |list: &mut List| {
+    call.keyspace.update(at, key, |list: &mut List| {
         reply.array(count.min(list.len()));
         match side {
             Side::Left => list.elements.iter().take(count).for_each(|element| reply.bulk(element)),
@@ -70,7 +70,7 @@ pub(super) fn take_many(
         }
         list.pop(side, count);
     })?;
-    call.store.removed_elements(at, key, Class::List, side.pop_event());
+    call.keyspace.removed_elements(at, key, Class::List, side.pop_event());
     Ok(())
 }
 
@@ -82,9 +82,9 @@ pub(super) fn pop_many(
     let Some((at, key)) = call.find_elements::<List>(lists.keys(call))? else {
         return Ok(false);
     };
-    let len = call.store.collection::<List>(at, key)?.map_or(0, List::len);
+    let len = call.keyspace.collection::<List>(at, key)?.map_or(0, List::len);
     let (command, count) = (lists.end.pop_command(), lists.count.min(len).to_string());
-    call.store.effects.name([command, key, count.as_bytes()]);
+    call.keyspace.effects.name([command, key, count.as_bytes()]);
     call.reply.array(2);
     call.reply.bulk(key);
     take_many(call, at, key, lists.end, lists.count)?;

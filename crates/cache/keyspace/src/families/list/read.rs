@@ -8,14 +8,14 @@ use crate::{
 };
 
 pub(super) fn llen(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let list = call.store.collection::<List>(call.at, &call.args[1])?;
+    let list = call.keyspace.collection::<List>(call.at, &call.args[1])?;
     call.reply.integer(list.map_or(0, List::len) as i64);
     Ok(())
 }
 
 pub(super) fn lindex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let index = call.integer(2);
-    let Some(list) = call.store.collection::<List>(call.at, &call.args[1])? else {
+    let Some(list) = call.keyspace.collection::<List>(call.at, &call.args[1])? else {
         call.reply.null();
         return Ok(());
     };
@@ -28,7 +28,7 @@ pub(super) fn lindex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 pub(super) fn lrange(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (first, last) = (call.integer(2)?, call.integer(3)?);
-    let Some(list) = call.store.collection::<List>(call.at, &call.args[1])? else {
+    let Some(list) = call.keyspace.collection::<List>(call.at, &call.args[1])? else {
         call.reply.array(0);
         return Ok(());
     };
@@ -91,7 +91,7 @@ impl Search {
 
 pub(super) fn lpos(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let search = Search::parse(call)?;
-    let list = call.store.collection::<List>(call.at, &call.args[1])?;
+    let list = call.keyspace.collection::<List>(call.at, &call.args[1])?;
     let found = list.map_or(Vec::new(), |list| search.find(list, &call.args[2]));
     if search.count.is_some() {
         call.reply.array(found.len());

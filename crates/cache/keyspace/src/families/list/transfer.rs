@@ -43,13 +43,13 @@ pub(super) fn blmove(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let sides = Sides::parse(call)?;
     let timeout = call.timeout(5)?;
     let [_, source, destination, from, to] = [0, 1, 2, 3, 4].map(|number| &call.args[number]);
-    call.store.effects.name([b"LMOVE", source, destination, from, to]);
+    call.keyspace.effects.name([b"LMOVE", source, destination, from, to]);
     transfer_or_wait(call, sides, timeout)
 }
 
 pub(super) fn brpoplpush(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let timeout = call.timeout(3)?;
-    call.store.effects.name([b"RPOPLPUSH", &call.args[1], &call.args[2]]);
+    call.keyspace.effects.name([b"RPOPLPUSH", &call.args[1], &call.args[2]]);
     transfer_or_wait(call, RPOPLPUSH, timeout)
 }
 
@@ -72,22 +72,22 @@ fn transfer_or_wait(
 /// Moves an element, and replies with it. Returns false if the source is empty.
 fn transfer(call: &mut Call<'_, '_>, sides: Sides) -> Result<bool, CommandError> {
     let (source, destination) = (&call.args[1], &call.args[2]);
-    let Some(list) = call.store.collection::<List>(call.at, source)? else { return Ok(false) };
+    let Some(list) = call.keyspace.collection::<List>(call.at, source)? else { return Ok(false) };
     let Some(element) = list.end(sides.from).map(<[u8]>::to_vec) else { return Ok(false) };
     if source == destination {
         // Pops and pushes in one update. Otherwise a list with one element would be removed in between, and lose its expiry.
-        call.store.update(call.at, source, |list: &mut List| {
+        call.keyspace.update(call.at, source, |list: &mut List| {
             list.pop(sides.from, 1);
             list.push(sides.to, &element);
         })?;
-        call.store.changed(source, Class::List, sides.to.push_event());
-        call.store.changed(source, Class::List, sides.from.pop_event());
+        call.keyspace.changed(source, Class::List, sides.to.push_event());
+        call.keyspace.changed(source, Class::List, sides.from.pop_event());
     } else {
-        let to = call.store.locate(destination);
-        call.store.update(to, destination, |list: &mut List| list.push(sides.to, &element))?;
-        call.store.changed(destination, Class::List, sides.to.push_event());
-        call.store.update(call.at, source, |list: &mut List| list.pop(sides.from, 1))?;
-        call.store.removed_elements(call.at, source, Class::List, sides.from.pop_event());
+        let to = call.keyspace.locate(destination);
+        call.keyspace.update(to, destination, |list: &mut List| list.push(sides.to, &element))?;
+        call.keyspace.changed(destination, Class::List, sides.to.push_event());
+        call.keyspace.update(call.at, source, |list: &mut List| list.pop(sides.from, 1))?;
+        call.keyspace.removed_elements(call.at, source, Class::List, sides.from.pop_event());
     }
     call.reply.bulk(&element);
     Ok(true)

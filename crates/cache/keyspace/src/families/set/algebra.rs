@@ -14,9 +14,9 @@ fn sets<'a>(
     call: &mut Call<'_, '_>,
     keys: impl Iterator<Item = &'a [u8]>,
 ) -> Result<Vec<Set>, CommandError> {
-    let store = &mut *call.store;
+    let keyspace = &mut *call.keyspace;
     keys.map(|key| {
-        Ok(store.collection::<Set>(store.locate(key), key)?.cloned().unwrap_or_default())
+        Ok(keyspace.collection::<Set>(keyspace.locate(key), key)?.cloned().unwrap_or_default())
     })
     .collect()
 }
@@ -69,7 +69,7 @@ fn difference(mut sets: Vec<Set>, hasher: &KeyHasher) -> Set {
 
 pub(super) fn sinter(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut sets = sets(call, call.args.iter_from(1))?;
-    let hasher = call.store.keys.hasher();
+    let hasher = call.keyspace.keys.hasher();
     let members: Vec<_> = intersection(&mut sets, &hasher).collect();
     call.reply.set(members.len());
     members.iter().for_each(|member| call.reply.bulk(member.key));
@@ -78,7 +78,7 @@ pub(super) fn sinter(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 pub(super) fn sinterstore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut sets = sets(call, call.args.iter_from(2))?;
-    let hasher = call.store.keys.hasher();
+    let hasher = call.keyspace.keys.hasher();
     let mut result = Set::default();
     for member in intersection(&mut sets, &hasher) {
         result.set(&hasher, member);
@@ -105,31 +105,31 @@ pub(super) fn sintercard(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         };
     }
     let mut sets = sets(call, args.iter_from(2).take(count))?;
-    let members = intersection(&mut sets, &call.store.keys.hasher()).take(limit).count();
+    let members = intersection(&mut sets, &call.keyspace.keys.hasher()).take(limit).count();
     call.reply.integer(members as i64);
     Ok(())
 }
 
 pub(super) fn sunion(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let sets = sets(call, call.args.iter_from(1))?;
-    reply(call, &union(sets, &call.store.keys.hasher()));
+    reply(call, &union(sets, &call.keyspace.keys.hasher()));
     Ok(())
 }
 
 pub(super) fn sunionstore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let sets = sets(call, call.args.iter_from(2))?;
-    store(call, union(sets, &call.store.keys.hasher()), "sunionstore")
+    store(call, union(sets, &call.keyspace.keys.hasher()), "sunionstore")
 }
 
 pub(super) fn sdiff(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let sets = sets(call, call.args.iter_from(1))?;
-    reply(call, &difference(sets, &call.store.keys.hasher()));
+    reply(call, &difference(sets, &call.keyspace.keys.hasher()));
     Ok(())
 }
 
 pub(super) fn sdiffstore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let sets = sets(call, call.args.iter_from(2))?;
-    store(call, difference(sets, &call.store.keys.hasher()), "sdiffstore")
+    store(call, difference(sets, &call.keyspace.keys.hasher()), "sdiffstore")
 }
 
 fn reply(call: &mut Call<'_, '_>, set: &Set) {
@@ -140,6 +140,6 @@ fn reply(call: &mut Call<'_, '_>, set: &Set) {
 /// Stores `set` in the destination key, and replies with the number of its members.
 fn store(call: &mut Call<'_, '_>, set: Set, event: &'static str) -> Result<(), CommandError> {
     call.reply.integer(set.len() as i64);
-    call.store.set_collection(call.at, &call.args[1], set, Class::Set, event);
+    call.keyspace.set_collection(call.at, &call.args[1], set, Class::Set, event);
     Ok(())
 }

@@ -14,7 +14,7 @@ pub(super) fn spop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         usize::try_from(count).map_err(|_| "ERR value is out of range, must be positive")?;
     let key = &call.args[1];
     // Clones the set, because drawing random numbers needs mutable access to the store. The clone does not copy the members.
-    let Some(set) = call.store.collection::<Set>(call.at, key)?.cloned() else {
+    let Some(set) = call.keyspace.collection::<Set>(call.at, key)?.cloned() else {
         if has_count {
             call.reply.set(0)
         } else {
@@ -22,7 +22,7 @@ pub(super) fn spop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         }
         return Ok(());
     };
-    let drawn = set.sample(count, &mut call.store.rng, |_| true);
+    let drawn = set.sample(count, &mut call.keyspace.rng, |_| true);
     if has_count {
         call.reply.set(drawn.len());
     }
@@ -31,21 +31,21 @@ pub(super) fn spop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         return Ok(());
     }
     if has_count && drawn.len() == set.len() {
-        call.store.remove(call.at, key);
-        call.store.effects.name([b"DEL", key]);
+        call.keyspace.remove(call.at, key);
+        call.keyspace.effects.name([b"DEL", key]);
     } else {
         let members: Vec<Box<[u8]>> = drawn.iter().map(|member| member.key.into()).collect();
         let members = members.iter().map(|member| &**member);
-        call.store.effects.name([b"SREM", key].into_iter().chain(members.clone()));
+        call.keyspace.effects.name([b"SREM", key].into_iter().chain(members.clone()));
         drop(set);
-        let hasher = call.store.keys.hasher();
-        call.store.update::<Set, _>(call.at, key, |set| {
+        let hasher = call.keyspace.keys.hasher();
+        call.keyspace.update::<Set, _>(call.at, key, |set| {
             members.for_each(|member| {
                 set.remove(&hasher, member);
             });
         })?;
     }
-    call.store.removed_elements(call.at, key, Class::Set, "spop");
+    call.keyspace.removed_elements(call.at, key, Class::Set, "spop");
     Ok(())
 }
 
@@ -54,8 +54,8 @@ pub(super) fn srandmember(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         return Err(CommandError::Syntax);
     }
     let count = if call.args.len() == 3 { Some(Count::parse(call, 2)?) } else { None };
-    let set = call.store.collection::<Set>(call.at, &call.args[1])?.cloned().unwrap_or_default();
-    let rng = &mut call.store.rng;
+    let set = call.keyspace.collection::<Set>(call.at, &call.args[1])?.cloned().unwrap_or_default();
+    let rng = &mut call.keyspace.rng;
     let mut draw = || set.random(rng, |_| true).map(|member| member.key);
     match count {
         None => call.reply.optional(draw()),

@@ -131,8 +131,8 @@ pub(crate) fn add_members<'a>(
     options: AddOptions,
     members: impl Iterator<Item = (&'a [u8], f64)>,
 ) -> Result<(), CommandError> {
-    let (key, hasher) = (&call.args[1], call.store.keys.hasher());
-    let outcomes = call.store.update(call.at, key, |set: &mut SortedSet| {
+    let (key, hasher) = (&call.args[1], call.keyspace.keys.hasher());
+    let outcomes = call.keyspace.update(call.at, key, |set: &mut SortedSet| {
         let apply = |(member, score): (&[u8], f64)| options.apply(set, hasher, member, score);
         members.map(apply).collect::<Result<Vec<_>, _>>()
     })??;
@@ -140,7 +140,7 @@ pub(crate) fn add_members<'a>(
     let added = count(|outcome| matches!(outcome, Outcome::Added(_)));
     let updated = count(|outcome| matches!(outcome, Outcome::Updated(_)));
     if added + updated > 0 {
-        call.store.changed(key, Class::SortedSet, if options.incr { "zincr" } else { "zadd" });
+        call.keyspace.changed(key, Class::SortedSet, if options.incr { "zincr" } else { "zadd" });
     }
     match outcomes.first() {
         Some(Outcome::Refused) if options.incr => call.reply.null(),

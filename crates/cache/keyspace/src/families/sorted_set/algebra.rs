@@ -56,12 +56,12 @@ fn zero_if_nan(score: f64) -> f64 {
 
 impl Source {
     fn read(call: &mut Call<'_, '_>, key: &[u8]) -> Result<Self, CommandError> {
-        let at = call.store.locate(key);
-        let members = match call.store.collection::<SortedSet>(at, key) {
+        let at = call.keyspace.locate(key);
+        let members = match call.keyspace.collection::<SortedSet>(at, key) {
             Ok(set) => Members::Sorted(set.cloned().unwrap_or_default()),
-            Err(_) => {
-                Members::Plain(call.store.collection::<Set>(at, key)?.cloned().unwrap_or_default())
-            }
+            Err(_) => Members::Plain(
+                call.keyspace.collection::<Set>(at, key)?.cloned().unwrap_or_default(),
+            ),
         };
         Ok(Self { members, weight: 1.0 })
     }
@@ -225,20 +225,20 @@ fn collect<'a>(hasher: KeyHasher, members: impl IntoIterator<Item = (&'a [u8], f
 
 pub(super) fn zunion(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut request = Request::parse(call, 1, Accepted::WeightsAndScores)?;
-    let set = request.union(call.store.keys.hasher());
+    let set = request.union(call.keyspace.keys.hasher());
     reply(call, &request, &set)
 }
 
 pub(super) fn zinter(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut request = Request::parse(call, 1, Accepted::WeightsAndScores)?;
-    let hasher = call.store.keys.hasher();
+    let hasher = call.keyspace.keys.hasher();
     let set = collect(hasher, request.intersection(hasher));
     reply(call, &request, &set)
 }
 
 pub(super) fn zdiff(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let request = Request::parse(call, 1, Accepted::Scores)?;
-    let set = request.difference(call.store.keys.hasher());
+    let set = request.difference(call.keyspace.keys.hasher());
     reply(call, &request, &set)
 }
 
@@ -248,33 +248,33 @@ fn reply(call: &mut Call<'_, '_>, request: &Request, set: &SortedSet) -> Result<
 }
 
 pub(super) fn zunionstore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let set = Request::parse(call, 2, Accepted::Weights)?.union(call.store.keys.hasher());
+    let set = Request::parse(call, 2, Accepted::Weights)?.union(call.keyspace.keys.hasher());
     store(call, set, "zunionstore")
 }
 
 pub(super) fn zinterstore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut request = Request::parse(call, 2, Accepted::Weights)?;
-    let hasher = call.store.keys.hasher();
+    let hasher = call.keyspace.keys.hasher();
     let set = collect(hasher, request.intersection(hasher));
     store(call, set, "zinterstore")
 }
 
 pub(super) fn zdiffstore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let set = Request::parse(call, 2, Accepted::Nothing)?.difference(call.store.keys.hasher());
+    let set = Request::parse(call, 2, Accepted::Nothing)?.difference(call.keyspace.keys.hasher());
     store(call, set, "zdiffstore")
 }
 
 /// Stores `set` at the destination key (argument 1), and replies with the number of members.
 fn store(call: &mut Call<'_, '_>, set: SortedSet, event: &'static str) -> Result<(), CommandError> {
     call.reply.integer(set.len() as i64);
-    call.store.set_collection(call.at, &call.args[1], set, Class::SortedSet, event);
+    call.keyspace.set_collection(call.at, &call.args[1], set, Class::SortedSet, event);
     Ok(())
 }
 
 pub(super) fn zintercard(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut request = Request::parse(call, 1, Accepted::Limit)?;
     let limit = request.limit;
-    let members = request.intersection(call.store.keys.hasher()).take(limit).count();
+    let members = request.intersection(call.keyspace.keys.hasher()).take(limit).count();
     call.reply.integer(members as i64);
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Commands that remove the members with the lowest or highest scores. Blocking commands wait until there is a member.
 
 use crate::{
-    call::Call, error::CommandError, families::keys::ManyKeys, keyspace::KeyLocation,
+    call::Call, error::CommandError, families::keys::ManyKeys, key_map::KeyLocation,
     observers::Class, reply::Protocol, value::SortedSet,
 };
 
@@ -33,9 +33,9 @@ fn take(
     count: usize,
     as_pairs: bool,
 ) -> Result<(), CommandError> {
-    let (hasher, reply) = (call.store.keys.hasher(), &mut call.reply);
-    call.store.effects.name([end.event().as_bytes(), key, count.to_string().as_bytes()]);
-    call.store.update(at, key, |set: &mut SortedSet| {
+    let (hasher, reply) = (call.keyspace.keys.hasher(), &mut call.reply);
+    call.keyspace.effects.name([end.event().as_bytes(), key, count.to_string().as_bytes()]);
+    call.keyspace.update(at, key, |set: &mut SortedSet| {
         let (len, count) = (set.len(), count.min(set.len()));
         let mut append = |(member, score): (&[u8], f64)| {
             if as_pairs {
@@ -51,7 +51,7 @@ fn take(
         }
         set.remove_range(hasher, range);
     })?;
-    call.store.removed_elements(at, key, Class::SortedSet, end.event());
+    call.keyspace.removed_elements(at, key, Class::SortedSet, end.event());
     Ok(())
 }
 
@@ -70,7 +70,7 @@ fn pop(call: &mut Call<'_, '_>, end: End) -> Result<(), CommandError> {
         _ => return Err(CommandError::Syntax),
     };
     let key = call.arg(1)?;
-    let len = call.store.collection::<SortedSet>(call.at, key)?.map_or(0, SortedSet::len);
+    let len = call.keyspace.collection::<SortedSet>(call.at, key)?.map_or(0, SortedSet::len);
     let taken = count.unwrap_or(1).min(len);
     let as_pairs = count.is_some() && call.reply.protocol() == Protocol::V3;
     call.reply.array(if as_pairs { taken } else { taken * 2 });
@@ -103,7 +103,7 @@ fn pop_many(call: &mut Call<'_, '_>, sets: &ManyKeys<End>) -> Result<bool, Comma
     let Some((at, key)) = call.find_elements::<SortedSet>(sets.keys(call))? else {
         return Ok(false);
     };
-    let len = call.store.collection::<SortedSet>(at, key)?.map_or(0, SortedSet::len);
+    let len = call.keyspace.collection::<SortedSet>(at, key)?.map_or(0, SortedSet::len);
     let count = sets.count.min(len);
     call.reply.array(2);
     call.reply.bulk(key);

@@ -20,7 +20,7 @@ pub(super) fn zrandmember(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         return Err("ERR value is out of range".into());
     }
     // Clones the set, because drawing random numbers needs mutable access to the store. The clone does not copy the members.
-    let set = call.store.collection::<SortedSet>(call.at, &call.args[1])?.cloned();
+    let set = call.keyspace.collection::<SortedSet>(call.at, &call.args[1])?.cloned();
     let Some(set) = set else {
         if count.is_some() {
             call.reply.array(0);
@@ -29,7 +29,7 @@ pub(super) fn zrandmember(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         }
         return Ok(());
     };
-    let rng = &mut call.store.rng;
+    let rng = &mut call.keyspace.rng;
     match count {
         None => {
             let member = member(&set, rng.below(set.len() as u64) as usize);
@@ -72,7 +72,7 @@ fn repeated(
     let as_pairs = with_scores && call.reply.protocol() == Protocol::V3;
     call.reply.array(if with_scores && !as_pairs { count * 2 } else { count });
     for _ in 0..count {
-        let rank = call.store.rng.below(set.len() as u64) as usize;
+        let rank = call.keyspace.rng.below(set.len() as u64) as usize;
         let Some((member, score)) = member(set, rank) else { break };
         if as_pairs {
             call.reply.array(2);

@@ -93,7 +93,7 @@ impl<'a> Request<'a> {
 
 fn range(call: &mut Call<'_, '_>, form: Form) -> Result<(), CommandError> {
     let request = Request::parse(call, form)?;
-    let Some(set) = call.store.collection::<SortedSet>(call.at, &call.args[1])? else {
+    let Some(set) = call.keyspace.collection::<SortedSet>(call.at, &call.args[1])? else {
         call.reply.array(0);
         return Ok(());
     };
@@ -132,16 +132,16 @@ pub(super) fn zrevrangebylex(call: &mut Call<'_, '_>) -> Result<(), CommandError
 
 pub(super) fn zrangestore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let request = Request::parse(call, Form { source: 2, ..ANY })?;
-    let (source, hasher) = (&call.args[2], call.store.keys.hasher());
-    let at = call.store.locate(source);
+    let (source, hasher) = (&call.args[2], call.keyspace.keys.hasher());
+    let at = call.keyspace.locate(source);
     let mut result = SortedSet::default();
-    if let Some(set) = call.store.collection::<SortedSet>(at, source)? {
+    if let Some(set) = call.keyspace.collection::<SortedSet>(at, source)? {
         for (member, score) in set.range(request.resolve(set)) {
             result.set(hasher, member, score);
         }
     }
     call.reply.integer(result.len() as i64);
     let destination = &call.args[1];
-    call.store.set_collection(call.at, destination, result, Class::SortedSet, "zrangestore");
+    call.keyspace.set_collection(call.at, destination, result, Class::SortedSet, "zrangestore");
     Ok(())
 }

@@ -6,7 +6,7 @@ use crate::{
 };
 
 pub(super) fn zcard(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let set = call.store.collection::<SortedSet>(call.at, &call.args[1])?;
+    let set = call.keyspace.collection::<SortedSet>(call.at, &call.args[1])?;
     call.reply.integer(set.map_or(0, SortedSet::len) as i64);
     Ok(())
 }
@@ -21,14 +21,14 @@ pub(super) fn zlexcount(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 fn count(call: &mut Call<'_, '_>, kind: RangeKind) -> Result<(), CommandError> {
     let bounds = Bounds::parse(kind, &call.args[2], &call.args[3])?;
-    let set = call.store.collection::<SortedSet>(call.at, &call.args[1])?;
+    let set = call.keyspace.collection::<SortedSet>(call.at, &call.args[1])?;
     call.reply.integer(set.map_or(0, |set| bounds.resolve(set).len()) as i64);
     Ok(())
 }
 
 pub(super) fn zscore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let hasher = call.store.keys.hasher();
-    let set = call.store.collection::<SortedSet>(call.at, &call.args[1])?;
+    let hasher = call.keyspace.keys.hasher();
+    let set = call.keyspace.collection::<SortedSet>(call.at, &call.args[1])?;
     match set.and_then(|set| set.score(hasher, &call.args[2])) {
         Some(score) => call.reply.double(score),
         None => call.reply.null(),
@@ -37,8 +37,8 @@ pub(super) fn zscore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 pub(super) fn zmscore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let hasher = call.store.keys.hasher();
-    let set = call.store.collection::<SortedSet>(call.at, &call.args[1])?;
+    let hasher = call.keyspace.keys.hasher();
+    let set = call.keyspace.collection::<SortedSet>(call.at, &call.args[1])?;
     let members = call.args.iter_from(2);
     call.reply.array(members.len());
     for member in members {
@@ -59,8 +59,8 @@ pub(super) fn zrevrank(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn rank(call: &mut Call<'_, '_>, count: fn(usize, usize) -> usize) -> Result<(), CommandError> {
-    let (hasher, member) = (call.store.keys.hasher(), &call.args[2]);
-    let set = call.store.collection::<SortedSet>(call.at, &call.args[1])?;
+    let (hasher, member) = (call.keyspace.keys.hasher(), &call.args[2]);
+    let set = call.keyspace.collection::<SortedSet>(call.at, &call.args[1])?;
     let rank = set.and_then(|set| {
         let score = set.score(hasher, member)?;
         Some(count(set.rank(member, score), set.len()))
@@ -74,12 +74,12 @@ fn rank(call: &mut Call<'_, '_>, count: fn(usize, usize) -> usize) -> Result<(),
 
 pub(super) fn zscan(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let cursor = scan::parse_cursor(&call.args[2])?;
-    if call.store.collection::<SortedSet>(call.at, &call.args[1])?.is_none() {
+    if call.keyspace.collection::<SortedSet>(call.at, &call.args[1])?.is_none() {
         scan::reply(&mut call.reply, 0, &[]);
         return Ok(());
     }
     let options = scan::Options::parse(call, 3)?;
-    let set = call.store.collection::<SortedSet>(call.at, &call.args[1])?;
+    let set = call.keyspace.collection::<SortedSet>(call.at, &call.args[1])?;
     let mut found = Vec::new();
     let cursor = set.map_or(0, |set| {
         set.scan(cursor, options.count, |member, score| {

@@ -5,7 +5,7 @@ use crate::{call::Call, error::CommandError, observers::Class, value::SortedSet}
 
 pub(super) fn zrem(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let members = call.args.iter_from(2);
-    let hasher = call.store.keys.hasher();
+    let hasher = call.keyspace.keys.hasher();
     remove(call, "zrem", |set| {
         members.filter(|member| set.remove(hasher, member).is_some()).count()
     })
@@ -29,7 +29,7 @@ fn remove_range(
     event: &'static str,
 ) -> Result<(), CommandError> {
     let bounds = Bounds::parse(kind, call.arg(2)?, call.arg(3)?)?;
-    let hasher = call.store.keys.hasher();
+    let hasher = call.keyspace.keys.hasher();
     remove(call, event, |set| {
         let range = bounds.resolve(set);
         let removed = range.len();
@@ -45,9 +45,9 @@ fn remove(
     change: impl FnOnce(&mut SortedSet) -> usize,
 ) -> Result<(), CommandError> {
     let key = &call.args[1];
-    let removed = call.store.update(call.at, key, change)?;
+    let removed = call.keyspace.update(call.at, key, change)?;
     if removed > 0 {
-        call.store.removed_elements(call.at, key, Class::SortedSet, event);
+        call.keyspace.removed_elements(call.at, key, Class::SortedSet, event);
     }
     call.reply.integer(removed as i64);
     Ok(())

@@ -8,22 +8,22 @@ use crate::{
 };
 
 pub fn get(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let store = &mut *call.store;
+    let keyspace = &mut *call.keyspace;
     let key = &call.args[1];
-    let Some(found) = store.keys.find(call.at, key) else {
-        store.usage.lookups.misses += 1;
+    let Some(found) = keyspace.keys.find(call.at, key) else {
+        keyspace.usage.lookups.misses += 1;
         call.reply.null();
         return Ok(());
     };
     let entry = found.entry();
-    if entry.expires_at <= store.now.unix_ms {
-        store.usage.lookups.misses += 1;
-        store.expire(call.at, key);
+    if entry.expires_at <= keyspace.now.unix_ms {
+        keyspace.usage.lookups.misses += 1;
+        keyspace.expire(call.at, key);
         call.reply.null();
         return Ok(());
     }
-    store.usage.lookups.hits += 1;
-    found.set_access(store.access);
+    keyspace.usage.lookups.hits += 1;
+    found.set_access(keyspace.access);
     let Stored::Bytes(value) = entry.value else { return Err(CommandError::WrongType) };
     call.reply.bulk(value);
     Ok(())
@@ -31,14 +31,14 @@ pub fn get(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 pub fn getdel(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let key = &call.args[1];
-    let Some(value) = call.store.string(call.at, key)? else {
+    let Some(value) = call.keyspace.string(call.at, key)? else {
         call.reply.null();
         return Ok(());
     };
     call.reply.bulk(value);
-    call.store.remove(call.at, key);
-    call.store.effects.name([&b"DEL"[..], key]);
-    call.store.changed(key, Class::Generic, "del");
+    call.keyspace.remove(call.at, key);
+    call.keyspace.effects.name([&b"DEL"[..], key]);
+    call.keyspace.changed(key, Class::Generic, "del");
     Ok(())
 }
 
@@ -46,7 +46,7 @@ pub fn mget(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let keys = call.args.iter_from(1);
     call.reply.array(keys.len());
     for key in keys {
-        match call.store.entry(call.store.locate(key), key) {
+        match call.keyspace.entry(call.keyspace.locate(key), key) {
             Some(Entry { value: Stored::Bytes(value), .. }) => call.reply.bulk(value),
             _ => call.reply.null(),
         }
@@ -56,7 +56,7 @@ pub fn mget(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 pub fn strlen(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let value = call.store.string(call.at, &call.args[1])?;
+    let value = call.keyspace.string(call.at, &call.args[1])?;
     call.reply.integer(value.map_or(0, <[u8]>::len) as i64);
     Ok(())
 }

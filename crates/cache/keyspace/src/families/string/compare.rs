@@ -12,11 +12,11 @@ use std::ops::Range;
 /// `DELIFEQ` of Valkey 9: deletes a key if it has the expected value.
 pub fn delifeq(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (key, expected) = (call.arg(1)?, call.arg(2)?);
-    let is_equal = call.store.string(call.at, key)? == Some(expected);
+    let is_equal = call.keyspace.string(call.at, key)? == Some(expected);
     if is_equal {
-        call.store.remove(call.at, key);
-        call.store.effects.name([&b"DEL"[..], key]);
-        call.store.changed(key, Class::Generic, "del");
+        call.keyspace.remove(call.at, key);
+        call.keyspace.effects.name([&b"DEL"[..], key]);
+        call.keyspace.changed(key, Class::Generic, "del");
     }
     call.reply.integer(i64::from(is_equal));
     Ok(())
@@ -64,7 +64,7 @@ impl LcsOptions {
 pub fn lcs(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut string = |number| {
         let key = call.arg(number)?;
-        match call.store.entry(call.store.locate(key), key) {
+        match call.keyspace.entry(call.keyspace.locate(key), key) {
             None => Ok(Vec::new()),
             Some(Entry { value: Stored::Bytes(value), .. }) => Ok(value.to_vec()),
             Some(_) => Err(CommandError::from("ERR The specified keys must contain string values")),

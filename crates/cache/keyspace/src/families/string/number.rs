@@ -28,7 +28,7 @@ pub fn decrby(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 fn add(call: &mut Call<'_, '_>, increment: i64) -> Result<(), CommandError> {
     let key = &call.args[1];
-    let (old, expires_at) = match call.store.string_entry(call.at, key)? {
+    let (old, expires_at) = match call.keyspace.string_entry(call.at, key)? {
         Some((value, expires_at)) => {
             (parse_integer(value).ok_or(CommandError::NotInteger)?, expires_at)
         }
@@ -36,21 +36,21 @@ fn add(call: &mut Call<'_, '_>, increment: i64) -> Result<(), CommandError> {
     };
     let new = old.checked_add(increment).ok_or(CommandError::Overflow)?;
     let mut text = itoa::Buffer::new();
-    call.store.set_string(call.at, key, text.format(new).as_bytes(), expires_at);
-    call.store.changed(key, Class::String, "incrby");
+    call.keyspace.set_string(call.at, key, text.format(new).as_bytes(), expires_at);
+    call.keyspace.changed(key, Class::String, "incrby");
     call.reply.integer(new);
     Ok(())
 }
 
 pub fn incrbyfloat(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (key, increment) = (call.arg(1)?, call.arg(2)?);
-    let (sum, expires_at) = match call.store.string_entry(call.at, key)? {
+    let (sum, expires_at) = match call.keyspace.string_entry(call.at, key)? {
         Some((value, expires_at)) => (long_double::add(value, increment)?, expires_at),
         None => (long_double::add(b"0", increment)?, NEVER),
     };
-    call.store.set_string(call.at, key, sum.as_bytes(), expires_at);
-    call.store.effects.name([&b"SET"[..], key, sum.as_bytes(), b"KEEPTTL"]);
-    call.store.changed(key, Class::String, "incrbyfloat");
+    call.keyspace.set_string(call.at, key, sum.as_bytes(), expires_at);
+    call.keyspace.effects.name([&b"SET"[..], key, sum.as_bytes(), b"KEEPTTL"]);
+    call.keyspace.changed(key, Class::String, "incrbyfloat");
     call.reply.bulk(sum.as_bytes());
     Ok(())
 }

@@ -56,7 +56,7 @@ impl Expiry<'_> {
     /// Returns the expiry as Unix time in milliseconds, or `None` if the client has specified no time.
     pub fn resolve(self, call: &Call<'_, '_>) -> Result<Option<u64>, CommandError> {
         let (number, unit, base) = match self {
-            Self::After(number, unit) => (number, unit, call.store.clock_ms as i64),
+            Self::After(number, unit) => (number, unit, call.keyspace.clock_ms as i64),
             Self::At(number, unit) => (number, unit, 0),
             _ => return Ok(None),
         };

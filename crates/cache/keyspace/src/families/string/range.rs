@@ -4,11 +4,11 @@ use crate::{call::Call, error::CommandError, observers::Class, strings::extend};
 
 pub fn append(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (key, tail) = (call.arg(1)?, call.arg(2)?);
-    let len = call.store.string(call.at, key)?.map_or(0, <[u8]>::len);
-    call.store.ensure_string(call.at, key, len + tail.len())?;
-    let start = call.store.string(call.at, key)?.map_or(0, <[u8]>::len);
+    let len = call.keyspace.string(call.at, key)?.map_or(0, <[u8]>::len);
+    call.keyspace.ensure_string(call.at, key, len + tail.len())?;
+    let start = call.keyspace.string(call.at, key)?.map_or(0, <[u8]>::len);
     let len = write_at(call, key, start, tail)?;
-    call.store.changed(key, Class::String, "append");
+    call.keyspace.changed(key, Class::String, "append");
     call.reply.integer(len as i64);
     Ok(())
 }
@@ -16,14 +16,14 @@ pub fn append(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 pub fn setrange(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (key, part) = (call.arg(1)?, call.arg(3)?);
     let start = usize::try_from(call.integer(2)?).map_err(|_| "ERR offset is out of range")?;
-    let len = call.store.string(call.at, key)?.map_or(0, <[u8]>::len);
+    let len = call.keyspace.string(call.at, key)?.map_or(0, <[u8]>::len);
     if part.is_empty() {
         call.reply.integer(len as i64);
         return Ok(());
     }
-    call.store.ensure_string(call.at, key, start.saturating_add(part.len()))?;
+    call.keyspace.ensure_string(call.at, key, start.saturating_add(part.len()))?;
     let len = write_at(call, key, start, part)?;
-    call.store.changed(key, Class::String, "setrange");
+    call.keyspace.changed(key, Class::String, "setrange");
     call.reply.integer(len as i64);
     Ok(())
 }
@@ -36,7 +36,7 @@ fn write_at(
     part: &[u8],
 ) -> Result<usize, CommandError> {
     let end = start + part.len();
-    call.store.edit_string(call.at, key, |bytes| {
+    call.keyspace.edit_string(call.at, key, |bytes| {
         extend(bytes, end);
         bytes[start..end].copy_from_slice(part);
         bytes.len()
@@ -45,7 +45,7 @@ fn write_at(
 
 pub fn getrange(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (start, end) = (call.integer(2)?, call.integer(3)?);
-    let value = call.store.string(call.at, &call.args[1])?.unwrap_or_default();
+    let value = call.keyspace.string(call.at, &call.args[1])?.unwrap_or_default();
     call.reply.bulk(slice(value, start, end));
     Ok(())
 }

@@ -5,8 +5,8 @@ use crate::{call::Call, error::CommandError, observers::Class, segment::NEVER};
 
 pub fn set(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if call.args.len() == 3 {
-        call.store.set_string(call.at, &call.args[1], &call.args[2], NEVER);
-        call.store.changed(&call.args[1], Class::String, "set");
+        call.keyspace.set_string(call.at, &call.args[1], &call.args[2], NEVER);
+        call.keyspace.changed(&call.args[1], Class::String, "set");
         call.reply.ok();
         return Ok(());
     }
@@ -54,40 +54,40 @@ fn set_with(
     let (key, value) = (call.arg(1)?, call.arg(value)?);
     let expires_at = options.expiry.resolve(call)?;
     if options.returns_old {
-        match call.store.string(call.at, key)? {
+        match call.keyspace.string(call.at, key)? {
             Some(old) => call.reply.bulk(old),
             None => call.reply.null(),
         }
     }
-    let old = call.store.entry(call.at, key);
+    let old = call.keyspace.entry(call.at, key);
     let is_met = match options.condition {
         Condition::Always => true,
         Condition::Missing => old.is_none(),
         Condition::Exists => old.is_some(),
-        Condition::Equals(expected) => call.store.string(call.at, key)? == Some(expected),
+        Condition::Equals(expected) => call.keyspace.string(call.at, key)? == Some(expected),
     };
     if !is_met {
         return Ok(false);
     }
     let kept = if options.expiry == Expiry::Keep {
-        call.store.entry(call.at, key).map_or(NEVER, |entry| entry.expires_at)
+        call.keyspace.entry(call.at, key).map_or(NEVER, |entry| entry.expires_at)
     } else {
         NEVER
     };
-    call.store.set_string(call.at, key, value, expires_at.unwrap_or(kept));
+    call.keyspace.set_string(call.at, key, value, expires_at.unwrap_or(kept));
     match expires_at {
         Some(time) => {
             let time = time.to_string();
-            call.store.effects.name([&b"SET"[..], key, value, b"PXAT", time.as_bytes()]);
+            call.keyspace.effects.name([&b"SET"[..], key, value, b"PXAT", time.as_bytes()]);
         }
         None if options.expiry == Expiry::Keep => {
-            call.store.effects.name([&b"SET"[..], key, value, b"KEEPTTL"]);
+            call.keyspace.effects.name([&b"SET"[..], key, value, b"KEEPTTL"]);
         }
-        None => call.store.effects.name([&b"SET"[..], key, value]),
+        None => call.keyspace.effects.name([&b"SET"[..], key, value]),
     }
-    call.store.changed(key, Class::String, "set");
+    call.keyspace.changed(key, Class::String, "set");
     if expires_at.is_some() {
-        call.store.changed(key, Class::Generic, "expire");
+        call.keyspace.changed(key, Class::Generic, "expire");
     }
     Ok(true)
 }
@@ -95,18 +95,18 @@ fn set_with(
 pub fn getex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let options = Options::of_getex(call.args)?;
     let key = call.arg(1)?;
-    let Some((_, old_expiry)) = call.store.string_entry(call.at, key)? else {
+    let Some((_, old_expiry)) = call.keyspace.string_entry(call.at, key)? else {
         call.reply.null();
         return Ok(());
     };
     let expires_at = options.expiry.resolve(call)?;
-    if let Some(value) = call.store.string(call.at, key)? {
+    if let Some(value) = call.keyspace.string(call.at, key)? {
         call.reply.bulk(value);
     }
     if let Some(time) = expires_at {
-        call.store.expire_at(call.at, key, time);
+        call.keyspace.expire_at(call.at, key, time);
     } else if options.expiry == Expiry::Remove && old_expiry != NEVER {
-        call.store.persist(call.at, key);
+        call.keyspace.persist(call.at, key);
     }
     Ok(())
 }
@@ -120,10 +120,10 @@ pub fn mset(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 pub fn msetnx(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     check_pairs(call)?;
     let mut keys = call.args.iter_from(1).step_by(2);
-    let exists = keys.any(|key| call.store.entry(call.store.locate(key), key).is_some());
+    let exists = keys.any(|key| call.keyspace.entry(call.keyspace.locate(key), key).is_some());
     if !exists {
         set_all(call)?;
-        call.store.effects.name([&b"MSET"[..]].into_iter().chain(call.args.iter_from(1)));
+        call.keyspace.effects.name([&b"MSET"[..]].into_iter().chain(call.args.iter_from(1)));
     }
     call.reply.integer(i64::from(!exists));
     Ok(())
@@ -137,8 +137,8 @@ fn set_all(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     check_pairs(call)?;
     let mut words = call.args.iter_from(1);
     while let (Some(key), Some(value)) = (words.next(), words.next()) {
-        call.store.set_string(call.store.locate(key), key, value, NEVER);
-        call.store.changed(key, Class::String, "set");
+        call.keyspace.set_string(call.keyspace.locate(key), key, value, NEVER);
+        call.keyspace.changed(key, Class::String, "set");
     }
     Ok(())
 }

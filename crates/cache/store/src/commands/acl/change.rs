@@ -18,7 +18,7 @@ const ARGUMENT_BYTES_MAX: usize = 1024;
 pub(super) fn set_user(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let arguments = read_arguments(context)?;
     let (name, arguments) = arguments.split_first().expect("the arity requires a name");
-    if *name == DEFAULT_USER && !context.server.facts.login {
+    if *name == DEFAULT_USER && !context.state.facts.login {
         return Err("ERR the user `default` has no effect while logins are off: start the server with `--auth on`".into());
     }
     let (mut rules, mut password, mut acl) = (Vec::new(), None, UserAcl::default());

@@ -112,7 +112,7 @@ pub(super) fn dry_run(context: &mut Context<'_, '_>) -> Result<(), CommandError>
 
 /// Returns the store's copy of the users and permissions.
 fn read_accounts(context: &Context<'_, '_>) -> Result<Arc<View>, CommandError> {
-    context.server.access.clone().ok_or(accounts::STARTING.into())
+    context.state.access.clone().ok_or(accounts::STARTING.into())
 }
 
 /// Returns the rights of an existing user as Redis shows them: the user's main rules, and

@@ -11,10 +11,10 @@ const BUS_PORT_OFFSET: u16 = 10_000;
 
 /// Runs a command on the cluster bus. For `BumpEpoch`, returns whether the epoch was raised. Other commands return `true`.
 fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandError> {
-    let store = &context.server.store;
-    let in_slot = if let Command::SetSlot(slot, _) = command { store.slot_len(slot) } else { 0 };
-    let keys = Keys { total: store.len() as u64, in_slot: in_slot as u64 };
-    let (now, client) = (context.server.now, context.session.caller.client);
+    let keyspace = &context.state.keyspace;
+    let in_slot = if let Command::SetSlot(slot, _) = command { keyspace.slot_len(slot) } else { 0 };
+    let keys = Keys { total: keyspace.len() as u64, in_slot: in_slot as u64 };
+    let (now, client) = (context.state.now, context.session.caller.client);
     let is_reset = matches!(command, Command::Reset { .. });
     let member = member(context)?;
     // An import brings the present keys of a slot. Those that the store has kept after a refused claim are outdated.
@@ -30,9 +30,9 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
         // `CLUSTER RESET` on a replica deletes all keys. They are deleted at once, because a
         // deletion spread over several turns could also remove keys that are written after the
         // reset.
-        context.server.run_internally(&[b"flushall"]);
+        context.state.run_internally(&[b"flushall"]);
     }
-    context.server.clear_regained_slots();
+    context.state.clear_regained_slots();
     Ok(changed)
 }
 

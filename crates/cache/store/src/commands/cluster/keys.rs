@@ -13,7 +13,7 @@ pub(super) fn slot(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 pub(super) fn count(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     context.integer(2)?;
     let slot = parse_slot(&context.args[2]).map_err(|_| "ERR Invalid slot")?;
-    context.reply.integer(context.server.store.slot_len(slot) as i64);
+    context.reply.integer(context.state.keyspace.slot_len(slot) as i64);
     Ok(())
 }
 
@@ -26,7 +26,7 @@ pub(super) fn get(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         return Err("ERR Invalid slot or number of keys".into());
     };
     let rights = &context.session.caller.rights;
-    let keys = context.server.store.slot_keys(slot);
+    let keys = context.state.keyspace.slot_keys(slot);
     let keys: Vec<&[u8]> = keys.filter(|key| rights.allow(key, READ)).take(max).collect();
     context.reply.array(keys.len());
     keys.into_iter().for_each(|key| context.reply.bulk(key));

@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 
 /// `CLUSTER INFO`
 pub(super) fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let Some(member) = &context.server.cluster else { return single::info(context) };
+    let Some(member) = &context.state.cluster else { return single::info(context) };
     let info = member.bus.read(slots::Bus::info);
     let mut text = format!("cluster_state:{}\r\n", if info.cluster_ok { "ok" } else { "fail" });
     for (name, value) in numbers(&info) {
@@ -42,7 +42,7 @@ fn numbers(info: &ClusterInfo) -> [(&'static str, u64); 8] {
 
 /// `CLUSTER NODES`
 pub(super) fn nodes(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let Some(member) = &context.server.cluster else { return single::nodes(context) };
+    let Some(member) = &context.state.cluster else { return single::nodes(context) };
     let nodes = member.bus.read(slots::Bus::nodes);
     let text: String = nodes.iter().map(|node| format!("{node}\n")).collect();
     context.reply.verbatim(&text);
@@ -69,15 +69,15 @@ pub(super) fn failure_reports(context: &mut Context<'_, '_>) -> Result<(), Comma
 
 /// `CLUSTER MYID`
 pub(super) fn my_id(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let Some(member) = &context.server.cluster else { return single::my_id(context) };
+    let Some(member) = &context.state.cluster else { return single::my_id(context) };
     context.reply.bulk(member.view.map.me.to_string().as_bytes());
     Ok(())
 }
 
 /// `CLUSTER LINKS`
 pub(super) fn links(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let Context { server, reply, .. } = context;
-    let Some(member) = &server.cluster else {
+    let Context { state, reply, .. } = context;
+    let Some(member) = &state.cluster else {
         reply.array(0);
         return Ok(());
     };
@@ -108,7 +108,7 @@ pub(super) fn links(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `CLUSTER SLOTS`
 pub(super) fn slots(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let Some(member) = &context.server.cluster else { return single::slots(context) };
+    let Some(member) = &context.state.cluster else { return single::slots(context) };
     let ranges = member.view.map.ranges();
     let reply = &mut context.reply;
     reply.array(ranges.len());
@@ -142,7 +142,7 @@ fn show_endpoint(node: &ShardNode, preferred: PreferredEndpoint, reply: &mut Rep
 
 /// `CLUSTER SHARDS`
 pub(super) fn shards(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let Some(member) = &context.server.cluster else { return single::shards(context) };
+    let Some(member) = &context.state.cluster else { return single::shards(context) };
     let shards = member.bus.read(slots::Bus::shards);
     let reply = &mut context.reply;
     reply.array(shards.len());

@@ -20,7 +20,7 @@ fn host(context: &Context<'_, '_>) -> String {
 
 pub(super) fn slots(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let host = host(context);
-    let facts = &context.server.facts;
+    let facts = &context.state.facts;
     let reply = &mut context.reply;
     reply.array(1);
     reply.array(3);
@@ -36,7 +36,7 @@ pub(super) fn slots(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 pub(super) fn shards(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let host = host(context);
-    let facts = &context.server.facts;
+    let facts = &context.state.facts;
     let reply = &mut context.reply;
     reply.array(1);
     reply.map(2);
@@ -67,7 +67,7 @@ pub(super) fn shards(context: &mut Context<'_, '_>) -> Result<(), CommandError> 
 
 pub(super) fn nodes(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let host = host(context);
-    let facts = &context.server.facts;
+    let facts = &context.state.facts;
     let line = format!(
         "{} {host}:{}@0 myself,master - 0 0 1 connected 0-16383\n",
         facts.run_id, facts.port
@@ -77,6 +77,6 @@ pub(super) fn nodes(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 pub(super) fn my_id(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    context.reply.bulk(context.server.facts.run_id.as_bytes());
+    context.reply.bulk(context.state.facts.run_id.as_bytes());
     Ok(())
 }

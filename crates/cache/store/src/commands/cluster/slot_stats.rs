@@ -13,12 +13,12 @@ const UNKNOWN_FORM: &str =
 
 /// `CLUSTER SLOT-STATS SLOTSRANGE FIRST LAST` and `CLUSTER SLOT-STATS ORDERBY key-count [LIMIT COUNT] [ASC|DESC]`
 pub(super) fn run(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let Context { server, args, reply, .. } = context;
-    let member = server.cluster.as_ref();
+    let Context { state, args, reply, .. } = context;
+    let member = state.cluster.as_ref();
     let slots =
         member.map_or_else(SlotSet::all, |member| member.bus.read(|bus| bus.shard_slots().clone()));
     let mut counts: Vec<(u16, usize)> =
-        slots.iter().map(|slot| (slot, server.store.slot_len(slot))).collect();
+        slots.iter().map(|slot| (slot, state.keyspace.slot_len(slot))).collect();
     let words: Vec<&[u8]> = (2..args.len()).map(|number| &args[number]).collect();
     match words[..] {
         [form, first, last] if form.eq_ignore_ascii_case(b"slotsrange") => {

@@ -10,7 +10,7 @@ use crate::{
 use access::{Action, Resource};
 use api_types::{CacheStatus, Warning, Warnings};
 use base::NodeId;
-use edge::{CacheDisk, CacheReply, CacheRequest, NodeResponse, StoreState};
+use edge::{CacheDisk, CacheReply, CacheRequest, NodeResponse, StoreOverview};
 
 pub(crate) const PATH: &str = "/v1/cache";
 
@@ -100,7 +100,7 @@ pub(crate) fn add_warnings(
     warnings.silent.dedup();
 }
 
-fn of_store(cx: &Context<'_>, name: String, state: StoreState) -> CacheStatus {
+fn of_store(cx: &Context<'_>, name: String, state: StoreOverview) -> CacheStatus {
     let status = state.status;
     CacheStatus {
         node: cx.node_name(),

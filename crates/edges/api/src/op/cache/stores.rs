@@ -2,15 +2,15 @@
 
 use crate::operation::Context;
 use api_types::{CacheStore, StoreHealth, StoreNumbers, StoreRole};
-use edge::{StoreDescription, StoreState};
+use edge::{StoreDescription, StoreOverview};
 use std::collections::{BTreeMap, btree_map::Entry};
 
 /// Number of hash slots.
 pub(super) const SLOTS: u16 = 16384;
 
 /// Describes a store of this node, followed by the other stores that it knows from the cluster bus.
-pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreState) -> Vec<CacheStore> {
-    let StoreState { status, mut myself, others } = state;
+pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> Vec<CacheStore> {
+    let StoreOverview { status, mut myself, others } = state;
     add_host(cx, &mut myself);
     let lease = status.lease_end.filter(|_| status.slots > 0);
     let numbers = StoreNumbers {

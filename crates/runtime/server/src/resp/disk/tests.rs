@@ -8,17 +8,17 @@ use keyspace::ClientId;
 use store::Facts;
 
 /// A store with its files, without a thread.
-struct Store {
-    clients: Clients,
+struct StoreWithFiles {
+    clients: Store,
     user: ClientId,
     files: Files,
     _poll: mio::Poll,
 }
 
-impl Store {
+impl StoreWithFiles {
     fn open(settings: &FileSettings, host: &Arc<Host>) -> Self {
         let rng = Rng::from_seed([1; 32]);
-        let mut clients = Clients::new(Now::START, rng.clone(), Facts::default());
+        let mut clients = Store::new(Now::START, rng.clone(), Facts::default());
         let user = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
         let poll = mio::Poll::new().expect("events");
         let waker = mio::Waker::new(poll.registry(), mio::Token(0)).expect("a waker");
@@ -51,7 +51,7 @@ impl Store {
 
 /// Data that a primary sends for a full sync: the replies to the replica's handshake, then a file with the key `new`.
 fn sync_of_primary() -> Vec<u8> {
-    let mut primary = Clients::new(Now::START, Rng::from_seed([2; 32]), Facts::default());
+    let mut primary = Store::new(Now::START, Rng::from_seed([2; 32]), Facts::default());
     let user = primary.connect("10.0.0.9:1", "10.0.0.1:6379");
     primary.receive(user, b"set new 1\r\n");
     let mut snapshot = primary.snapshot(SaveRequest::Dump);
@@ -69,7 +69,7 @@ async fn changes_after_full_sync_wait_for_new_base() {
     let directory = tempfile::tempdir().expect("a directory");
     let settings =
         FileSettings { directory: directory.path().to_owned(), persist: CachePersist::Always };
-    let mut store = Store::open(&settings, server.host());
+    let mut store = StoreWithFiles::open(&settings, server.host());
     store.ask("set old 1");
     store.ask("bgrewriteaof");
     store.end_turn();
@@ -86,7 +86,7 @@ async fn changes_after_full_sync_wait_for_new_base() {
         std::thread::yield_now();
     }
     drop(store);
-    let mut store = Store::open(&settings, server.host());
+    let mut store = StoreWithFiles::open(&settings, server.host());
     assert_eq!(store.ask("exists new late"), ":2\r\n");
     assert_eq!(store.ask("dbsize"), ":2\r\n");
     drop(store);

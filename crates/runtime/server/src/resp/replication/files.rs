@@ -14,7 +14,7 @@ use std::{
         mpsc::{Receiver, TryRecvError, sync_channel},
     },
 };
-use store::{Clients, FullSync};
+use store::{FullSync, Store};
 
 /// Maximum number of parts that wait for the socket. Most parts have 64 KiB.
 const PARTS_MAX: usize = 16;
@@ -37,7 +37,7 @@ pub(in super::super) struct FileTransfers(BTreeMap<ClientId, Transfer>);
 
 impl FileTransfers {
     /// Starts a transfer for each replica that needs a full synchronisation.
-    pub fn begin(&mut self, clients: &mut Clients, waker: &Arc<Waker>) {
+    pub fn begin(&mut self, clients: &mut Store, waker: &Arc<Waker>) {
         while let Some(FullSync { client, snapshot, mark }) = clients.begin_full_sync() {
             // If the thread cannot start, the transfer gets a queue without a sender. `send` detects this, and returns the
             // connection as one to close.
@@ -54,7 +54,7 @@ impl FileTransfers {
     /// Sends further parts to each replica whose socket has accepted the earlier ones. Returns the connections to close.
     pub fn send(
         &mut self,
-        clients: &mut Clients,
+        clients: &mut Store,
         connections: &mut BTreeMap<ClientId, Connection>,
         waker: &Waker,
     ) -> Vec<ClientId> {

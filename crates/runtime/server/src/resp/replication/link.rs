@@ -7,7 +7,7 @@ use std::{
     sync::{Arc, mpsc},
     time::Duration,
 };
-use store::{Clients, LinkRequest};
+use store::{LinkRequest, Store};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -26,7 +26,7 @@ impl PrimarySocket {
     /// Opens and closes the connection as the store requests, reads once, and sends the output.
     pub fn serve(
         &mut self,
-        clients: &mut Clients,
+        clients: &mut Store,
         buffer: &mut [u8],
         registry: &Registry,
         token: Token,
@@ -46,7 +46,7 @@ impl PrimarySocket {
         }
     }
 
-    fn follow_requests(&mut self, clients: &mut Clients, waker: &Arc<Waker>) {
+    fn follow_requests(&mut self, clients: &mut Store, waker: &Arc<Waker>) {
         while let Some(request) = clients.take_link_request() {
             // Dropping the receiver also drops the result of an earlier attempt.
             *self = Self::default();
@@ -60,7 +60,7 @@ impl PrimarySocket {
     }
 
     /// Begins to use a connection that the thread has opened.
-    fn open(&mut self, clients: &mut Clients, registry: &Registry, token: Token) {
+    fn open(&mut self, clients: &mut Store, registry: &Registry, token: Token) {
         let Some(result) = &self.connecting else { return };
         let result = match result.try_recv() {
             Ok(result) => result,
@@ -84,7 +84,7 @@ impl PrimarySocket {
         }
     }
 
-    fn read(&mut self, clients: &mut Clients, buffer: &mut [u8]) {
+    fn read(&mut self, clients: &mut Store, buffer: &mut [u8]) {
         let Some(socket) = &mut self.socket else { return self.is_readable = false };
         match socket.read(buffer) {
             Ok(0) => clients.end_link("it has closed the connection"),

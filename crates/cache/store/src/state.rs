@@ -15,7 +15,9 @@ use crate::{
     tracking::Tracking,
 };
 use base::{Budget, Duration, Instant, Now};
-use keyspace::{ClientId, CommandError, Dialect, Rights, SnapshotWriter, Store, command::Command};
+use keyspace::{
+    ClientId, CommandError, Dialect, Keyspace, Rights, SnapshotWriter, command::Command,
+};
 use lua::LogLevel;
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -27,7 +29,7 @@ const LOG_LINES_MAX: usize = 100;
 /// A client must log in within this time. The timeout restarts if it expires while the password is being checked.
 pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Size of the output budget until [`crate::Clients::limit_output`] replaces it.
+/// Size of the output budget until [`crate::Store::limit_output`] replaces it.
 const OUTPUT_BYTES_DEFAULT: usize = 256 << 20;
 /// Maximum size of the waiting input of all connections without a login.
 const ANONYMOUS_MEMORY_MAX: usize = 16 << 20;
@@ -77,8 +79,8 @@ pub(crate) struct ClientTraffic {
     pub output_bytes: u64,
 }
 
-pub(crate) struct Server {
-    pub store: Store,
+pub(crate) struct StoreState {
+    pub keyspace: Keyspace,
     pub facts: Facts,
     /// Membership in a Redis Cluster. `None` if the store is not in a cluster; it then serves all slots.
     pub cluster: Option<Member>,
@@ -104,7 +106,7 @@ pub(crate) struct Server {
     pub replication: Replication,
     pub scripts: Scripts,
     /// Start of the current turn. Timeouts use this time, because it advances even while a script
-    /// runs. In contrast, `store.now()` does not advance during a script, so that no key expires
+    /// runs. In contrast, `keyspace.now()` does not advance during a script, so that no key expires
     /// and no write is refused in the middle of the script.
     pub now: Now,
     /// Whether a script has been running for so long that other clients receive errors.
@@ -112,11 +114,11 @@ pub(crate) struct Server {
     /// The pause in effect: all entries of `pauses`, merged into one.
     pub pause: Option<Pause>,
     pub pauses: BTreeMap<PauseSource, Pause>,
-    /// Whether `pause` has ended or changed. If so, `Clients::deliver` must wake the paused clients.
+    /// Whether `pause` has ended or changed. If so, `Store::deliver` must wake the paused clients.
     pub has_pause_ended: bool,
     /// The running `MIGRATE`.
     pub migration: Option<Migration>,
-    /// Keys that the running `MIGRATE` must send to its target. `Clients::take_migration` takes the request from here.
+    /// Keys that the running `MIGRATE` must send to its target. `Store::take_migration` takes the request from here.
     pub migration_request: Option<MigrationRequest>,
     /// Result of a `MIGRATE` that finished while a script was running. The result is handled after the script ends.
     pub migration_result: Option<MigrationResult>,
@@ -133,10 +135,10 @@ pub(crate) struct Server {
     pub refused_database: Option<(Arc<str>, i64)>,
 }
 
-impl Server {
-    pub fn new(store: Store, facts: Facts, now: Now, seed: u64) -> Self {
+impl StoreState {
+    pub fn new(keyspace: Keyspace, facts: Facts, now: Now, seed: u64) -> Self {
         Self {
-            store,
+            keyspace,
             facts,
             cluster: None,
             access: None,
@@ -211,8 +213,8 @@ impl Server {
     /// Takes a snapshot of all keys, to be written as an RDB file. `about` contains additional auxiliary fields for the file.
     pub fn snapshot(&mut self, dialect: Dialect, about: &[(&str, &str)]) -> SnapshotWriter {
         let started = self.timing.time();
-        let server = [("redis-ver", self.facts.redis_version), ("redis-bits", "64")];
-        let snapshot = self.store.snapshot(dialect, &[&server, about].concat());
+        let state = [("redis-ver", self.facts.redis_version), ("redis-bits", "64")];
+        let snapshot = self.keyspace.snapshot(dialect, &[&state, about].concat());
         self.timing.latest_snapshot = self.timing.time().since(started);
         snapshot
     }
@@ -228,7 +230,7 @@ impl Server {
     /// `client` is the client that ran the commands.
     pub fn report_changes(&mut self, client: ClientId) {
         if !self.tracking.is_idle() {
-            let changes = std::iter::from_fn(|| self.store.take_change());
+            let changes = std::iter::from_fn(|| self.keyspace.take_change());
             self.tracking.invalidate(changes, client);
         }
     }

@@ -1,6 +1,6 @@
 //! Reads the keyspace part by part, for `SCAN`, expiry and eviction.
 
-use super::{GROUP, Keyspace, Tables};
+use super::{GROUP, KeyMap, Tables};
 use crate::{
     location::POSITION_BITS,
     segment::{Entry, NEVER, Segment},
@@ -56,7 +56,7 @@ impl Part for Tables {
     }
 }
 
-impl Keyspace {
+impl KeyMap {
     /// Finds the first segment at or after the cursor. Returns its slot, the segment, and the cursor at which to continue.
     pub fn segment_from(&self, from: Cursor) -> Option<(u16, &Segment<Value>, Cursor)> {
         let (mut slot, mut position) = (from.slot(), from.position());

@@ -1,18 +1,18 @@
 //! All connections of one store.
 //!
-//! A *turn* begins when the thread wakes up. [`Clients::receive`] runs the commands of each connection that is
+//! A *turn* begins when the thread wakes up. [`Store::receive`] runs the commands of each connection that is
 //! readable. The replies of a turn are collected in one buffer and sent together at its end, so idle connections need
 //! no buffers.
 
 use crate::{
     input::Scratch,
     scripts::ScriptSettings,
-    server::{Facts, LOGIN_TIMEOUT, ResourceUsage, Server},
     session::{Session, Waits},
+    state::{Facts, LOGIN_TIMEOUT, ResourceUsage, StoreState},
 };
 use base::{Budget, Duration, Instant, Now, Reservation, Rng};
 use edge::CacheStatus;
-use keyspace::{ClientId, EvictionPolicy, Reply, SMALL_REPLY_BYTES_MAX, Store};
+use keyspace::{ClientId, EvictionPolicy, Keyspace, Reply, SMALL_REPLY_BYTES_MAX};
 use lua::LogLevel;
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -29,8 +29,8 @@ const OUTPUT_KEPT_BYTES: usize = 16 * 1024 * 1024;
 const LOGIN_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// A store and its connections.
-pub struct Clients {
-    pub(crate) server: Server,
+pub struct Store {
+    pub(crate) state: StoreState,
     last_client: u64,
     scratch: Scratch,
     /// Output of the current turn.
@@ -43,13 +43,13 @@ pub struct Clients {
     paused: BTreeSet<ClientId>,
 }
 
-impl Clients {
+impl Store {
     /// Creates an empty store without connections.
     #[must_use]
     pub fn new(now: Now, mut rng: Rng, facts: Facts) -> Self {
         let seed = rng.next_u64();
         Self {
-            server: Server::new(Store::new(now, rng), facts, now, seed),
+            state: StoreState::new(Keyspace::new(now, rng), facts, now, seed),
             last_client: 0,
             scratch: Scratch::default(),
             output: Vec::new(),
@@ -65,80 +65,80 @@ impl Clients {
     pub fn successor(&self, now: Now, rng: Rng, facts: Facts) -> Self {
         let mut next = Self::new(now, rng, facts);
         next.last_client = self.last_client;
-        next.server.access = self.server.access.clone();
+        next.state.access = self.state.access.clone();
         next.continue_replication(self);
         next
     }
 
     /// Limits the memory of keys and values, until a client changes the limit with `CONFIG SET`.
     pub fn limit_memory(&mut self, bytes: usize, policy: EvictionPolicy) {
-        self.server.store.limit_memory(Some(bytes), policy);
+        self.state.keyspace.limit_memory(Some(bytes), policy);
     }
 
     /// Changes the settings for scripts. A new time limit also applies to the running script.
     pub fn configure_scripts(&mut self, settings: ScriptSettings) {
-        self.server.scripts.settings = settings;
+        self.state.scripts.settings = settings;
     }
 
     /// Makes the output of new connections count against this budget, which the store shares with the rest of its node.
     pub fn limit_output(&mut self, budget: Budget) {
-        self.server.output_budget = budget;
+        self.state.output_budget = budget;
     }
 
     /// Sets whether new connections must log in.
     pub fn require_login(&mut self, login: bool) {
-        self.server.facts.login = login;
+        self.state.facts.login = login;
     }
 
     /// Adds a connection from the client's address `remote` to the store's address `local`.
     pub fn connect(&mut self, remote: &str, local: &str) -> ClientId {
         self.last_client += 1;
         let client = ClientId(self.last_client);
-        let mut session = Session::new(client, remote, local, &self.server);
+        let mut session = Session::new(client, remote, local, &self.state);
         if session.user.is_none() {
-            session.login_due = self.server.expect_login(client);
+            session.login_due = self.state.expect_login(client);
         }
-        self.server.sessions.insert(client, Some(Box::new(session)));
-        self.server.traffic.connections_accepted += 1;
+        self.state.sessions.insert(client, Some(Box::new(session)));
+        self.state.traffic.connections_accepted += 1;
         client
     }
 
     /// Removes a connection that has ended.
     pub fn disconnect(&mut self, client: ClientId) {
         self.paused.remove(&client);
-        let runs_script = self.server.scripts.client() == Some(client);
-        if runs_script && let Some(Some(session)) = self.server.sessions.get_mut(&client) {
+        let runs_script = self.state.scripts.client() == Some(client);
+        if runs_script && let Some(Some(session)) = self.state.sessions.get_mut(&client) {
             // Keeps the session until its script ends. Stopping the script early could leave its changes half done.
             return session.is_disconnected = true;
         }
-        if let Some(mut session) = self.server.sessions.remove(&client).flatten() {
-            session.end(&mut self.server);
+        if let Some(mut session) = self.state.sessions.remove(&client).flatten() {
+            session.end(&mut self.state);
         }
     }
 
     /// Returns statistics for operators.
     #[must_use]
     pub fn status(&self) -> CacheStatus {
-        let store = &self.server.store;
-        let (lookups, (limit, eviction)) = (store.lookups(), store.memory_limit());
-        let view = self.server.cluster.as_ref().map(|member| &member.view);
-        let replication = &self.server.replication;
+        let keyspace = &self.state.keyspace;
+        let (lookups, (limit, eviction)) = (keyspace.lookups(), keyspace.memory_limit());
+        let view = self.state.cluster.as_ref().map(|member| &member.view);
+        let replication = &self.state.replication;
         CacheStatus {
-            keys: store.len() as u64,
-            memory_bytes: store.heap_size() as u64,
+            keys: keyspace.len() as u64,
+            memory_bytes: keyspace.heap_size() as u64,
             memory_bytes_max: limit.unwrap_or(0) as u64,
             eviction: eviction.name(),
-            disk: self.server.persistence.disk(),
+            disk: self.state.persistence.disk(),
             disk_bytes: {
-                let files = &self.server.persistence.status;
+                let files = &self.state.persistence.status;
                 files.log_bytes + files.base_bytes
             },
             hits: lookups.hits,
             misses: lookups.misses,
-            expired: store.expired_keys,
-            evicted: store.evicted_keys,
-            commands: self.server.traffic.commands,
-            connections: self.server.sessions.len() as u64,
+            expired: keyspace.expired_keys,
+            evicted: keyspace.evicted_keys,
+            commands: self.state.traffic.commands,
+            connections: self.state.sessions.len() as u64,
             slots: view.map_or(slots::SLOTS, |view| view.slots_len) as u64,
             is_cluster_down: view.is_some_and(|view| !view.map.cluster_ok),
             lease_end: view.map(|view| view.lease_end()),
@@ -158,14 +158,14 @@ impl Clients {
     /// Begins a turn, and discards the output of the previous turn.
     pub fn begin_turn(&mut self, now: Now) {
         self.discard_output();
-        self.server.now = now;
-        self.server.has_pause_ended |= mem::take(&mut self.server.scripts.gives_way);
-        if self.server.scripts.running.is_some() {
+        self.state.now = now;
+        self.state.has_pause_ended |= mem::take(&mut self.state.scripts.gives_way);
+        if self.state.scripts.running.is_some() {
             self.continue_script(now);
         } else {
             self.begin_store_turn(now);
         }
-        self.server.end_overdue_pauses(now.instant);
+        self.state.end_overdue_pauses(now.instant);
         self.end_anonymous(now.instant);
         self.begin_replication_turn(now.instant);
         self.deliver();
@@ -173,11 +173,11 @@ impl Clients {
 
     /// Closes connections that have not logged in within [`LOGIN_TIMEOUT`].
     fn end_anonymous(&mut self, now: Instant) {
-        while let Some((due, client)) = self.server.logins_due.front().copied()
+        while let Some((due, client)) = self.state.logins_due.front().copied()
             && due <= now
         {
-            self.server.logins_due.pop_front();
-            self.step(client, |session, server, _, output| {
+            self.state.logins_due.pop_front();
+            self.step(client, |session, state, _, output| {
                 if session.user.is_some() || session.login_due != due {
                     return;
                 }
@@ -186,7 +186,7 @@ impl Clients {
                 if session.waits.as_ref().is_some_and(|it| *it != Waits::Output)
                     && age < LOGIN_WAIT_MAX
                 {
-                    return session.login_due = server.expect_login(client);
+                    return session.login_due = state.expect_login(client);
                 }
                 let seconds = LOGIN_TIMEOUT.as_secs();
                 session.fail(&format_args!("ERR no login within {seconds} s"), output);
@@ -198,14 +198,14 @@ impl Clients {
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
         let loses_keys =
-            self.server.cluster.as_ref().is_some_and(|member| !member.lost_slots.is_empty());
-        let is_behind = self.is_running_script() || self.server.tracking.is_full() || loses_keys;
-        if is_behind || self.server.scripts.gives_way {
-            return Some(self.server.now.instant);
+            self.state.cluster.as_ref().is_some_and(|member| !member.lost_slots.is_empty());
+        let is_behind = self.is_running_script() || self.state.tracking.is_full() || loses_keys;
+        if is_behind || self.state.scripts.gives_way {
+            return Some(self.state.now.instant);
         }
-        let pause = self.server.pauses.values().map(|pause| pause.until).min();
-        let login = self.server.logins_due.front().map(|(due, _)| *due);
-        [self.server.store.deadline(), pause, login, self.replication_deadline()]
+        let pause = self.state.pauses.values().map(|pause| pause.until).min();
+        let login = self.state.logins_due.front().map(|(due, _)| *due);
+        [self.state.keyspace.deadline(), pause, login, self.replication_deadline()]
             .into_iter()
             .flatten()
             .min()
@@ -214,87 +214,87 @@ impl Clients {
     /// Whether a script is still running. Each turn runs a part of it.
     #[must_use]
     pub fn is_running_script(&self) -> bool {
-        self.server.scripts.running.is_some()
+        self.state.scripts.running.is_some()
     }
 
     fn begin_store_turn(&mut self, now: Now) {
-        let is_monitored = !self.server.timing.latency_after.is_zero();
-        let started = is_monitored.then(|| self.server.timing.time());
-        self.server.store.begin_turn(now);
-        self.server.delete_lost_keys();
+        let is_monitored = !self.state.timing.latency_after.is_zero();
+        let started = is_monitored.then(|| self.state.timing.time());
+        self.state.keyspace.begin_turn(now);
+        self.state.delete_lost_keys();
         if let Some(started) = started {
-            let duration = self.server.timing.time().since(started);
-            self.server.timing.add_event("expire-cycle", duration, now);
+            let duration = self.state.timing.time().since(started);
+            self.state.timing.add_event("expire-cycle", duration, now);
         }
-        self.server.report_changes(ClientId::default());
+        self.state.report_changes(ClientId::default());
     }
 
     /// Sets the clock that measures the duration of commands. Without a clock, all durations are zero.
     pub fn measure_time(&mut self, clock: impl Fn() -> Instant + 'static) {
-        self.server.scripts.clock = Rc::new(clock);
-        self.server.timing.clock = Some(self.server.scripts.clock.clone());
+        self.state.scripts.clock = Rc::new(clock);
+        self.state.timing.clock = Some(self.state.scripts.clock.clone());
     }
 
     /// Sets the function that `INFO` calls to read the resource usage, such as CPU time and memory.
     pub fn measure_usage(&mut self, read: impl Fn() -> ResourceUsage + 'static) {
-        self.server.read_usage = Box::new(read);
+        self.state.read_usage = Box::new(read);
     }
 
     /// Counts a connection that was refused because of a limit.
     pub fn count_rejected_connection(&mut self) {
-        self.server.traffic.connections_rejected += 1;
+        self.state.traffic.connections_rejected += 1;
     }
 
     /// CPU time of the longest turn since the start, or since `CONFIG RESETSTAT`.
     #[must_use]
     pub fn longest_turn(&self) -> Duration {
-        self.server.timing.longest_turn
+        self.state.timing.longest_turn
     }
 
     /// Records the CPU time of a turn. Only the maximum is kept, for `longest_turn`.
     pub fn record_turn(&mut self, cpu: Duration) {
-        self.server.timing.longest_turn = self.longest_turn().max(cpu);
+        self.state.timing.longest_turn = self.longest_turn().max(cpu);
     }
 
     /// Takes the next line that a script has logged with `redis.log`.
     pub fn take_log_line(&mut self) -> Option<(LogLevel, String)> {
-        self.server.log.pop_front()
+        self.state.log.pop_front()
     }
 
     /// Takes the address of a client that was closed because it has selected another database than 0, and that database.
     pub fn take_refused_database(&mut self) -> Option<(Arc<str>, i64)> {
-        self.server.refused_database.take()
+        self.state.refused_database.take()
     }
 
     /// Whether the thread should stop reading from client sockets. True while a script runs, until it reaches
     /// `busy-reply-threshold`.
     #[must_use]
     pub fn must_not_receive(&self) -> bool {
-        self.server.scripts.blocks_silently()
+        self.state.scripts.blocks_silently()
     }
 
     /// Runs the next part of the running script. The store's clock, which decides when keys expire,
     /// does not advance until the script has ended.
     fn continue_script(&mut self, now: Now) {
-        let Some(client) = self.server.scripts.client() else { return };
-        let Some(input) = self.server.scripts.next_input(now.instant) else { return };
-        self.step(client, |session, server, _, output| {
-            session.continue_script(input, server, output)
+        let Some(client) = self.state.scripts.client() else { return };
+        let Some(input) = self.state.scripts.next_input(now.instant) else { return };
+        self.step(client, |session, state, _, output| {
+            session.continue_script(input, state, output)
         });
-        let becomes_busy = self.server.scripts.check_time(now.instant);
-        self.server.is_busy |= becomes_busy;
+        let becomes_busy = self.state.scripts.check_time(now.instant);
+        self.state.is_busy |= becomes_busy;
         if !self.is_running_script() {
-            self.server.is_busy = false;
-            (self.server.scripts.gives_way, self.server.scripts.last_slow_client) = (true, client);
-            self.server.store.serve_waiting();
+            self.state.is_busy = false;
+            (self.state.scripts.gives_way, self.state.scripts.last_slow_client) = (true, client);
+            self.state.keyspace.serve_waiting();
             self.take_next_role();
             // Advances the store's clock before `end_migration`, because that call runs the
             // commands that the migration has paused.
             self.begin_store_turn(now);
-            if let Some(result) = self.server.migration_result.take() {
+            if let Some(result) = self.state.migration_result.take() {
                 self.end_migration(result);
             }
-            let session = self.server.sessions.get(&client).and_then(Option::as_ref);
+            let session = self.state.sessions.get(&client).and_then(Option::as_ref);
             if session.is_some_and(|session| session.is_disconnected) {
                 self.disconnect(client);
             }
@@ -308,27 +308,27 @@ impl Clients {
     /// comes last, so that the scripts of all clients take turns.
     fn release_held(&mut self) {
         let mut held: Vec<ClientId> = self
-            .server
+            .state
             .sessions
             .iter()
             .filter(|(_, session)| session.as_ref().is_some_and(|session| session.holds_input()))
             .map(|(client, _)| *client)
             .collect();
-        let first = held.partition_point(|client| *client <= self.server.scripts.last_slow_client);
+        let first = held.partition_point(|client| *client <= self.state.scripts.last_slow_client);
         held.rotate_left(first);
         for client in held {
-            self.step(client, |session, server, scratch, output| {
-                session.receive(&[], server, scratch, output);
+            self.step(client, |session, state, scratch, output| {
+                session.receive(&[], state, scratch, output);
             });
         }
     }
 
     /// Parses the bytes received from a client, and runs the commands in them.
     pub fn receive(&mut self, client: ClientId, input: &[u8]) {
-        self.server.traffic.input_bytes += input.len() as u64;
-        self.step(client, |session, server, scratch, output| {
-            session.last_active = server.now;
-            session.receive(input, server, scratch, output);
+        self.state.traffic.input_bytes += input.len() as u64;
+        self.step(client, |session, state, scratch, output| {
+            session.last_active = state.now;
+            session.receive(input, state, scratch, output);
         });
         self.deliver();
     }
@@ -341,7 +341,7 @@ impl Clients {
         if self.is_replica(client) {
             return;
         }
-        if let Some(Some(session)) = self.server.sessions.get_mut(&client)
+        if let Some(Some(session)) = self.state.sessions.get_mut(&client)
             && !session.is_waiting()
         {
             session.waits = Some(Waits::Output);
@@ -364,13 +364,13 @@ impl Clients {
     /// Continues with the commands of a paused connection, after its output was sent.
     pub fn resume(&mut self, client: ClientId) {
         if self.paused.remove(&client) {
-            self.step(client, |session, server, scratch, output| {
+            self.step(client, |session, state, scratch, output| {
                 // Clears only `Waits::Output`. The connection can have another reason to wait by now, for example a `BLPOP`
                 // whose last bytes arrived during the pause.
                 if session.waits == Some(Waits::Output) {
                     session.waits = None;
                 }
-                session.receive(&[], server, scratch, output);
+                session.receive(&[], state, scratch, output);
             });
             self.deliver();
         }
@@ -378,7 +378,7 @@ impl Clients {
 
     /// Answers a client that has sent `SAVE`.
     pub(crate) fn end_save(&mut self, client: ClientId, has_failed: bool) {
-        self.step(client, |session, server, scratch, output| {
+        self.step(client, |session, state, scratch, output| {
             let protocol = session.protocol();
             session.end_wait(output, |output| {
                 let mut reply = Reply::new(output, protocol);
@@ -388,7 +388,7 @@ impl Clients {
                     reply.ok();
                 }
             });
-            session.receive(&[], server, scratch, output);
+            session.receive(&[], state, scratch, output);
         });
         self.deliver();
     }
@@ -399,18 +399,18 @@ impl Clients {
         self.replies.extend(clients.iter().map(|client| (*client, 0..0)));
     }
 
-    /// Calls `step` with the session of `client`. During the call, the session's entry in `server.sessions` is `None`.
+    /// Calls `step` with the session of `client`. During the call, the session's entry in `state.sessions` is `None`.
     pub(crate) fn step(
         &mut self,
         client: ClientId,
-        step: impl FnOnce(&mut Session, &mut Server, &mut Scratch, &mut Vec<u8>),
+        step: impl FnOnce(&mut Session, &mut StoreState, &mut Scratch, &mut Vec<u8>),
     ) {
-        let Some(mut session) = self.server.sessions.get_mut(&client).and_then(Option::take) else {
+        let Some(mut session) = self.state.sessions.get_mut(&client).and_then(Option::take) else {
             return;
         };
         let start = self.output.len();
-        step(&mut session, &mut self.server, &mut self.scratch, &mut self.output);
-        session.count_memory(&mut self.server, &mut self.output);
+        step(&mut session, &mut self.state, &mut self.scratch, &mut self.output);
+        session.count_memory(&mut self.state, &mut self.output);
         self.add_output(client, start..self.output.len());
         if session.is_closing() {
             self.replies.push_back((client, 0..0));
@@ -418,8 +418,8 @@ impl Clients {
         if session.waits == Some(Waits::Output) {
             self.paused.insert(client);
         }
-        self.server.report_changes(client);
-        if let Some(place) = self.server.sessions.get_mut(&client) {
+        self.state.report_changes(client);
+        if let Some(place) = self.state.sessions.get_mut(&client) {
             *place = Some(session);
         }
     }
@@ -430,7 +430,7 @@ impl Clients {
             self.replies.push_back((client, range));
         }
         if self.output.len() > SMALL_REPLY_BYTES_MAX {
-            let budget = &self.server.output_budget;
+            let budget = &self.state.output_budget;
             self.output_room.get_or_insert_with(|| budget.count(0)).resize(self.output.len());
         }
     }
@@ -449,33 +449,33 @@ impl Clients {
     /// Also closes killed connections.
     pub(crate) fn deliver(&mut self) {
         self.accept_offsets();
-        if mem::take(&mut self.server.has_pause_ended) {
-            for session in self.server.sessions.values_mut().flatten() {
+        if mem::take(&mut self.state.has_pause_ended) {
+            for session in self.state.sessions.values_mut().flatten() {
                 session.waits = session.waits.take().filter(|waits| *waits != Waits::Pause);
             }
             self.release_held();
         }
-        while let Some((client, reply)) = self.server.store.take_reply() {
-            self.step(client, |session, server, scratch, output| {
+        while let Some((client, reply)) = self.state.keyspace.take_reply() {
+            self.step(client, |session, state, scratch, output| {
                 // A blocking command such as `BLPOP` can change keys. Its reply therefore needs a valid write lease, like the
                 // reply to any write.
-                if let Some(member) = &mut server.cluster
+                if let Some(member) = &mut state.cluster
                     && member.view.map.has_slots()
                     && !reply.starts_with(b"-")
                 {
                     member.add_writer(client);
                 }
-                server.errors.observe(&reply);
+                state.errors.observe(&reply);
                 session.end_wait(output, |output| output.extend_from_slice(&reply));
-                session.receive(&[], server, scratch, output);
+                session.receive(&[], state, scratch, output);
             });
         }
-        for client in mem::take(&mut self.server.killed) {
+        for client in mem::take(&mut self.state.killed) {
             // Ends the session now instead of when its socket is closed. Otherwise, a killed subscriber or blocked client
             // could still receive data in between.
-            self.step(client, |session, server, _, _| {
+            self.step(client, |session, state, _, _| {
                 if session.is_closing() {
-                    session.end(server);
+                    session.end(state);
                 }
             });
             self.replies.push_back((client, 0..0));
@@ -493,7 +493,7 @@ impl Clients {
     /// Like [`Self::take_output`], with a range of [`Self::output`]. Clients that receive the same bytes get equal ranges.
     pub fn take_output_range(&mut self) -> Option<(ClientId, Range<usize>)> {
         let (client, range) = self.replies.pop_front()?;
-        self.server.traffic.output_bytes += range.len() as u64;
+        self.state.traffic.output_bytes += range.len() as u64;
         Some((client, range))
     }
 
@@ -513,9 +513,9 @@ mod tests {
         AccountReply::Right { user: "a".into(), revision: base::Revision(1) }
     }
 
-    fn clients(login: bool) -> Clients {
+    fn clients(login: bool) -> Store {
         let facts = Facts { login, ..Facts::default() };
-        Clients::new(Now::START, Rng::from_seed([1; 32]), facts)
+        Store::new(Now::START, Rng::from_seed([1; 32]), facts)
     }
 
     #[test]
@@ -572,7 +572,7 @@ mod tests {
         clients.receive(client, b"set a 1\r\nincr a\r\nget a\r\nget b\r\nmget a b c\r\n");
         let CacheStatus { keys, hits, misses, commands, .. } = clients.status();
         assert_eq!((keys, hits, misses, commands), (1, 2, 3, 5));
-        let hot = clients.server.store.hot_keys(9);
+        let hot = clients.state.keyspace.hot_keys(9);
         assert_eq!((hot.0, &*hot.1[0].key), (1, &b"a"[..]), "the first command is sampled");
     }
 
@@ -583,7 +583,7 @@ mod tests {
         let mut clients = clients(true);
         let before = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
         clients.receive(before, b"auth a b\r\n");
-        let facts = clients.server.facts.clone();
+        let facts = clients.state.facts.clone();
         let mut next = clients.successor(Now::START, Rng::from_seed([2; 32]), facts);
         let after = next.connect("10.0.0.9:2", "10.0.0.1:6379");
         next.end_account_request(before, right_password());
@@ -599,12 +599,12 @@ mod tests {
         for number in 0..1000 {
             clients.receive(client, format!("set {number} {}\r\n", "x".repeat(1000)).as_bytes());
         }
-        let limit = clients.server.store.heap_size() / 2;
+        let limit = clients.state.keyspace.heap_size() / 2;
         clients.limit_memory(limit, EvictionPolicy::AllKeysLru);
         while clients.deadline() == Some(Now::START.instant) {
             clients.begin_turn(Now::START);
         }
-        assert!((limit * 9 / 10..=limit).contains(&clients.server.store.heap_size()));
+        assert!((limit * 9 / 10..=limit).contains(&clients.state.keyspace.heap_size()));
     }
 
     #[test]
@@ -613,7 +613,7 @@ mod tests {
         let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
         clients.receive(client, b"set a 1\r\nclient no-touch on\r\n");
         let mut idle_after = |commands: &str| {
-            let now = clients.server.now.after(Duration::from_secs(10));
+            let now = clients.state.now.after(Duration::from_secs(10));
             clients.begin_turn(now);
             clients.receive(client, format!("{commands}\r\nobject idletime a\r\n").as_bytes());
             let output = clients.take_output().expect("replies").1.to_vec();

@@ -4,6 +4,10 @@
 //! number of arguments, flags, key positions, categories, tips and key specifications. The table is the source for `COMMAND`,
 //! for the checks before a command runs, and for the manual.
 
+mod flags;
+
+pub use flags::Flag;
+
 use crate::{
     arguments::Arguments,
     call::Call,
@@ -32,7 +36,7 @@ pub struct Command {
     /// Number of arguments including the name. A negative value `-n` means at least `n` arguments.
     pub arity: i32,
     /// Flags, as `COMMAND` shows them.
-    pub flags: Vec<&'static str>,
+    pub flags: Vec<Flag>,
     /// Positions of the keys among the arguments.
     pub keys: KeyRange,
     /// ACL categories of the command, without the leading `@`.
@@ -74,7 +78,7 @@ impl Command {
             text.split(' ').filter(|part| *part != "-").collect()
         };
         let (name, group, arity) = (next()?, next()?, next()?.parse().ok()?);
-        let flags = list(next()?);
+        let flags: Vec<Flag> = list(next()?).into_iter().map(Flag::parse).collect::<Option<_>>()?;
         let keys: Vec<i32> = next()?.split(' ').filter_map(|number| number.parse().ok()).collect();
         let &[first, last, step] = keys.as_slice() else { return None };
         let categories = list(next()?);
@@ -89,13 +93,19 @@ impl Command {
             key_specs: list(next()?).into_iter().filter_map(KeySpec::parse).collect(),
             is_container: TABLE.contains(&format!("\n{name}|")),
             is_subcommand: name.contains('|'),
-            is_write: flags.contains(&"write"),
-            is_short: flags.contains(&"fast") || group == "string" && name != "lcs",
-            denies_oom: flags.contains(&"denyoom"),
-            has_one_key: keys == [1, 1, 1] && !flags.contains(&"movablekeys"),
+            is_write: flags.contains(&Flag::Write),
+            is_short: flags.contains(&Flag::Fast) || group == "string" && name != "lcs",
+            denies_oom: flags.contains(&Flag::DenyOom),
+            has_one_key: keys == [1, 1, 1] && !flags.contains(&Flag::MovableKeys),
             flags,
             handler: families::handler(name),
         })
+    }
+
+    /// Whether the command has a flag.
+    #[must_use]
+    pub fn has(&self, flag: Flag) -> bool {
+        self.flags.contains(&flag)
     }
 
     /// Whether the store implements this command. Other commands, such as `WATCH`, are handled by

@@ -2,7 +2,11 @@
 //!
 //! Without repeated keys, such a command reads at most the stored data. With them, the client chooses a factor.
 
-use crate::{call::Call, command::Command, error::CommandError};
+use crate::{
+    call::Call,
+    command::{Command, Flag},
+    error::CommandError,
+};
 use std::collections::BTreeMap;
 
 /// Groups of the commands that combine the values of several keys.
@@ -20,7 +24,7 @@ impl Call<'_, '_> {
     pub(crate) fn check_repeats(&mut self, command: &Command) -> Result<(), CommandError> {
         if self.args.len() <= FREE_MENTIONS + 1
             || !GROUPS.contains(&command.group)
-            || command.flags.contains(&"fast")
+            || command.has(Flag::Fast)
             || self.caller.output_budget.is_none()
         {
             return Ok(());

@@ -10,7 +10,7 @@ pub use selector::{RuleError, Selector};
 use crate::{
     arguments::Arguments,
     client::Use,
-    command::{self, Command},
+    command::{self, Command, Flag},
     error::CommandError,
 };
 use std::sync::Arc;
@@ -83,7 +83,7 @@ impl Rights {
                 Err(error) => denial = Some(error),
             }
         }
-        if command.flags.contains(&"no_auth") {
+        if command.has(Flag::NoAuth) {
             return Ok(());
         }
         Err(denial.unwrap_or_else(|| CommandError::no_command_right(command.name)))

@@ -4,7 +4,10 @@
 use crate::state::StoreState;
 use base::Instant;
 use edge::CacheDisk;
-use keyspace::{ClientId, CommandError, Dialect, Keyspace, command::Command};
+use keyspace::{
+    ClientId, CommandError, Dialect, Keyspace,
+    command::{Command, Flag},
+};
 use std::{collections::VecDeque, sync::Arc};
 
 /// Type of file that a client can ask the store to write.
@@ -122,8 +125,7 @@ impl Persistence {
     /// true, the command counts as a write; an example is an `EXEC` whose transaction contains a
     /// write.
     pub fn check(&self, command: &Command, writes: bool) -> Result<(), CommandError> {
-        let has = |flag| command.flags.contains(&flag);
-        if self.loading.is_some() && !has("loading") {
+        if self.loading.is_some() && !command.has(Flag::Loading) {
             return Err("LOADING Redis is loading the dataset in memory".into());
         }
         let Some(error) = &self.status.error else { return Ok(()) };

@@ -13,7 +13,7 @@ use base::{Instant, Now, Reservation};
 use keyspace::{
     Arguments, Caller, ClientId, CommandError, KeyLocation, OwnedArguments, Protocol, Reply,
     ReplyRoom, Rights, Subscription,
-    command::Command,
+    command::{Command, Flag},
     request::{REQUEST_BYTES_MAX, RequestLimits},
 };
 use lua::Input;
@@ -394,7 +394,7 @@ impl Session {
         }
         let client = self.caller.client;
         let is_script = command.name.starts_with("eval");
-        if if is_script { state.scripts.has_read } else { command.flags.contains(&"readonly") } {
+        if if is_script { state.scripts.has_read } else { command.has(Flag::ReadOnly) } {
             state.report_changes(client);
             let keys = command.keys_in(args);
             keys.iter().for_each(|(number, _)| state.tracking.remember(client, &args[*number]));
@@ -428,11 +428,11 @@ impl Session {
     /// Checks whether the connection may send this command now.
     fn admit(&self, args: Arguments<'_>) -> Result<&'static Command, CommandError> {
         let command = commands::resolve(args)?;
-        if self.transaction.is_some() && command.flags.contains(&"no_multi") {
+        if self.transaction.is_some() && command.has(Flag::NoMulti) {
             return Err("ERR Command not allowed inside a transaction".into());
         }
         commands::check_built(command)?;
-        if self.user.is_none() && !command.flags.contains(&"no_auth") {
+        if self.user.is_none() && !command.has(Flag::NoAuth) {
             return Err(CommandError::from("NOAUTH Authentication required."));
         }
         if !command.accepts(args.len()) {
@@ -456,7 +456,7 @@ impl Session {
 
     /// Checks whether the store can run a command in its present state.
     fn check_state(&self, command: &Command, state: &mut StoreState) -> Result<(), CommandError> {
-        if state.is_busy && !command.flags.contains(&"allow_busy") {
+        if state.is_busy && !command.has(Flag::AllowBusy) {
             return Err(CommandError::from(
                 "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.",
             ));
@@ -464,7 +464,7 @@ impl Session {
         if state.refuses_commands() {
             let writes = command.name == "exec" && self.queued().any(|(queued, _)| queued.is_write);
             state.check_state(command, writes)?;
-            let needs_keys = |(queued, _): &(&Command, _)| !queued.flags.contains(&"stale");
+            let needs_keys = |(queued, _): &(&Command, _)| !queued.has(Flag::Stale);
             if command.name == "exec" && self.queued().any(needs_keys) {
                 state.replication.check_freshness()?;
             }

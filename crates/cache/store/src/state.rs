@@ -16,7 +16,8 @@ use crate::{
 };
 use base::{Budget, Duration, Instant, Now};
 use keyspace::{
-    ClientId, CommandError, Dialect, Keyspace, Rights, SnapshotWriter, command::Command,
+    ClientId, CommandError, Dialect, Keyspace, Rights, SnapshotWriter,
+    command::{Command, Flag},
 };
 use lua::LogLevel;
 use std::{
@@ -192,7 +193,7 @@ impl StoreState {
             if changes_role {
                 return Ok(());
             }
-            if !writes && !command.is_write && !command.flags.contains(&"stale") {
+            if !writes && !command.is_write && !command.has(Flag::Stale) {
                 self.replication.check_freshness()?;
             }
         }

@@ -6,7 +6,7 @@
 use base::{Duration, Instant, Now};
 use keyspace::{
     Arguments,
-    command::{self, Command},
+    command::{self, Command, Flag},
 };
 use std::collections::{BTreeMap, VecDeque};
 
@@ -187,9 +187,9 @@ impl Timing {
         // Raises `calls` to at least 1, because `CONFIG RESETSTAT` may have reset the counter while this call was running.
         statistics.calls = statistics.calls.max(1);
         statistics.add(duration);
-        let event = if command.flags.contains(&"fast") { "fast-command" } else { "command" };
+        let event = if command.has(Flag::Fast) { "fast-command" } else { "command" };
         self.add_event(event, duration, now);
-        let is_logged = !command.flags.contains(&"skip_slowlog");
+        let is_logged = !command.has(Flag::SkipSlowlog);
         (is_logged && self.slow_after.is_some_and(|limit| duration >= limit)).then_some(duration)
     }
 

@@ -5,7 +5,10 @@ use crate::{
     session::{Asking, Session},
     state::{READ_ONLY, StoreState},
 };
-use keyspace::{Arguments, CommandError, Keyspace, command::Command};
+use keyspace::{
+    Arguments, CommandError, Keyspace,
+    command::{Command, Flag},
+};
 use slots::{KeyAccess, KeysPresent, Route, ShardNode};
 
 /// Commands whose first argument is a sharded Pub/Sub channel. A replica also serves these commands.
@@ -50,7 +53,7 @@ impl<'a> Request<'a> {
         let keys = command.keys_in(args).into_iter();
         self.keys.extend(keys.filter_map(|(number, _)| args.get(number)));
         self.access.writes |= command.is_write;
-        self.access.asking |= command.flags.contains(&"asking");
+        self.access.asking |= command.has(Flag::Asking);
         self.has_channels |= SHARDED_CHANNELS.contains(&command.name);
         self.access.migrates |= command.name == "migrate";
     }

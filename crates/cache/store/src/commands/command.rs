@@ -68,7 +68,8 @@ fn describe(command: &Command, reply: &mut Reply<'_>) {
     reply.array(10);
     reply.bulk(command.name.as_bytes());
     reply.integer(command.arity.into());
-    words(reply, &command.flags, "");
+    let flags: Vec<&str> = command.flags.iter().map(|flag| flag.name()).collect();
+    words(reply, &flags, "");
     reply.integer(command.keys.first as i64);
     reply.integer(command.keys.last.into());
     reply.integer(command.keys.step as i64);

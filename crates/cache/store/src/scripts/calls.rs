@@ -8,7 +8,10 @@ use crate::{
     session::{Session, Waits},
     state::{READ_ONLY, StoreState},
 };
-use keyspace::{Arguments, CommandError, OwnedArguments, Protocol, Reply, command::Command};
+use keyspace::{
+    Arguments, CommandError, OwnedArguments, Protocol, Reply,
+    command::{Command, Flag},
+};
 use lua::{Input, Output};
 
 /// Maximum number of commands that a script runs in one turn. The limit lets the store read the requests of other clients, such
@@ -117,7 +120,7 @@ fn admit(
     if !command.accepts(args.len()) {
         return Err("ERR Wrong number of args calling Redis command from script".into());
     }
-    if command.flags.contains(&"noscript") {
+    if command.has(Flag::NoScript) {
         return Err("ERR This Redis command is not allowed from script".into());
     }
     commands::check_built(command)?;
@@ -125,7 +128,7 @@ fn admit(
     if command.is_write && state.replication.link.is_some() {
         return Err(READ_ONLY.into());
     }
-    if !command.flags.contains(&"stale") && state.replication.check_freshness().is_err() {
+    if !command.has(Flag::Stale) && state.replication.check_freshness().is_err() {
         return Err("ERR Can not execute the command on a stale replica".into());
     }
     let Some(running) = &mut state.scripts.running else { return Ok(command) };
@@ -139,7 +142,7 @@ fn admit(
     }
     session.caller.ignores_memory_limit = running.has_written || running.ignores_memory_limit;
     running.has_written |= command.is_write;
-    state.scripts.has_read |= command.flags.contains(&"readonly");
+    state.scripts.has_read |= command.has(Flag::ReadOnly);
     Ok(command)
 }
 

@@ -1,18 +1,22 @@
-//! Edge for clients of Redis: RESP2, RESP3 and inline commands.
+//! A store: what Redis calls a node. It has sessions (RESP2, RESP3 and inline commands), scripts, replication and files.
 //!
-//! [`Store`] has no sockets, threads or clocks. The caller passes received bytes and sends the output. The caller
-//! works in *turns*: a turn is one iteration of the event loop of the store's thread.
+//! Three state machines without sockets, threads or clocks make up a running store. `server` and `sim` drive all of them.
+//!
+//! | machine | decides | in `server` |
+//! |---|---|---|
+//! | [`StoreHost`] | the order of a turn, when a reply may leave, what goes to the disk | the store's thread |
+//! | [`DiskWorker`] | when the log is synced, what happens after a disk error | a second thread |
+//! | [`BusHost`] | slot map, lease and role in a Redis Cluster | a task |
 #![forbid(unsafe_code)]
 
 mod accounts;
 mod cluster;
 mod commands;
 mod error_counts;
+mod host;
 mod inline;
 mod input;
 mod inspect;
-#[cfg(test)]
-mod limit_tests;
 mod migration;
 mod pause;
 mod persistence;
@@ -23,6 +27,8 @@ mod session;
 mod state;
 mod store;
 mod subscriptions;
+#[cfg(test)]
+mod tests;
 mod timing;
 mod tracking;
 
@@ -30,13 +36,19 @@ pub use accounts::{
     AccountInput, AccountOperation, AccountOutput, AccountReply, AccountRequest, AccountSession,
     DEFAULT_USER,
 };
-pub use cluster::{ClusterBus, LinkTraffic, PendingOutputs, PreferredEndpoint};
+pub use cluster::{
+    BusHost, BusInput, BusNotice, BusOutput, BusRefusal, ClusterBus, ClusterView, LinkTraffic,
+    Order, PreferredEndpoint, SEARCH_INTERVAL,
+};
 pub use commands::command_table;
+pub use host::{
+    DiskJob, DiskOutput, DiskReport, DiskWorker, Encoding, Input, Notice, Output, Part, Persist,
+    Reply, Save, Settings, Setup, Source, StoreHost, StoreProbe, StoreStatus,
+};
 pub use lua::LogLevel;
 pub use migration::{MigrationRequest, MigrationResult};
-pub use persistence::{FilesStatus, SaveRequest, SaveStatus};
-pub use pushes::SHARED_BYTES_MIN;
-pub use replication::{FullSync, LinkRequest, ReplicationEvent, ReplicationStatus};
+pub use replication::{LinkRequest, ReplicationEvent, ReplicationStatus};
 pub use scripts::ScriptSettings;
 pub use state::{Facts, LOGIN_TIMEOUT, ResourceUsage};
-pub use store::Store;
+
+use store::Store;

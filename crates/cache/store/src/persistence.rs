@@ -1,11 +1,12 @@
-//! State of a store's files, for commands such as `SAVE` and `INFO`. The `server` crate reads and writes the files.
+//! State of a store's files, for commands such as `SAVE` and `INFO`. The module `host` reads and writes the files.
 //! Here, "the log" is the store's append-only file (AOF), not the Raft log.
 
 use crate::state::StoreState;
+use aof::{Progress, Recovery};
 use base::Instant;
 use edge::CacheDisk;
 use keyspace::{
-    ClientId, CommandError, Dialect, Keyspace,
+    ClientId, CommandError, Dialect,
     command::{Command, Flag},
 };
 use std::{collections::VecDeque, sync::Arc};
@@ -85,7 +86,7 @@ pub(crate) struct Persistence {
     pub requests: VecDeque<SaveRequest>,
     /// Clients that wait for the end of `SAVE`.
     pub waiting: Vec<ClientId>,
-    /// Value of [`Keyspace::changes`] when the last successful dump began. Before the first dump, the value at the end of loading.
+    /// Value of `Keyspace::changes` when the last successful dump began. Before the first dump, the value at the end of loading.
     pub changes_saved: u64,
     dump: SaveTask,
     base: SaveTask,
@@ -141,7 +142,6 @@ impl Persistence {
     }
 }
 
-/// Methods that the `server` crate calls on the store's thread.
 impl crate::Store {
     /// Marks the store as loading its keys from files. Until [`Self::end_loading`], most commands are refused. `sync`
     /// is the value of Redis's setting `appendfsync`.
@@ -151,17 +151,15 @@ impl crate::Store {
         self.state.keyspace.is_loading = true;
     }
 
-    /// Calls `read` to load a part of the files into the store. `read` returns the number of bytes that were read so
-    /// far, and the total length of all files.
-    pub fn load<E>(
-        &mut self,
-        read: impl FnOnce(&mut Keyspace) -> Result<(u64, u64), E>,
-    ) -> Result<(), E> {
-        let (bytes, bytes_total) = read(&mut self.state.keyspace)?;
-        if let Some(loading) = &mut self.state.persistence.loading {
-            (loading.bytes, loading.bytes_total) = (bytes, bytes_total);
+    /// Reads the next parts of the files, about 256 KiB. Returns false after the last one.
+    pub fn load(&mut self, recovery: &mut Recovery) -> Result<bool, aof::Error> {
+        let mut has_more = true;
+        for _ in 0..16 {
+            has_more = has_more && recovery.step(&mut self.state.keyspace)?;
         }
-        Ok(())
+        let Progress { done, total } = recovery.progress();
+        self.state.persistence.loading = Some(Loading { bytes: done, bytes_total: total });
+        Ok(has_more)
     }
 
     /// Ends loading. From now on, the store accepts commands and records their changes for the append-only log.

@@ -20,8 +20,7 @@ mod replicas;
 mod transfer;
 
 pub use link::LinkRequest;
-pub use replicas::FullSync;
-pub(crate) use replicas::{Replica, ReplicaState, ReplicaWait};
+pub(crate) use replicas::{FullSync, Replica, ReplicaState, ReplicaWait};
 
 use crate::{Store, pause::PauseSource, session::Waits, state::StoreState};
 use backlog::Backlog;
@@ -228,7 +227,7 @@ impl Replication {
     }
 }
 
-fn new_id(rng: &mut Rng) -> String {
+pub(crate) fn new_id(rng: &mut Rng) -> String {
     let mut bytes = [0; 20];
     rng.fill(&mut bytes);
     bytes.iter().fold(String::new(), |mut text, byte| {

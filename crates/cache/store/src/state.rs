@@ -22,6 +22,7 @@ use keyspace::{
 use lua::LogLevel;
 use std::{
     collections::{BTreeMap, VecDeque},
+    rc::Rc,
     sync::Arc,
 };
 
@@ -99,7 +100,7 @@ pub(crate) struct StoreState {
     pub started: Now,
     pub traffic: ClientTraffic,
     /// Asks the operating system for the usage of resources. In simulations, it returns zeros.
-    pub read_usage: Box<dyn Fn() -> ResourceUsage>,
+    pub read_usage: Rc<dyn Fn() -> ResourceUsage>,
     pub errors: ErrorCounts,
     /// Values from `CONFIG SET` for the Redis settings that Trine accepts but ignores.
     pub overrides: Overrides,
@@ -149,7 +150,7 @@ impl StoreState {
             killed: Vec::new(),
             started: now,
             traffic: ClientTraffic::default(),
-            read_usage: Box::new(ResourceUsage::default),
+            read_usage: Rc::new(ResourceUsage::default),
             errors: ErrorCounts::default(),
             overrides: Overrides::new(),
             persistence: Persistence::default(),

@@ -8,18 +8,16 @@ use crate::{
     input::Scratch,
     scripts::ScriptSettings,
     session::{Session, Waits},
-    state::{Facts, LOGIN_TIMEOUT, ResourceUsage, StoreState},
+    state::{Facts, LOGIN_TIMEOUT, StoreState},
 };
 use base::{Budget, Duration, Instant, Now, Reservation, Rng};
 use edge::CacheStatus;
 use keyspace::{ClientId, EvictionPolicy, Keyspace, Reply, SMALL_REPLY_BYTES_MAX};
-use lua::LogLevel;
 use std::{
     collections::{BTreeSet, VecDeque},
     mem,
     ops::Range,
     rc::Rc,
-    sync::Arc,
 };
 
 /// Maximum capacity that the output buffer keeps between turns, in bytes. A larger buffer is shrunk.
@@ -29,7 +27,7 @@ const OUTPUT_KEPT_BYTES: usize = 16 * 1024 * 1024;
 const LOGIN_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// A store and its connections.
-pub struct Store {
+pub(crate) struct Store {
     pub(crate) state: StoreState,
     last_client: u64,
     scratch: Scratch,
@@ -83,11 +81,6 @@ impl Store {
     /// Makes the output of new connections count against this budget, which the store shares with the rest of its node.
     pub fn limit_output(&mut self, budget: Budget) {
         self.state.output_budget = budget;
-    }
-
-    /// Sets whether new connections must log in.
-    pub fn require_login(&mut self, login: bool) {
-        self.state.facts.login = login;
     }
 
     /// Adds a connection from the client's address `remote` to the store's address `local`.
@@ -233,44 +226,6 @@ impl Store {
     pub fn measure_time(&mut self, clock: impl Fn() -> Instant + 'static) {
         self.state.scripts.clock = Rc::new(clock);
         self.state.timing.clock = Some(self.state.scripts.clock.clone());
-    }
-
-    /// Sets the function that `INFO` calls to read the resource usage, such as CPU time and memory.
-    pub fn measure_usage(&mut self, read: impl Fn() -> ResourceUsage + 'static) {
-        self.state.read_usage = Box::new(read);
-    }
-
-    /// Counts a connection that was refused because of a limit.
-    pub fn count_rejected_connection(&mut self) {
-        self.state.traffic.connections_rejected += 1;
-    }
-
-    /// CPU time of the longest turn since the start, or since `CONFIG RESETSTAT`.
-    #[must_use]
-    pub fn longest_turn(&self) -> Duration {
-        self.state.timing.longest_turn
-    }
-
-    /// Records the CPU time of a turn. Only the maximum is kept, for `longest_turn`.
-    pub fn record_turn(&mut self, cpu: Duration) {
-        self.state.timing.longest_turn = self.longest_turn().max(cpu);
-    }
-
-    /// Takes the next line that a script has logged with `redis.log`.
-    pub fn take_log_line(&mut self) -> Option<(LogLevel, String)> {
-        self.state.log.pop_front()
-    }
-
-    /// Takes the address of a client that was closed because it has selected another database than 0, and that database.
-    pub fn take_refused_database(&mut self) -> Option<(Arc<str>, i64)> {
-        self.state.refused_database.take()
-    }
-
-    /// Whether the thread should stop reading from client sockets. True while a script runs, until it reaches
-    /// `busy-reply-threshold`.
-    #[must_use]
-    pub fn must_not_receive(&self) -> bool {
-        self.state.scripts.blocks_silently()
     }
 
     /// Runs the next part of the running script. The store's clock, which decides when keys expire,
@@ -483,24 +438,18 @@ impl Store {
         self.deliver_pushes();
     }
 
-    /// Next output to send. Several parts for one client must be sent in this order. An empty part means that the
-    /// connection must be closed after the earlier parts are sent.
+    #[cfg(test)]
     pub fn take_output(&mut self) -> Option<(ClientId, &[u8])> {
         let (client, range) = self.take_output_range()?;
         Some((client, &self.output[range]))
     }
 
-    /// Like [`Self::take_output`], with a range of [`Self::output`]. Clients that receive the same bytes get equal ranges.
+    /// Next range of `output` to send. Clients that receive the same bytes get equal ranges. An empty range means that the
+    /// connection must be closed after the earlier ones are sent.
     pub fn take_output_range(&mut self) -> Option<(ClientId, Range<usize>)> {
         let (client, range) = self.replies.pop_front()?;
         self.state.traffic.output_bytes += range.len() as u64;
         Some((client, range))
-    }
-
-    /// The output of this turn, for all clients.
-    #[must_use]
-    pub fn output(&self) -> &[u8] {
-        &self.output
     }
 }
 
@@ -560,7 +509,7 @@ mod tests {
             let error: &[u8] = b"-ERR DB index is out of range\r\n";
             assert_eq!(clients.take_output(), Some((client, error)));
             assert_eq!(clients.take_output(), Some((client, &[][..])), "it is closed");
-            assert_eq!(clients.take_refused_database(), Some(("10.0.0.9:1".into(), 1)));
+            assert_eq!(clients.state.refused_database, Some(("10.0.0.9:1".into(), 1)));
             assert_eq!(clients.status().keys, 1);
         }
     }

@@ -89,6 +89,7 @@ impl World {
         self.trace.line(self.now, format_args!("m{machine} fault {fault:?}"));
         match fault {
             Fault::Stop => {
+                self.close_store_files(machine);
                 self.machines[machine].stop();
                 self.kill_process(machine);
             }
@@ -179,6 +180,7 @@ impl World {
         }
         self.machines[machine].is_down = true;
         self.remove_links_of(machine, data_kept);
+        self.end_stores(machine, data_kept);
         self.machines[machine].crash(survivors);
         self.record(Event::Down { machine, data_kept });
         let alone = self.machines.len() == 1;

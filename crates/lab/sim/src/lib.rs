@@ -23,6 +23,7 @@
 //!   backup      restores a copy of a disk that the host rejects as damaged; a cluster member gets an empty disk
 //!   profile     plan of a run, derived from its seed: clients, delays, and faults with their times
 //!   planted     bugs planted on purpose, to test the checkers
+//! cache      stores of a Redis Cluster on the machines, beside their nodes, with clients, faults and laws of their own
 //! check      the checkers: they verify the history of requests, replies and scans (reads of all data of a host)
 //! ```
 //!
@@ -98,6 +99,7 @@
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
 
+mod cache;
 mod check;
 mod clients;
 mod faults;
@@ -106,6 +108,9 @@ mod run;
 mod timeline;
 mod world;
 
+pub use cache::{
+    CacheLayout, CacheTotals, DirectoryFault, NODE_TIMEOUT, SimDirectory, Suspension, load_keys,
+};
 pub use check::{Findings, check, violations};
 pub use clients::{BeatWorkload, ConfigWorkload, LockWorkload, NamingWorkload};
 pub use faults::{DiskFile, Drill, Fault, NetworkFault, PlantedBug};

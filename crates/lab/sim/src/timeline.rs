@@ -231,6 +231,7 @@ impl fmt::Display for Endpoint {
         match self {
             Self::Machine(machine) => write!(f, "m{machine}"),
             Self::Client(client) => write!(f, "c{client}"),
+            Self::CacheClient(client) => write!(f, "r{client}"),
         }
     }
 }

@@ -20,9 +20,11 @@ pub use settings::{WorldSettings, host_settings, seeded};
 pub use status::NodeStatus;
 pub use trace::Trace;
 
+pub(crate) use host_io::machine_address;
 pub(crate) use network::Channel;
 
 use crate::{
+    cache::{Cache, CacheEvent},
     clients::{Client, ClientInput},
     faults::{Fault, NetworkFault},
     history::Event,
@@ -94,6 +96,7 @@ pub(crate) enum QueuedEvent {
         client: usize,
         deadline: Instant,
     },
+    Cache(CacheEvent),
     Network(NetworkFault),
     /// Messages that were held back in this direction can travel again.
     Release(Channel),
@@ -122,6 +125,7 @@ pub struct World {
     pub(crate) peer_links_opened: u64,
     /// Machines whose address leads to another machine, as a name does that resolves to an old IP.
     pub(crate) misdirected: BTreeMap<usize, usize>,
+    pub(crate) cache: Cache,
     pub(crate) trace: Trace,
     pub(crate) history: Vec<(Instant, Event)>,
     /// Violations that the simulator noticed during the run, such as an unexpected halt. The checkers find further
@@ -204,6 +208,7 @@ impl World {
             peer_links: BTreeMap::new(),
             peer_links_opened: 0,
             misdirected: BTreeMap::new(),
+            cache: Cache::default(),
             trace: Trace::new(keep_trace),
             history: Vec::new(),
             violations: Vec::new(),
@@ -337,6 +342,7 @@ impl World {
             }
             QueuedEvent::ToClient { link, input } => self.deliver(link, input),
             QueuedEvent::ClientWake { client, deadline } => self.wake_client(client, deadline),
+            QueuedEvent::Cache(event) => self.handle_cache_event(event),
             QueuedEvent::Network(fault) => self.inject_network(fault),
             QueuedEvent::Release(channel) => self.release(channel),
         }

@@ -44,7 +44,7 @@ mod web_console;
 
 pub use self::http::{
     origins::Origin,
-    proxies::{ForwardedHeader, Network, Proxies},
+    proxies::{ForwardedHeader, Proxies},
 };
 pub use self::tls::{
     TlsError,

@@ -23,7 +23,8 @@ use self::{
     cluster::PEER_PORT,
     file::{File, FileTls, read_file},
 };
-use crate::{ClusterSettings, Limits, Network, Origin, Plaintext, Proxies, TlsSettings};
+use crate::{ClusterSettings, Limits, Origin, Plaintext, Proxies, TlsSettings};
+use base::Network;
 pub use flags::{Auth, Flags, LogFormat, LogLevel};
 use std::{
     collections::BTreeMap,

@@ -2,10 +2,10 @@
 #![no_main]
 #![forbid(unsafe_code)]
 
-use base::{Duration, Now, Rng};
-use keyspace::{ClientId, EvictionPolicy};
+use base::{Duration, Instant, Now, Rng};
+use keyspace::ClientId;
 use fuzz::replies;
-use store::{AccountOperation, AccountReply, Store, Facts};
+use store::{AccountOperation, AccountReply, AccountRequest, Input, Output, Setup, StoreHost};
 
 /// Memory of keys and values. A reply can repeat a value for each argument.
 const MEMORY_BYTES: usize = 256 * 1024;
@@ -19,7 +19,7 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
 });
 
 struct Connection {
-    clients: Store,
+    store: StoreHost,
     client: ClientId,
     now: Now,
     output: Vec<u8>,
@@ -29,11 +29,11 @@ struct Connection {
 impl Connection {
     fn new(login: bool) -> Self {
         let now = Now::START.after(Duration::from_secs(1_700_000_000));
-        let facts = Facts { login, ..Facts::default() };
-        let mut clients = Store::new(now, Rng::from_seed([1; 32]), facts);
-        clients.limit_memory(MEMORY_BYTES, EvictionPolicy::default());
-        let client = clients.connect("10.0.0.1:50000", "10.0.0.2:6379");
-        Self { clients, client, now, output: Vec::new(), is_open: true }
+        let mut setup = Setup::default();
+        (setup.settings.login, setup.settings.memory_bytes_max) = (login, MEMORY_BYTES);
+        let mut store = StoreHost::new(now, Rng::from_seed([1; 32]), setup);
+        let client = store.connect(now, "10.0.0.1:50000", "10.0.0.2:6379");
+        Self { store, client, now, output: Vec::new(), is_open: true }
     }
 
     /// Sends the input in pieces whose length depends on their first byte. Returns the replies, and the messages of
@@ -48,18 +48,12 @@ impl Connection {
             && self.is_open
         {
             let (piece, rest) = input.split_at(piece_len(next).min(input.len()));
-            self.clients.begin_turn(self.now);
-            self.clients.receive(self.client, piece);
-            self.check_passwords();
-            self.take_output();
-            self.resume();
+            self.run(Input::Received(self.client, piece));
             input = rest;
         }
         // Commands that wait reach their timeouts.
         self.now = self.now.after(Duration::from_secs(3600));
-        self.clients.begin_turn(self.now);
-        self.take_output();
-        self.resume();
+        self.run(Input::Wake);
         let (messages, replies): (Vec<_>, Vec<_>) =
             replies(&self.output).into_iter().partition(|reply| is_message(reply));
         let messages = messages.into_iter().filter(|_| self.is_open).map(|message| &message[1..]);
@@ -67,35 +61,39 @@ impl Connection {
         (replies.into_iter().map(show).collect(), messages.map(show).collect())
     }
 
-    /// Continues after many replies, which have all been received.
-    fn resume(&mut self) {
-        while self.is_open && self.clients.paused().next().is_some() {
-            self.clients.begin_turn(self.now);
-            self.clients.resume(self.client);
-            self.check_passwords();
-            self.take_output();
+    /// Handles an input, and the work that follows at once, such as commands that have waited for many replies.
+    fn run(&mut self, input: Input<'_>) {
+        self.turn(input);
+        while self.is_open
+            && !self.store.status().is_busy
+            && self.store.deadline() == Some(Instant::START)
+        {
+            self.turn(Input::Wake);
         }
     }
 
-    fn check_passwords(&mut self) {
-        while let Some(request) = self.clients.take_account_request() {
-            let reply = match request.operation {
-                AccountOperation::Login { user, password } if password.0 == "right" => {
-                    AccountReply::Right { user: user.into(), revision: base::Revision(0) }
+    fn turn(&mut self, input: Input<'_>) {
+        self.store.step(self.now, input);
+        while let Some(output) = self.store.poll(self.now.instant) {
+            match output {
+                Output::Send(_, reply) if self.is_open => self.output.extend_from_slice(reply.bytes()),
+                Output::Close(_) | Output::Abort(_) => self.is_open = false,
+                Output::Account(AccountRequest { client, operation, .. }) => {
+                    self.store.step(self.now, Input::Account(client, check_password(operation)));
                 }
-                AccountOperation::Login { .. } => AccountReply::Wrong,
-                _ => AccountReply::Failed("this target has no node".to_owned()),
-            };
-            self.clients.end_account_request(request.client, reply);
+                _ => {}
+            }
         }
     }
+}
 
-    fn take_output(&mut self) {
-        while let Some((client, output)) = self.clients.take_output() {
-            assert_eq!(client, self.client);
-            self.output.extend_from_slice(output);
-            self.is_open &= !output.is_empty();
+fn check_password(operation: AccountOperation) -> AccountReply {
+    match operation {
+        AccountOperation::Login { user, password } if password.0 == "right" => {
+            AccountReply::Right { user: user.into(), revision: base::Revision(0) }
         }
+        AccountOperation::Login { .. } => AccountReply::Wrong,
+        _ => AccountReply::Failed("this target has no node".to_owned()),
     }
 }
 

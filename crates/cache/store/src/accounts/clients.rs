@@ -1,6 +1,6 @@
 //! Applies account replies and user updates from the node to the connections of a store.
 
-use super::{AccountReply, AccountRequest, DEFAULT_USER, STARTING};
+use super::{AccountReply, DEFAULT_USER, STARTING};
 use crate::{
     Store, commands,
     session::{Session, Waits},
@@ -14,12 +14,7 @@ const WRONG_PASSWORD: &str = "WRONGPASS invalid username-password pair or user i
 const FEWER_RIGHTS: &str = "NOPERM a subscriber or replica cannot change to a user with fewer permissions: open a new connection";
 
 impl Store {
-    /// Takes the next request that the caller must send to the node.
-    pub fn take_account_request(&mut self) -> Option<AccountRequest> {
-        self.state.account_requests.pop_front()
-    }
-
-    /// Handles the reply to an [`AccountRequest`], and continues with the client's next commands.
+    /// Handles the reply to an `AccountRequest`, and continues with the client's next commands.
     pub fn end_account_request(&mut self, client: ClientId, reply: AccountReply) {
         if let AccountReply::Changed { view, .. } = &reply {
             self.set_access(view.clone());

@@ -6,6 +6,7 @@ use slots::{
     Bus, Command, CommandError, HEADER_BYTES, Keys, Output, Publication, SlotMap, StoreReport,
 };
 use std::{
+    collections::VecDeque,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicU64, AtomicUsize, Ordering},
@@ -21,21 +22,24 @@ const PUBLISHED_BYTES_MAX: usize = 64 << 20;
 /// Each view has its own lease. Only the lease of the newest view is extended, so a store with an outdated slot map soon loses
 /// the right to write.
 #[derive(Debug)]
-pub(crate) struct ClusterView {
-    pub map: SlotMap,
+pub struct ClusterView {
+    pub(crate) map: SlotMap,
     /// Number of slots that the store owns.
-    pub slots_len: usize,
+    pub(crate) slots_len: usize,
+    /// Position among the views of this store.
+    pub(crate) number: u64,
     version: u64,
     /// End of the write lease, as an `Instant` in nanoseconds. 0 if the store has no write lease.
     lease_end: AtomicU64,
 }
 
 impl ClusterView {
-    fn new(bus: &Bus) -> Arc<Self> {
+    fn new(bus: &Bus, number: u64) -> Arc<Self> {
         let map = bus.slot_map();
         let view = Self {
             slots_len: if map.primary.is_none() { bus.shard_slots().len() } else { 0 },
             map,
+            number,
             version: bus.slot_map_version(),
             lease_end: AtomicU64::default(),
         };
@@ -54,11 +58,11 @@ impl ClusterView {
     }
 
     /// Whether the store may acknowledge writes for its slots.
-    pub fn has_lease(&self, now: Instant) -> bool {
+    pub(crate) fn has_lease(&self, now: Instant) -> bool {
         now < self.lease_end()
     }
 
-    pub fn lease_end(&self) -> Instant {
+    pub(crate) fn lease_end(&self) -> Instant {
         Instant::from_nanos(self.lease_end.load(Ordering::Acquire))
     }
 }
@@ -75,20 +79,9 @@ struct State {
     published_bytes: usize,
 }
 
-/// Outputs of the bus that the caller must carry out in order.
-pub struct PendingOutputs {
-    /// Oldest first.
-    pub outputs: Vec<Output>,
-    /// Number of `CLUSTER` commands that have run so far. Pass it to [`ClusterBus::carried_out`] after carrying out `outputs`.
-    pub commands: u64,
-}
-
 /// The cluster bus of a store, shared by the store's thread and the bus task, which runs the connections to other stores.
 pub struct ClusterBus {
     state: Mutex<State>,
-    /// Number of `CLUSTER` commands whose outputs the bus task has carried out. The store holds
-    /// back its reply to a command until this number includes the command.
-    carried_out: AtomicU64,
     /// Wakes the bus task.
     task: Waker,
     /// Total size of the Pub/Sub messages from other stores that this store has not taken yet.
@@ -99,13 +92,11 @@ pub struct ClusterBus {
 
 impl ClusterBus {
     /// Wraps a bus so that two threads can share it. `task` is woken whenever the store's thread has changed the bus.
-    #[must_use]
-    pub fn new(bus: Bus, task: Waker) -> Self {
-        let view = ClusterView::new(&bus);
+    pub(crate) fn new(bus: Bus, task: Waker) -> Self {
+        let view = ClusterView::new(&bus, 0);
         let state = State { bus, view, commands: 0, report: None, published_bytes: 0 };
         Self {
             state: Mutex::new(state),
-            carried_out: AtomicU64::default(),
             task,
             received_bytes: AtomicUsize::default(),
             traffic: LinkTraffic::default(),
@@ -120,7 +111,7 @@ impl ClusterBus {
 /// Functions for the bus task.
 impl ClusterBus {
     /// Runs `step` on the bus, typically to pass an event to it. Then updates the write lease of the current view.
-    pub fn step<R>(&self, step: impl FnOnce(&mut Bus) -> R) -> R {
+    pub(crate) fn step<R>(&self, step: impl FnOnce(&mut Bus) -> R) -> R {
         let mut state = self.state();
         let result = step(&mut state.bus);
         state.view.update_lease(&state.bus);
@@ -128,7 +119,7 @@ impl ClusterBus {
     }
 
     /// Does the work that is due at [`Bus::deadline`].
-    pub fn tick(&self, now: Now) {
+    pub(crate) fn tick(&self, now: Now) {
         let report = self.state().report.take();
         self.step(|bus| {
             if let Some(report) = report {
@@ -138,26 +129,17 @@ impl ClusterBus {
         });
     }
 
-    /// Takes all pending outputs from the bus. The caller must carry them out.
-    #[must_use]
-    pub fn take_outputs(&self) -> PendingOutputs {
+    /// Moves the outputs of the bus to `outputs`. Returns the number of `CLUSTER` commands that have run so far.
+    pub(crate) fn take_outputs(&self, outputs: &mut VecDeque<Output>) -> u64 {
         let mut state = self.state();
         state.published_bytes = 0;
-        let outputs = std::iter::from_fn(|| state.bus.poll()).collect();
-        PendingOutputs { outputs, commands: state.commands }
-    }
-
-    /// Records that the outputs of the first `commands` `CLUSTER` commands have been carried out.
-    /// Returns true if this number has grown; the store can then send the replies to these
-    /// commands.
-    pub fn carried_out(&self, commands: u64) -> bool {
-        self.carried_out.swap(commands, Ordering::AcqRel) < commands
+        outputs.extend(std::iter::from_fn(|| state.bus.poll()));
+        state.commands
     }
 
     /// Reserves space for a Pub/Sub message from another store before the message is queued for this store. Returns
     /// false if too many bytes are already queued; the caller must then drop the message.
-    #[must_use]
-    pub fn admit_publication(&self, publication: &Publication) -> bool {
+    pub(crate) fn admit_publication(&self, publication: &Publication) -> bool {
         let bytes = waiting_bytes(publication);
         let is_admitted =
             self.received_bytes.load(Ordering::Relaxed) + bytes <= PUBLISHED_BYTES_MAX;
@@ -167,12 +149,13 @@ impl ClusterBus {
         is_admitted
     }
 
-    /// Makes the current slot map available to the store. Called when the bus emits `Output::SlotMapChanged`.
-    pub fn publish_slot_map(&self) {
+    /// Returns a view of the current slot map. Called when the bus emits `Output::SlotMapChanged`.
+    pub(crate) fn publish_slot_map(&self) -> Arc<ClusterView> {
         let mut state = self.state();
         if state.bus.slot_map_version() != state.view.version {
-            state.view = ClusterView::new(&state.bus);
+            state.view = ClusterView::new(&state.bus, state.view.number + 1);
         }
+        state.view.clone()
     }
 }
 
@@ -183,7 +166,7 @@ impl ClusterBus {
     }
 
     /// Runs a client's `CLUSTER` command. Returns the result and the command's sequence number. The caller must hold back the
-    /// reply until [`Self::commands_carried_out`] has reached this number.
+    /// reply until `Order::CommandsDone` has reached this number.
     pub(crate) fn run(
         &self,
         now: Now,
@@ -192,19 +175,14 @@ impl ClusterBus {
     ) -> (Result<bool, CommandError>, u64) {
         let mut state = self.state();
         let result = state.bus.run(now, command, keys);
-        state.view = ClusterView::new(&state.bus);
+        state.view = ClusterView::new(&state.bus, state.view.number + 1);
         state.commands += 1;
         self.task.wake_by_ref();
         (result, state.commands)
     }
 
-    /// Number of `CLUSTER` commands whose bus outputs have been carried out.
-    pub(crate) fn commands_carried_out(&self) -> u64 {
-        self.carried_out.load(Ordering::Acquire)
-    }
-
     /// Reads the state of the bus.
-    pub(crate) fn read<R>(&self, read: impl FnOnce(&Bus) -> R) -> R {
+    pub fn read<R>(&self, read: impl FnOnce(&Bus) -> R) -> R {
         read(&self.state().bus)
     }
 

@@ -54,6 +54,8 @@ pub(crate) struct Member {
     pub endpoint: PreferredEndpoint,
     /// Sequence number of the last `CLUSTER` command that has run on the bus.
     pub last_command: u64,
+    /// Number of `CLUSTER` commands whose changes are durable.
+    pub commands_done: u64,
     /// Clients that have run a `CLUSTER` command on the bus in this turn.
     commanders: Vec<ClientId>,
     /// A role change that must wait until the store has loaded its files or has finished a script. The inner value is the
@@ -176,6 +178,7 @@ impl Store {
             view,
             endpoint,
             last_command: 0,
+            commands_done: 0,
             commanders: Vec::new(),
             next_role: None,
             primary: None,
@@ -186,17 +189,17 @@ impl Store {
         self.state.keyspace.is_in_cluster = true;
     }
 
-    /// Checks the write lease at the end of a turn. Returns the clients that have written in this turn.
+    /// Ends the writes of a turn. Returns the clients that have written in this turn.
     /// If the lease has expired, another store may have taken over the slots. These clients are then disconnected
     /// without a reply.
-    pub fn confirm_writes(&mut self, now: Instant) -> Vec<ClientId> {
+    pub fn confirm_writes(&mut self, has_lease: bool) -> Vec<ClientId> {
         let Some(member) = &mut self.state.cluster else { return Vec::new() };
         let writers = std::mem::take(&mut member.writers);
         // A script that is still running replies in a later turn. If it has written, its client stays in `writers` until then.
         member
             .writers
             .extend(self.state.scripts.client().filter(|client| writers.contains(client)));
-        if !writers.is_empty() && !member.view.has_lease(now) {
+        if !writers.is_empty() && !has_lease {
             self.drop_replies(&writers);
         }
         writers
@@ -219,6 +222,6 @@ impl Store {
     #[must_use]
     pub fn cluster_commands(&self) -> (u64, u64) {
         let member = self.state.cluster.as_ref();
-        member.map_or((0, 0), |member| (member.last_command, member.bus.commands_carried_out()))
+        member.map_or((0, 0), |member| (member.last_command, member.commands_done))
     }
 }

@@ -26,7 +26,7 @@ impl LinkTraffic {
 
     /// Adds the size of a new message to the unsent bytes of `link`. Returns false if the sum exceeds `UNSENT_BYTES_MAX`;
     /// the connection must then be closed.
-    pub fn add(&self, link: LinkId, bytes: usize) -> bool {
+    pub(crate) fn add(&self, link: LinkId, bytes: usize) -> bool {
         let mut unsent = self.unsent();
         let size = unsent.entry(link).or_default();
         *size += bytes;
@@ -45,7 +45,7 @@ impl LinkTraffic {
     }
 
     /// Forgets a closed connection.
-    pub fn remove(&self, link: LinkId) {
+    pub(crate) fn remove(&self, link: LinkId) {
         self.unsent().remove(&link);
     }
 

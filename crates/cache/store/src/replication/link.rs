@@ -2,7 +2,7 @@
 //! in a full synchronisation.
 
 use super::{ReplicationEvent, transfer::Transfer, write_command};
-use crate::{SaveRequest, Store, state::StoreState};
+use crate::{Store, persistence::SaveRequest, state::StoreState};
 use base::{Duration, Instant};
 use keyspace::{ClientId, LogError, LogReader};
 use slots::StoreId;
@@ -28,7 +28,7 @@ const VALKEY_VERSION: &[u8] = b"9.0.0";
 pub enum LinkRequest {
     /// Close the connection to the primary, if there is one.
     Close,
-    /// Connect to this host and port. Then call [`Store::open_link`] on success, or [`Store::end_link`] on failure.
+    /// Connect to this host and port. `Input::PrimaryOpened` or `Input::PrimaryClosed` must follow.
     Connect(String, u16),
 }
 
@@ -83,6 +83,8 @@ pub(crate) struct Link {
     pub host: String,
     pub port: u16,
     state: State,
+    /// Whether `input` waits for the end of a script.
+    is_deferred: bool,
     /// Received bytes that are not handled yet.
     input: Vec<u8>,
     output: Vec<u8>,
@@ -108,6 +110,7 @@ impl Link {
             host,
             port,
             state: State::Waiting(now),
+            is_deferred: false,
             input: Vec::new(),
             output: Vec::new(),
             active_at: now,
@@ -207,11 +210,15 @@ impl Store {
         self.state.replication.link_requests.pop_front()
     }
 
-    /// Moves the new output for the primary to the end of `output`.
-    pub fn take_link_output(&mut self, output: &mut Vec<u8>) {
-        if let Some(link) = &mut self.state.replication.link {
-            output.append(&mut link.output);
-        }
+    /// Whether the connection to the primary is about to be closed or replaced.
+    pub fn has_link_request(&self) -> bool {
+        !self.state.replication.link_requests.is_empty()
+    }
+
+    /// New output for the primary.
+    pub fn take_link_output(&mut self) -> Option<Vec<u8>> {
+        let link = self.state.replication.link.as_mut()?;
+        Some(mem::take(&mut link.output)).filter(|output| !output.is_empty())
     }
 
     /// Starts the replication handshake. Called after the connection to the primary was opened.
@@ -248,18 +255,17 @@ impl Store {
         self.fail_link(reason.into());
     }
 
-    /// Whether the caller should stop reading from the socket to the primary, because the running script must end first.
-    #[must_use]
-    pub fn must_not_receive_stream(&self) -> bool {
-        self.is_running_script()
-    }
-
     /// Handles bytes from the primary.
     pub fn receive_from_primary(&mut self, bytes: &[u8]) {
         let now = self.state.now.instant;
         let Some(link) = &mut self.state.replication.link else { return };
         link.input.extend_from_slice(bytes);
         link.active_at = now;
+        // Changes of the primary must not fall between the commands of a script.
+        link.is_deferred = self.state.scripts.running.is_some();
+        if link.is_deferred {
+            return;
+        }
         let result = self.state.handle_link_input();
         if let Some(link) = self.state.replication.link.as_mut().filter(|link| link.is_online()) {
             link.contact = Some(now);
@@ -302,6 +308,9 @@ impl Store {
     /// Does the timed work of the link: reconnects, reports the offset to the primary, or closes the connection after
     /// `TIMEOUT` without data.
     pub(super) fn check_link(&mut self, now: Instant) {
+        if self.state.replication.link.as_ref().is_some_and(|link| link.is_deferred) {
+            self.receive_from_primary(&[]);
+        }
         let replication = &mut self.state.replication;
         let reads_disk = self.state.keyspace.is_loading && !replication.replaces_files;
         let Some(link) = &mut replication.link else { return };

@@ -4,10 +4,10 @@ use super::Server;
 use base::{Duration, Now, Rng};
 use keyspace::ClientId;
 use std::collections::BTreeMap;
-use store::{Facts, Store};
+use store::{Facts, Input, Output, Setup, StoreHost};
 
 pub struct Trine {
-    clients: Store,
+    store: StoreHost,
     ids: BTreeMap<char, ClientId>,
     now: Now,
     received: BTreeMap<char, Vec<u8>>,
@@ -16,36 +16,36 @@ pub struct Trine {
 impl Trine {
     pub fn new() -> Self {
         let now = Now::START.after(Duration::from_secs(1_700_000_000));
-        Self {
-            clients: Store::new(now, Rng::from_seed([1; 32]), facts()),
-            ids: BTreeMap::new(),
-            now,
-            received: BTreeMap::new(),
-        }
+        let facts =
+            Facts { port: 7010, redis_version: "7.0.15", version: "0.1.0", ..Facts::default() };
+        let store =
+            StoreHost::new(now, Rng::from_seed([1; 32]), Setup { facts, ..Setup::default() });
+        Self { store, ids: BTreeMap::new(), now, received: BTreeMap::new() }
     }
 
-    fn collect(&mut self) {
-        while let Some((client, output)) = self.clients.take_output() {
-            let name = self.ids.iter().find(|(_, id)| **id == client).map(|(name, _)| *name);
-            self.received.entry(name.unwrap_or('?')).or_default().extend(output);
+    fn turn(&mut self, input: Input<'_>) {
+        self.store.step(self.now, input);
+        while let Some(output) = self.store.poll(self.now.instant) {
+            let (client, bytes) = match &output {
+                Output::Send(client, reply) => (client, reply.bytes()),
+                Output::Close(client) => (client, &[][..]),
+                _ => continue,
+            };
+            let name = self.ids.iter().find(|(_, id)| *id == client).map(|(name, _)| *name);
+            self.received.entry(name.unwrap_or('?')).or_default().extend(bytes);
         }
     }
 }
 
 impl Server for Trine {
     fn send(&mut self, client: char, line: &str) {
-        self.clients.begin_turn(self.now);
-        let id = *self
-            .ids
-            .entry(client)
-            .or_insert_with(|| self.clients.connect("127.0.0.1:50000", "127.0.0.1:7010"));
-        self.clients.receive(id, format!("{line}\r\n").as_bytes());
-        self.collect();
+        let connect = || self.store.connect(self.now, "127.0.0.1:50000", "127.0.0.1:7010");
+        let id = *self.ids.entry(client).or_insert_with(connect);
+        self.turn(Input::Received(id, format!("{line}\r\n").as_bytes()));
         // Runs further turns, because even a Lua script that takes a few milliseconds needs several turns.
         for _ in 0..10 {
-            if self.clients.is_running_script() {
-                self.clients.begin_turn(self.now);
-                self.collect();
+            if self.store.status().is_busy {
+                self.turn(Input::Wake);
             }
         }
     }
@@ -59,19 +59,7 @@ impl Server for Trine {
         let end = self.now.after(time);
         while self.now.instant < end.instant {
             self.now = self.now.after(Duration::from_millis(10));
-            self.clients.begin_turn(self.now);
-            self.collect();
+            self.turn(Input::Wake);
         }
-    }
-}
-
-fn facts() -> Facts {
-    Facts {
-        port: 7010,
-        run_id: "0123456789".repeat(4),
-        redis_version: "7.0.15",
-        version: "0.1.0",
-        process_id: 1,
-        login: false,
     }
 }

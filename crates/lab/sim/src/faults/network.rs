@@ -123,6 +123,6 @@ fn pairs_across(groups: &[Vec<Endpoint>]) -> Vec<(Endpoint, Endpoint)> {
         }
     }
     // There are no connections between clients.
-    pairs.retain(|pair| !matches!(pair, (Endpoint::Client(_), Endpoint::Client(_))));
+    pairs.retain(|pair| matches!(pair, (Endpoint::Machine(_), _) | (_, Endpoint::Machine(_))));
     pairs
 }

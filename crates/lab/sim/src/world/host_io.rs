@@ -36,6 +36,7 @@ impl World {
             Ok(()) => {
                 self.machines[machine].is_down = false;
                 self.record(Event::Up { machine });
+                self.start_stores(machine);
             }
             Err(_) if self.machines[machine].power_lost() => self.lose_power(machine),
             Err(StartError::Disk(error)) if self.is_expected(machine, &error) => {
@@ -210,6 +211,7 @@ impl World {
         self.deliver_replies(machine, &host);
         self.transmit_datagrams(machine, &host);
         self.process_peer_outputs(machine, &host);
+        self.pass_accounts(machine, &host);
         self.take_disk_jobs(machine, &host);
         while let Some(work) = host.take_work() {
             let at = self.now.after(self.random_duration(self.settings.work));
@@ -292,7 +294,7 @@ impl World {
                         self.send_to_client(id, ClientInput::Http { call, response });
                     }
                     Sending::Events { .. } | Sending::Store(_) => {
-                        unreachable!("no simulated client requests events or uses the cache")
+                        unreachable!("no simulated SDK requests events or uses the cache")
                     }
                     Sending::Close | Sending::Abort => {
                         let client = self.client_links[&id].client;

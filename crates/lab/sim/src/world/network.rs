@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 pub enum Endpoint {
     Machine(usize),
     Client(usize),
+    CacheClient(usize),
 }
 
 /// One direction of one connection. Messages in it keep their order.
@@ -22,6 +23,8 @@ pub(crate) enum Channel {
     /// Id of a link between machines, and a channel number. Channels 0 and 1 are the lanes, 2 carries the handshake,
     /// and 3 carries the replies to the dialer.
     Peer(u64, u8),
+    /// Id of a connection of a store, and the receiving end.
+    Cache(u64, usize),
 }
 
 #[derive(Default)]
@@ -91,6 +94,7 @@ impl World {
                 Some((Channel::ToMachine(*link), from, to))
             }
             QueuedEvent::Machine(at, MachineEvent::Peer(event)) => self.peer_channel(*at, event),
+            QueuedEvent::Cache(event) => self.cache_channel(event),
             QueuedEvent::Machine(_, _)
             | QueuedEvent::DatagramToClient { .. }
             | QueuedEvent::ClientWake { .. }

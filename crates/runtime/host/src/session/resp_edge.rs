@@ -42,3 +42,12 @@ impl HostedSession for AccountSession {
 
     fn update_metrics(_: &Host, _: &mut SessionState<Self>) {}
 }
+
+impl From<StoreMail> for store::Input<'static> {
+    fn from(mail: StoreMail) -> Self {
+        match mail {
+            StoreMail::Account(client, reply) => Self::Account(client, reply),
+            StoreMail::Access(view) => Self::Access(view),
+        }
+    }
+}

@@ -1,9 +1,10 @@
 //! Detection of the client address behind reverse proxies: the rightmost address in the forwarding header that is not a
 //! trusted proxy. Addresses to the left of it are not trustworthy, because the client may have sent them.
 
+use base::Network;
 use http::{HeaderMap, HeaderName, header};
 use serde::Deserialize;
-use std::{net::IpAddr, str::FromStr};
+use std::net::IpAddr;
 
 /// Headers that proxies add. A request with any of them was forwarded.
 static FORWARDING: [HeaderName; 5] = [
@@ -97,52 +98,6 @@ fn forwarded_for(element: &str) -> Option<IpAddr> {
     let mut pairs = element.split(';').filter_map(|pair| pair.split_once('='));
     let (_, node) = pairs.find(|(name, _)| name.trim().eq_ignore_ascii_case("for"))?;
     address(node.trim().trim_matches('"'))
-}
-
-/// An IP network, such as `10.0.0.0/8`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Network {
-    address: IpAddr,
-    prefix_bits: u32,
-}
-
-impl Network {
-    pub(crate) fn contains(&self, address: IpAddr) -> bool {
-        match (self.address, address) {
-            (IpAddr::V4(own), IpAddr::V4(other)) => {
-                let differing = own.to_bits() ^ other.to_bits();
-                differing.leading_zeros() >= self.prefix_bits
-            }
-            (IpAddr::V6(own), IpAddr::V6(other)) => {
-                let differing = own.to_bits() ^ other.to_bits();
-                differing.leading_zeros() >= self.prefix_bits
-            }
-            (IpAddr::V4(_), IpAddr::V6(_)) | (IpAddr::V6(_), IpAddr::V4(_)) => false,
-        }
-    }
-}
-
-impl std::fmt::Display for Network {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}/{}", self.address, self.prefix_bits)
-    }
-}
-
-impl FromStr for Network {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let wrong =
-            || format!("`{text}` is not a network: write 10.0.0.0/8, fd00::/8 or an address");
-        let (address, bits) = text.split_once('/').map_or((text, None), |(a, b)| (a, Some(b)));
-        let address: IpAddr = address.trim().parse().map_err(|_| wrong())?;
-        let bits_max = if address.is_ipv4() { 32 } else { 128 };
-        let prefix_bits = bits.map_or(Ok(bits_max), str::parse).map_err(|_| wrong())?;
-        if prefix_bits > bits_max {
-            return Err(wrong());
-        }
-        Ok(Self { address, prefix_bits })
-    }
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 //! clients and carries out their changes to users. It also sends the current users and permissions
 //! to the store.
 
-use super::{Mail, Mailbox};
+use super::Mailbox;
 use crate::{clock::Clock, phase::Phase, spawn::spawn_in, waker};
 use host::{Arrival, Host, Sending, StoreMail, TransportId};
 use std::{net::SocketAddr, sync::Arc, time::Duration};
@@ -58,7 +58,7 @@ impl Accounts {
         mail.deliver(Arrival::WatchAccess);
         while let Some(sending) = mail.next().await {
             if let Sending::Store(access) = sending {
-                self.mailbox.send(Mail::Node(access));
+                self.forward(access);
             }
         }
     }
@@ -77,7 +77,11 @@ impl Accounts {
             Ok(_) => failed("the node is stopping, so the outcome is unknown"),
             Err(_) => failed("the node did not answer in time, so the outcome is unknown"),
         };
-        self.mailbox.send(Mail::Node(reply));
+        self.forward(reply);
+    }
+
+    fn forward(&self, mail: StoreMail) {
+        self.mailbox.input(mail.into());
     }
 
     fn open(&self, remote: SocketAddr) -> NodeConnection {

@@ -1,192 +1,142 @@
-//! Files of a running store. A worker thread writes the log of changes. Other threads write
-//! snapshots of all keys: dumps and bases. A *dump* is the file that `SAVE` or `BGSAVE` requests. A
-//! *base* holds the keys at the start of a log, like the base file of a Redis AOF.
+//! Threads that write the files of a store: one for its `store::DiskWorker`, and one for each dump or base.
 
-mod queue;
-mod worker;
-
-use crate::{CachePersist, clock::Clock};
-use aof::{Directory, Error, LogWriter};
-use base::{Duration, Instant, Rng};
+use super::notices::NoticeLog;
+use crate::clock::Clock;
+use base::Duration;
 use host::Host;
-use queue::{Job, Queue};
-use std::{sync::Arc, thread::JoinHandle};
-use store::{SaveRequest, Store};
+use std::{
+    io,
+    panic::{AssertUnwindSafe, catch_unwind},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+        mpsc::{self, Receiver, Sender},
+    },
+    thread::{self, JoinHandle},
+};
+use store::{DiskJob, DiskOutput, DiskReport, DiskWorker, Save};
 
-/// After a disk error, the store tries to write again at this interval.
-const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-
-/// Handle through which the store's thread uses its files.
-pub(super) struct Disk {
-    persist: CachePersist,
-    queue: Arc<Queue>,
-    worker: Option<JoinHandle<()>>,
-    /// Position of the log after the last turn.
-    end: u64,
-    buffer: Vec<u8>,
-    retry_at: Instant,
-    /// Whether the disk had failed when this turn began. The worker may have failed since then.
-    has_failed: bool,
-    wants_base: bool,
-    /// Value of the store's change counter at the end of the last turn. `has_changed` is true if
-    /// that turn increased it.
-    changes: u64,
-    has_changed: bool,
-    /// Whether the store was a replica after the last turn.
-    is_replica: bool,
-    /// Whether the replies of the last turn can acknowledge writes. False if the store was a
-    /// replica both before and after that turn.
-    confirms_changes: bool,
+/// A running worker. Dropping it waits until all its jobs are on the disk.
+pub(super) struct DiskThread {
+    /// `None` only wakes the thread.
+    jobs: Sender<Option<DiskJob>>,
+    stops: Arc<AtomicBool>,
+    thread: Option<JoinHandle<()>>,
 }
 
-/// Dependencies of the worker.
-pub(super) struct DiskContext {
-    pub(super) directory: Arc<dyn Directory>,
-    pub(super) persist: CachePersist,
-    pub(super) clock: Clock,
-    pub(super) rng: Rng,
-    pub(super) waker: Arc<mio::Waker>,
-    pub(super) host: Arc<Host>,
+struct Runner {
+    clock: Clock,
+    jobs: Sender<Option<DiskJob>>,
+    stops: Arc<AtomicBool>,
+    reports: Sender<DiskReport>,
+    /// Wakes the store's thread.
+    waker: Arc<mio::Waker>,
+    savers: Vec<JoinHandle<()>>,
+    log: NoticeLog,
 }
 
-impl Disk {
+impl DiskThread {
+    /// Also returns the queue of the worker's reports.
+    ///
     /// # Errors
     /// If the operating system provides no thread.
     pub(super) fn start(
-        context: DiskContext,
-        writer: Result<LogWriter, Error>,
-    ) -> std::io::Result<Self> {
-        let persist = context.persist;
-        let queue = Arc::new(Queue::new(persist, context.clock, context.waker.clone()));
-        let worker = worker::start(context, queue.clone(), writer)?;
-        Ok(Self {
-            persist,
-            queue,
-            worker: Some(worker),
-            end: 0,
-            buffer: Vec::new(),
-            retry_at: Instant::default(),
-            has_failed: false,
-            wants_base: false,
-            changes: 0,
-            has_changed: false,
-            is_replica: false,
-            confirms_changes: true,
-        })
+        worker: DiskWorker,
+        (host, clock): (Arc<Host>, Clock),
+        waker: Arc<mio::Waker>,
+    ) -> io::Result<(Self, Receiver<DiskReport>)> {
+        let ((jobs, queue), (reports, reported)) = (mpsc::channel(), mpsc::channel());
+        let (stops, savers, log) = <(Arc<AtomicBool>, _, _)>::default();
+        let runner =
+            Runner { clock, jobs: jobs.clone(), stops: stops.clone(), reports, waker, savers, log };
+        let run = move || host.halt_on_panic(|| runner.run(worker, &queue));
+        let thread = Some(thread::Builder::new().name("store-log".to_owned()).spawn(run)?);
+        Ok((Self { jobs, stops, thread }, reported))
     }
 
-    /// Reads the state of the files at the beginning of a turn, and answers clients that wait for a file.
-    pub(super) fn begin_turn(&mut self, clients: &mut Store) {
-        if let Some((status, wants_base)) = self.queue.take_news() {
-            self.has_failed = status.error.is_some();
-            self.wants_base |= wants_base;
-            clients.set_files_status(status);
-        }
-    }
-
-    /// Passes the changes of this turn to the worker. Waits if the disk is too slow.
-    pub(super) fn end_turn(&mut self, clients: &mut Store) {
-        let changes = clients.changes();
-        self.has_changed = changes != std::mem::replace(&mut self.changes, changes);
-        let is_replica = clients.replication().is_replica;
-        let was_replica = std::mem::replace(&mut self.is_replica, is_replica);
-        self.confirms_changes = !(is_replica && was_replica);
-        self.buffer.clear();
-        clients.take_log(&mut self.buffer);
-        if self.buffer.is_empty() {
-            return;
-        }
-        self.end += self.buffer.len() as u64;
-        if clients.replaces_files() {
-            // After a full synchronisation, the files still hold the old keys and will be replaced.
-            // The new base will contain these changes, so they become durable with it.
-            self.queue.skip_log(self.buffer.len());
-        } else {
-            self.queue.push_log(&self.buffer);
-        }
-    }
-
-    /// Starts to write the dumps and bases that clients or the worker have requested. Must be
-    /// called after [`Self::end_turn`], because the worker must receive all earlier changes first.
-    pub(super) fn begin_files(&mut self, clients: &mut Store, now: Instant) {
-        if clients.is_running_script() {
-            return;
-        }
-        if clients.replaces_files() {
-            self.retry_at = now.after(RETRY_INTERVAL);
-            if !clients.is_saving(SaveRequest::Base) && clients.begin_replacement() {
-                self.queue.push(Job::Replace(clients.snapshot(SaveRequest::Base)));
-            }
-            return;
-        }
-        if std::mem::take(&mut self.wants_base) && !clients.is_saving(SaveRequest::Base) {
-            self.save(clients, SaveRequest::Base);
-        }
-        while let Some(request) = clients.take_save_request() {
-            self.save(clients, request);
-        }
-        if self.has_failed && now >= self.retry_at {
-            self.retry_at = now.after(RETRY_INTERVAL);
-            if !clients.is_saving(SaveRequest::Base) {
-                self.save(clients, SaveRequest::Base);
-            }
-        }
-    }
-
-    fn save(&self, clients: &mut Store, request: SaveRequest) {
-        let snapshot = clients.snapshot(request);
-        self.queue.push(if self.has_failed && request == SaveRequest::Base {
-            Job::Replace(snapshot)
-        } else {
-            Job::Save(request, snapshot)
-        });
-    }
-
-    /// Position of the log after the last turn.
-    pub(super) fn end(&self) -> u64 {
-        self.end
-    }
-
-    /// Whether replies must wait until the last changes are durable. After a disk error, writes are refused, so replies
-    /// normally do not wait. The exception is a turn that changed keys before this thread learned of the error.
-    pub(super) fn holds_replies(&self) -> bool {
-        self.persist == CachePersist::Always
-            && self.confirms_changes
-            && (!self.has_failed || self.has_changed)
-            && self.queue.durable() < self.end
-    }
-
-    /// Position of the log up to which all changes are durable.
-    pub(super) fn durable(&self) -> u64 {
-        self.queue.durable()
-    }
-
-    /// Whether the disk has failed. Changes that are not yet durable may then be lost in a restart, so their replies
-    /// must not be sent.
-    pub(super) fn has_failed(&self) -> bool {
-        self.has_failed
-    }
-
-    /// Time at which [`Self::begin_files`] must be called again.
-    pub(super) fn deadline(&self) -> Option<Instant> {
-        self.has_failed.then_some(self.retry_at)
-    }
-
-    /// Waits until the worker has written all changes that it has received, and ends the threads.
-    pub(super) fn close(&mut self) {
-        self.queue.stop();
-        if let Some(worker) = self.worker.take() {
-            // A panic of the worker has already been logged. The next start restores the changes that reached the disk.
-            let _ = worker.join();
-        }
+    pub(super) fn push(&self, job: DiskJob) {
+        // Fails only after a panic of the worker, which has halted the node.
+        let _ = self.jobs.send(Some(job));
     }
 }
 
-impl Drop for Disk {
+impl Drop for DiskThread {
     fn drop(&mut self) {
-        self.close();
+        self.stops.store(true, Ordering::Release);
+        let _ = self.jobs.send(None);
+        if let Some(thread) = self.thread.take() {
+            thread.thread().unpark();
+            // A panic of the worker has already been logged. The next start restores the changes that reached the disk.
+            let _ = thread.join();
+        }
     }
 }
 
-#[cfg(test)]
-mod tests;
+impl Runner {
+    fn run(mut self, mut worker: DiskWorker, queue: &Receiver<Option<DiskJob>>) {
+        self.carry_out(&mut worker);
+        let mut is_last = false;
+        while !is_last {
+            let wait =
+                worker.deadline().map_or(Duration::MAX, |due| due.since(self.clock.instant()));
+            let first = queue.recv_timeout(wait).ok().flatten();
+            let until = self.clock.instant().after(worker.collect_time());
+            while first.is_some()
+                && !self.stops.load(Ordering::Acquire)
+                && self.clock.instant() < until
+            {
+                thread::park_timeout(until.since(self.clock.instant()));
+            }
+            // Read before the queue, so that the last step has every job.
+            is_last = self.stops.load(Ordering::Acquire);
+            let jobs: Vec<DiskJob> = first.into_iter().chain(queue.try_iter().flatten()).collect();
+            // The wake-up of a stop may have been among the jobs.
+            if !is_last && self.stops.load(Ordering::Acquire) {
+                let _ = self.jobs.send(None);
+            }
+            worker.step(self.clock.now(), jobs);
+            self.carry_out(&mut worker);
+        }
+        if let Err(error) = worker.close() {
+            tracing::error!(%error, "last changes of the cache not written");
+        }
+        // Savers catch their panics.
+        self.savers.into_iter().for_each(|saver| drop(saver.join()));
+    }
+
+    fn carry_out(&mut self, worker: &mut DiskWorker) {
+        while let Some(output) = worker.poll() {
+            match output {
+                DiskOutput::Report(report) => {
+                    // Both fail only if the store has ended.
+                    let _ = self.reports.send(report);
+                    let _ = self.waker.wake();
+                }
+                DiskOutput::Save(save) => self.save(save),
+                DiskOutput::Notice(notice) => self.log.write(notice),
+            }
+        }
+    }
+
+    fn save(&mut self, mut save: Box<Save>) {
+        let (jobs, stops) = (self.jobs.clone(), self.stops.clone());
+        let (no_thread, panicked) =
+            (save.failure("cannot start a thread"), save.failure("a bug in Trine"));
+        let write = move || {
+            while save.write_part() {
+                if stops.load(Ordering::Acquire) {
+                    return None;
+                }
+            }
+            Some(save.finish())
+        };
+        let run = move || {
+            drop(jobs.send(catch_unwind(AssertUnwindSafe(write)).unwrap_or(Some(panicked))))
+        };
+        self.savers.retain(|saver| !saver.is_finished());
+        match thread::Builder::new().name("store-save".to_owned()).spawn(run) {
+            Ok(saver) => self.savers.push(saver),
+            Err(_) => drop(self.jobs.send(Some(no_thread))),
+        }
+    }
+}

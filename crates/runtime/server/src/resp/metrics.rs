@@ -17,7 +17,7 @@ pub(crate) struct CacheMetrics {
     status: Mutex<CacheStatus>,
     turns: Histogram,
     restarts: AtomicU64,
-    /// Start of the present turn, or of the turn that has started the running script, in nanoseconds. 0 if the store waits.
+    /// Start of the present turn, or of the turn since which clients wait for a script or the disk, in nanoseconds. 0 if the store waits.
     busy_since: AtomicU64,
 }
 
@@ -37,8 +37,8 @@ impl CacheMetrics {
         self.busy_since.store(0, Ordering::Relaxed);
     }
 
-    pub(super) fn end_turn(&self, took: Duration, status: CacheStatus, runs_script: bool) {
-        if !runs_script {
+    pub(super) fn end_turn(&self, took: Duration, status: CacheStatus, is_busy: bool) {
+        if !is_busy {
             self.set_idle();
         }
         self.turns.observe(took);

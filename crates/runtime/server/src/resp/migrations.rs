@@ -1,9 +1,9 @@
 //! Connections that the `MIGRATE` command opens to other stores.
 
-use super::{Mail, Mailbox};
+use super::Mailbox;
 use crate::phase::Phase;
 use std::io;
-use store::{MigrationRequest, MigrationResult};
+use store::{Input, MigrationRequest, MigrationResult};
 use tokio::{
     io::{
         AsyncBufRead, AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt,
@@ -38,7 +38,7 @@ pub(super) async fn run(
                 request.host, request.port
             )
         });
-        store.send(Mail::Migrated(MigrationResult { replies, failure }));
+        store.input(Input::Migrated(MigrationResult { replies, failure }));
     }
 }
 

@@ -177,8 +177,7 @@ impl CacheTask {
         let mailbox = thread.mailbox.clone();
         spawn_in(&mut tasks, migrations::run(migration_requests, mailbox, phase.clone()));
         if let Some(bus) = bus {
-            spawn_in(&mut tasks, bus.search(self.context.host.clone(), clock));
-            let task = bus.connect(clock, thread.mailbox.clone())?;
+            let task = bus.connect(self.context.host.clone(), clock, thread.mailbox.clone())?;
             spawn_in(&mut tasks, task.run(phase.clone()).in_current_span());
         }
         Ok(RunningStore { thread, tasks })
@@ -237,7 +236,7 @@ impl CacheTask {
     fn report_stuck(&self) {
         let Some(since) = self.context.metrics.busy_since() else { return };
         let busy = self.context.clock.instant().since(since);
-        if busy > self.settings.borrow().scripts.time_limit + STUCK_AFTER {
+        if busy > self.settings.borrow().store.scripts.time_limit + STUCK_AFTER {
             let store = self.number;
             tracing::warn!(
                 %store,

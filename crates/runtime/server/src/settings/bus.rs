@@ -8,7 +8,7 @@ use super::{
     limit_table::parse_time,
     stores::StoreNumber,
 };
-use crate::Network;
+use base::Network;
 use serde::Deserialize;
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},

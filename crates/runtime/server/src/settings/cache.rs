@@ -145,12 +145,12 @@ impl Default for CacheSettings {
 }
 
 impl CachePersist {
-    /// Value of Redis's setting `appendfsync`. `None` if the keys are only in memory.
-    pub(crate) fn sync(self) -> Option<&'static str> {
+    /// `None` if the keys are only in memory.
+    pub(crate) fn policy(self) -> Option<store::Persist> {
         match self {
             Self::Never => None,
-            Self::Everysec => Some("everysec"),
-            Self::Always => Some("always"),
+            Self::Everysec => Some(store::Persist::Everysec),
+            Self::Always => Some(store::Persist::Always),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Connections of the cluster bus. Each one has a task.
 
 use crate::spawn::spawn_in;
-use slots::{FrameReader, LinkId, Message};
+use slots::{FrameReader, LinkId};
 use std::{
     collections::BTreeMap,
     io,
@@ -9,7 +9,7 @@ use std::{
     sync::Arc,
     time::Duration,
 };
-use store::ClusterBus;
+use store::{BusInput, ClusterBus};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{
@@ -26,12 +26,6 @@ const EVENTS_MAX: usize = 64;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const READ_BYTES: usize = 16 * 1024;
 
-pub(super) enum Event {
-    Opened(LinkId),
-    Received(LinkId, Message),
-    Closed(LinkId),
-}
-
 struct Link {
     /// Queue of messages to send. [`store::LinkTraffic`] limits their total size.
     frames: UnboundedSender<Arc<[u8]>>,
@@ -42,8 +36,8 @@ pub(super) struct Links {
     bus: Arc<ClusterBus>,
     open: BTreeMap<LinkId, Link>,
     tasks: JoinSet<()>,
-    sender: mpsc::Sender<Event>,
-    events: mpsc::Receiver<Event>,
+    sender: mpsc::Sender<BusInput>,
+    events: mpsc::Receiver<BusInput>,
 }
 
 /// Connects from the address `own` if it can reach `to`, because other stores have that address in their `bus_allow`.
@@ -62,11 +56,7 @@ impl Links {
         Self { bus, open: BTreeMap::new(), tasks: JoinSet::new(), sender, events }
     }
 
-    pub(super) fn len(&self) -> usize {
-        self.open.len()
-    }
-
-    pub(super) async fn next_event(&mut self) -> Event {
+    pub(super) async fn next_event(&mut self) -> BusInput {
         loop {
             tokio::select! {
                 biased;
@@ -82,7 +72,7 @@ impl Links {
         self.start(id, async { Ok(socket) }, false);
     }
 
-    /// Opens a connection. [`Event::Opened`] or [`Event::Closed`] follows. `own` is the address on which the bus listens.
+    /// Opens a connection. [`BusInput::Opened`] or [`BusInput::Closed`] follows. `own` is the address on which the bus listens.
     pub(super) fn open(&mut self, id: LinkId, own: Option<IpAddr>, address: SocketAddr) {
         let socket = async move {
             let socket = tokio::time::timeout(CONNECT_TIMEOUT, connect(own, address)).await;
@@ -104,7 +94,7 @@ impl Links {
                 let socket = socket.await?;
                 socket.set_nodelay(true)?;
                 if is_new {
-                    let _ = events.send(Event::Opened(id)).await;
+                    let _ = events.send(BusInput::Opened(id)).await;
                 }
                 let (read, write) = socket.into_split();
                 tokio::select! {
@@ -116,25 +106,20 @@ impl Links {
             if let Err(error) = served.await {
                 tracing::debug!(link = id.0, %error, "connection of the cluster bus ended");
             }
-            let _ = events.send(Event::Closed(id)).await;
+            let _ = events.send(BusInput::Closed(id)).await;
         });
         self.open.insert(id, Link { frames, task });
     }
 
-    /// Sends a message. Returns false if the connection must be closed, because it has too many unsent messages.
-    pub(super) fn send(&mut self, id: LinkId, frame: Arc<[u8]>) -> bool {
-        let Some(link) = self.open.get(&id) else { return true };
-        let is_allowed = self.bus.traffic.add(id, frame.len());
-        // If the task has ended, `Event::Closed` follows.
-        let _ = link.frames.send(frame);
-        is_allowed
+    pub(super) fn send(&self, id: LinkId, frame: Arc<[u8]>) {
+        // If the task has ended, `BusInput::Closed` follows.
+        let _ = self.open.get(&id).map(|link| link.frames.send(frame));
     }
 
     /// Closes a connection, if it is open.
     pub(super) fn remove(&mut self, id: LinkId) {
         if let Some(link) = self.open.remove(&id) {
             link.task.abort();
-            self.bus.traffic.remove(id);
         }
     }
 }
@@ -142,7 +127,7 @@ impl Links {
 async fn receive(
     id: LinkId,
     mut socket: OwnedReadHalf,
-    events: &mpsc::Sender<Event>,
+    events: &mpsc::Sender<BusInput>,
 ) -> io::Result<()> {
     let mut reader = FrameReader::default();
     let mut buffer = vec![0; READ_BYTES];
@@ -153,7 +138,7 @@ async fn receive(
         }
         reader.push(&buffer[..length]);
         while let Some(message) = reader.next_message().map_err(io::Error::other)? {
-            let _ = events.send(Event::Received(id, message)).await;
+            let _ = events.send(BusInput::Received(id, message)).await;
         }
     }
 }

@@ -23,7 +23,7 @@ impl Loop {
             let is_closing = connection.closing || connection.has_input_ended;
             if is_closing && stalled >= self.context.close_timeout {
                 overdue.push(*client);
-            } else if !self.clients.is_replica(*client) {
+            } else if !connection.is_replica {
                 holders.push((*client, stalled, connection.held_bytes()));
             }
         }

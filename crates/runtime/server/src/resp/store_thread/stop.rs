@@ -1,11 +1,11 @@
 //! Stops a store, even if its thread hangs in a command.
 //!
-//! A thread cannot be ended from outside, but it can be left behind. While it runs commands, it lends its files to
-//! [`Shared`]. If another thread takes them, the store never writes or replies again, so a new store can use its files and port.
+//! A thread cannot be ended from outside, but it can be left behind. A `StoreHost` writes and replies only when it is polled,
+//! and its thread polls only while it holds the open [`Outlet`]. Once that is closed, a new store can use the files and the port.
 
-use super::{CacheListener, Files, Loop, Mail, StoreThread};
+use super::{super::disk::DiskThread, CacheListener, Mail, StoreThread};
 use std::{
-    io, mem,
+    io,
     net::TcpListener,
     sync::{Mutex, MutexGuard, PoisonError, mpsc::RecvTimeoutError},
     time::Duration,
@@ -17,52 +17,34 @@ const GRACE: Duration = Duration::from_secs(1);
 /// The parts of a store that outlive its hung thread.
 pub(super) struct Shared {
     listener: TcpListener,
-    files: Mutex<Loan>,
+    /// `None` after it was closed.
+    outlet: Mutex<Option<Outlet>>,
 }
 
-enum Loan {
-    Returned,
-    Lent(Files),
-    Taken,
+/// The right to carry out the outputs of a store.
+pub(super) struct Outlet {
+    /// An earlier store that may still write the same files.
+    pub previous: Option<StoreThread>,
+    pub disk: Option<DiskThread>,
 }
 
 impl Shared {
-    pub(super) fn new(listener: TcpListener) -> Self {
-        Self { listener, files: Mutex::new(Loan::Returned) }
+    pub(super) fn new(listener: TcpListener, previous: Option<StoreThread>) -> Self {
+        Self { listener, outlet: Mutex::new(Some(Outlet { previous, disk: None })) }
     }
 
-    fn files(&self) -> MutexGuard<'_, Loan> {
-        self.files.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn outlet(&self) -> MutexGuard<'_, Option<Outlet>> {
+        self.outlet.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Takes the files if they are lent, and leaves `next` in their place.
-    fn take(&self, next: Loan) -> Option<Files> {
-        let mut loan = self.files();
-        match mem::replace(&mut *loan, next) {
-            Loan::Lent(files) => Some(files),
-            other => {
-                *loan = other;
-                None
-            }
-        }
-    }
-}
-
-impl Loop {
-    /// Calls `commands` without the files. Returns `None` if the store was left behind meanwhile; the thread must then end.
-    pub(super) fn lend_files<R>(&mut self, commands: impl FnOnce(&mut Self) -> R) -> Option<R> {
-        *self.shared.files() = Loan::Lent(mem::replace(&mut self.files, Files::None));
-        let result = commands(self);
-        self.files = self.shared.take(Loan::Returned)?;
-        Some(result)
-    }
-
-    /// Takes back the files after a panic. Returns false if the store was left behind.
-    pub(super) fn reclaim_files(&mut self) -> bool {
-        if let Some(files) = self.shared.take(Loan::Returned) {
-            self.files = files;
-        }
-        !matches!(*self.shared.files(), Loan::Taken)
+    /// Waits until the changes of all completed turns are on disk. Returns whether the outlet was still open.
+    pub(super) fn close(&self) -> bool {
+        // Stays locked, so that a second caller waits for the disk, too.
+        let mut outlet = self.outlet();
+        let Some(Outlet { previous, disk }) = outlet.take() else { return false };
+        previous.into_iter().for_each(StoreThread::stop);
+        drop(disk);
+        true
     }
 }
 
@@ -70,14 +52,14 @@ impl StoreThread {
     /// Closes all connections, and waits until the files are closed.
     pub(crate) fn stop(self) {
         self.mailbox.send(Mail::Stop);
-        while self.ended.recv_timeout(GRACE) == Err(RecvTimeoutError::Timeout) {
-            // Dropping the files waits until all changes of completed turns are on disk.
-            if self.shared.upgrade().and_then(|shared| shared.take(Loan::Taken)).is_some() {
-                return tracing::warn!(
-                    "store left behind, because it hangs in a command: its thread, memory and connections stay until the \
-                     command ends or the node restarts"
-                );
-            }
+        if self.ended.recv_timeout(GRACE) == Err(RecvTimeoutError::Timeout)
+            && self.shared.upgrade().is_some_and(|shared| shared.close())
+            && self.ended.recv_timeout(GRACE / 10) == Err(RecvTimeoutError::Timeout)
+        {
+            tracing::warn!(
+                "store left behind, because it hangs in a command: its thread, memory and connections stay until the \
+                 command ends or the node restarts"
+            );
         }
     }
 

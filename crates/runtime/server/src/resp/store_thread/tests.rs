@@ -1,26 +1,29 @@
-//! Tests of a store's thread: a panic, a hang, and a nodes file that is not saved.
+//! Tests of a store's thread: a panic, and a hang.
 
 use super::*;
 use crate::{Limits, RunningServer, Settings, start};
-use std::{io::BufRead, net::TcpStream, time::Duration};
+use std::{
+    io::{BufRead, Write},
+    net::TcpStream,
+    time::Duration,
+};
 
 /// Panics after a turn that leaves more than two keys.
 fn broken_turn(store: &mut Loop, events: &mut Events) -> TurnResult {
     let end = store.turn(events);
-    assert!(store.clients.status().keys < 3, "planted bug");
+    assert!(store.store.status().cache.keys < 3, "planted bug");
     end
 }
 
 fn context(server: &RunningServer) -> StoreContext {
+    let mut settings = StoreSettings::of(&Settings::in_memory("a", Limits::default()));
+    settings.store.login = false;
     StoreContext {
         host: server.host().clone(),
         clock: Clock::start(),
         rng: Rng::from_seed([1; 32]),
         facts: Facts::default(),
-        settings: StoreSettings {
-            login: false,
-            ..StoreSettings::of(&Settings::in_memory("a", Limits::default()))
-        },
+        settings,
         tls: None,
         permits: ConnectionPermits::new(&Limits::default()),
         close_timeout: Limits::default().close_timeout,
@@ -84,51 +87,11 @@ async fn panic_restarts_only_the_store() {
     server.stop().await;
 }
 
-/// The nodes file can fail while the rest of the disk works. Clients that sent no `CLUSTER` command must still be served.
-#[tokio::test(flavor = "multi_thread")]
-async fn unsaved_cluster_command_delays_only_its_client() {
-    let server = start(Settings::in_memory("a password", Limits::default())).await.expect("ports");
-    server.ready().await;
-    let clock = Clock::start();
-    let address = slots::NodeAddress { ip: None, port: 1, plain_port: 0, bus_port: 2 };
-    let settings = slots::Settings::new(address);
-    let bus = slots::Bus::new(settings, None, clock.now(), Rng::from_seed([2; 32]));
-    let bus = Arc::new(store::ClusterBus::new(bus, std::task::Waker::noop().clone()));
-    let cluster = Some(ClusterMember { bus: bus.clone(), endpoint: Default::default() });
-    let context = StoreContext { clock, cluster, ..context(&server) };
-    let listener = CacheListener::bind(([127, 0, 0, 1], 0).into()).expect("a free port");
-    let address = listener.address;
-    let (accounts, _accounts) = tokio::sync::mpsc::unbounded_channel();
-    let (migrations, _migrations) = tokio::sync::mpsc::unbounded_channel();
-    let requests = Requests { accounts, migrations };
-    let store = StoreThread::start(listener, context, requests, None).expect("a thread");
-    let mailbox = store.mailbox.clone();
-    let talk = tokio::task::spawn_blocking(move || {
-        let (mut operator, mut other) = (Client::connect(address), Client::connect(address));
-        operator.0.get_mut().write_all(b"cluster addslots 1\r\nping\r\n").expect("sent");
-        let has_slot = || bus.step(|bus| bus.shard_slots().contains(1));
-        while !has_slot() {
-            std::thread::yield_now();
-        }
-        assert_eq!(other.ask("ping"), "+PONG");
-        operator.0.get_mut().set_nonblocking(true).expect("a socket");
-        let error = operator.0.fill_buf().expect_err("the command is not durable");
-        assert_eq!(error.kind(), ErrorKind::WouldBlock);
-        operator.0.get_mut().set_nonblocking(false).expect("a socket");
-        bus.carried_out(bus.take_outputs().commands);
-        mailbox.send(Mail::BusSaved);
-        assert_eq!([operator.line(), operator.line()], ["+OK", "+PONG"]);
-    });
-    talk.await.expect("answers");
-    store.stop();
-    server.stop().await;
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn hung_store_is_replaced_and_writes_no_more() {
     let server = start(Settings::in_memory("a password", Limits::default())).await.expect("ports");
     let directory = tempfile::tempdir().expect("a directory");
-    let (directory, persist) = (directory.path().to_owned(), crate::CachePersist::Always);
+    let (directory, persist) = (directory.path().to_owned(), CachePersist::Always);
     let context =
         StoreContext { files: Some(FileSettings { directory, persist }), ..context(&server) };
     let requests = || Requests {
@@ -138,11 +101,11 @@ async fn hung_store_is_replaced_and_writes_no_more() {
     let ((hangs, hung), (wake, woken)) = (mpsc::channel(), mpsc::channel());
     // Hangs in a command after the first key is written.
     let turn = move |store: &mut Loop, events: &mut Events| {
-        if store.clients.status().keys == 0 {
+        if store.store.status().cache.keys == 0 {
             return store.turn(events);
         }
-        let returned = store.lend_files(|_| hangs.send(true).is_ok() && woken.recv() == Ok(()));
-        let _ = hangs.send(returned.is_some());
+        let _ = hangs.send(true).map(|()| woken.recv());
+        let _ = hangs.send(store.carry_out().is_continue());
         ControlFlow::Break(Ok(()))
     };
     let talk = tokio::task::spawn_blocking(move || {

@@ -1,0 +1,323 @@
+//! A store with everything around it except sockets, threads and clocks. `server` and `sim` both drive this machine.
+//!
+//! # Turns
+//!
+//! The first input after [`StoreHost::poll`] has returned `None` begins a *turn*. Commands run in [`StoreHost::step`], and
+//! their replies collect in one buffer. The next `poll` ends the turn:
+//!
+//! ```text
+//!  step … step    run commands        a write needs a valid lease
+//!  poll           write               the log goes to the disk and the replicas; snapshots begin
+//!                 (stall)             while the disk is too far behind, nothing else happens
+//!                 confirm             the lease is checked again; replies leave, or wait for the disk
+//! ```
+//!
+//! Calls are safe in any order. More inputs in one turn only make the store faster.
+//!
+//! # Invariants
+//!
+//! * A write is acknowledged only if the lease was valid at a time after the write. A process can still be suspended between
+//!   this decision and the send, so the promise is that at most one store *decides* to acknowledge writes of a slot.
+//! * With [`Persist::Always`], no reply leaves before all changes that it can show are durable. With [`Persist::Everysec`],
+//!   no write is acknowledged while a change is older than a second and not durable.
+//! * The reply to a `CLUSTER` command leaves after the nodes file has its change.
+//! * The replies of one client keep their order. If one cannot be sent, the connection closes.
+//! * Only `poll` touches files or releases replies. So a store whose caller never polls again is as harmless as a crashed one.
+
+mod files;
+mod full_sync;
+mod replies;
+mod surface;
+mod worker;
+
+pub use full_sync::Encoding;
+pub use replies::{Part, Reply};
+pub use surface::{
+    Input, Notice, Output, Persist, Settings, Setup, Source, StoreProbe, StoreStatus,
+};
+pub use worker::{DiskJob, DiskOutput, DiskReport, DiskWorker, Save};
+
+use crate::{Facts, Store, replication::new_id};
+use base::{Instant, Now, Rng};
+use files::Files;
+use full_sync::FullSyncs;
+use keyspace::{ClientId, Dialect, SnapshotWriter};
+use replies::Replies;
+use std::{collections::VecDeque, mem};
+
+/// Size of a turn's output at which it takes no more mail. A few messages can cause much output, because a Pub/Sub message
+/// from another store is copied for each subscriber.
+const MAIL_OUTPUT_BYTES_MAX: usize = 16 << 20;
+
+/// Progress of a turn.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    Idle,
+    Running,
+    Written,
+    Confirmed,
+    /// The files cannot be read. The store does nothing any more.
+    Failed,
+}
+
+/// One store, as a state machine. It cannot move to another thread, because its Lua interpreter cannot.
+pub struct StoreHost {
+    store: Store,
+    setup: Setup,
+    phase: Phase,
+    files: Files,
+    full_syncs: FullSyncs,
+    replies: Replies,
+    /// Outputs that need not wait for the confirmation of the turn.
+    outputs: VecDeque<Output<'static>>,
+}
+
+impl StoreHost {
+    /// Creates a store without connections. Until it has read its files, clients receive `-LOADING`.
+    #[must_use]
+    pub fn new(now: Now, mut rng: Rng, setup: Setup) -> Self {
+        let store = Store::new(now, rng.fork(), facts(&setup, &mut rng));
+        Self::around(store, rng, setup)
+    }
+
+    /// Starts over after a panic, with the same role and settings. The caller must have closed all connections, and
+    /// the [`DiskWorker`].
+    pub fn restart(&mut self, now: Now, mut rng: Rng) {
+        let store = self.store.successor(now, rng.fork(), facts(&self.setup, &mut rng));
+        *self = Self::around(store, rng, self.setup.clone());
+    }
+
+    fn around(mut store: Store, rng: Rng, setup: Setup) -> Self {
+        let Settings { memory_bytes_max, eviction, scripts, .. } = setup.settings;
+        store.limit_memory(memory_bytes_max, eviction);
+        store.configure_scripts(scripts);
+        store.limit_output(setup.output_budget.clone());
+        store.set_primary_login(setup.primary_login.clone());
+        let stopwatch = setup.stopwatch.clone();
+        store.measure_time(move || stopwatch());
+        store.state.read_usage = setup.read_usage.clone();
+        if let Some((bus, endpoint)) = &setup.cluster {
+            store.join_cluster(bus.clone(), *endpoint);
+        }
+        Self {
+            files: Files::new(setup.files.clone(), &mut store, rng),
+            store,
+            setup,
+            phase: Phase::Idle,
+            full_syncs: FullSyncs::default(),
+            replies: Replies::default(),
+            outputs: VecDeque::new(),
+        }
+    }
+
+    /// Adds a connection from the client's address `remote` to the store's address `local`.
+    pub fn connect(&mut self, now: Now, remote: &str, local: &str) -> ClientId {
+        self.join_turn(now);
+        self.store.connect(remote, local)
+    }
+
+    /// Whether the caller should read from this source now. Otherwise its input is better left in the socket or queue.
+    #[must_use]
+    pub fn wants(&self, source: Source) -> bool {
+        !self.files.is_stalled()
+            && match source {
+                Source::Clients => !self.store.state.scripts.blocks_silently(),
+                Source::Primary => !self.store.is_running_script(),
+                Source::Mail => self.store.output.len() <= MAIL_OUTPUT_BYTES_MAX,
+            }
+    }
+
+    /// Handles an input.
+    pub fn step(&mut self, now: Now, input: Input<'_>) {
+        if !input.is_bookkeeping() {
+            self.join_turn(now);
+        }
+        let Self { store, replies, .. } = self;
+        match input {
+            Input::Wake => {}
+            Input::Received(client, bytes) => {
+                if replies.has_backlog(client) {
+                    store.pause(client);
+                }
+                store.receive(client, bytes);
+            }
+            Input::Ended(client) => replies.end_input(store, client),
+            Input::Sent { client, is_all } => {
+                replies.set_congested(client, !is_all);
+                self.full_syncs.progress(store, client);
+            }
+            Input::Closed { client, is_too_slow } => {
+                if is_too_slow {
+                    store.report_slow_client(client);
+                }
+                self.forget(client);
+            }
+            Input::Rejected => store.state.traffic.connections_rejected += 1,
+            // These belong to a connection that the store has asked to close.
+            Input::PrimaryOpened | Input::FromPrimary(_) | Input::PrimaryClosed(_)
+                if store.has_link_request() => {}
+            Input::PrimaryOpened => store.open_link(),
+            Input::FromPrimary(bytes) => store.receive_from_primary(bytes),
+            Input::PrimaryClosed(reason) => store.end_link(&reason),
+            Input::Account(client, reply) => store.end_account_request(client, reply),
+            Input::Access(view) => store.set_access(view),
+            Input::Settings(settings) => self.configure(settings),
+            Input::Request(id, request) => replies.add_answer(id, store.answer(request)),
+            Input::Cluster(order) => store.obey(order),
+            Input::Migrated(result) => store.end_migration(result),
+            Input::Disk(report) => self.files.take_report(store, report),
+            Input::Encoded(encoding) => self.full_syncs.add(encoding, &mut self.outputs),
+            Input::TurnTook(cpu) => {
+                let longest = &mut store.state.timing.longest_turn;
+                *longest = cpu.max(*longest);
+            }
+        }
+    }
+
+    /// Ends the turn, and returns its next output. `now` decides about the lease, so it must have been read from the clock
+    /// after the last step.
+    pub fn poll(&mut self, now: Instant) -> Option<Output<'_>> {
+        loop {
+            if let Some(output) = self.outputs.pop_front() {
+                return Some(output);
+            }
+            match self.phase {
+                Phase::Idle | Phase::Failed => return None,
+                Phase::Running => self.write(now),
+                Phase::Written if self.files.must_wait(&mut self.store, now) => return None,
+                Phase::Written => self.confirm(now),
+                Phase::Confirmed if self.replies.has_next() => {
+                    return self.replies.next(&self.store);
+                }
+                Phase::Confirmed => match self.take_request() {
+                    Some(output) => return Some(output),
+                    None => {
+                        self.replies.end_turn();
+                        self.store.discard_output();
+                        self.phase = Phase::Idle;
+                    }
+                },
+            }
+        }
+    }
+
+    /// Time at which [`Input::Wake`] is due.
+    #[must_use]
+    pub fn deadline(&self) -> Option<Instant> {
+        if self.files.is_stalled() || self.phase == Phase::Failed {
+            return None;
+        }
+        let has_work = self.phase != Phase::Idle
+            || self.resumable().next().is_some()
+            || self.full_syncs.can_send(&self.replies);
+        let at_once = has_work.then_some(Instant::START);
+        [at_once, self.store.deadline(), self.files.deadline()].into_iter().flatten().min()
+    }
+
+    /// Values for metrics.
+    #[must_use]
+    pub fn status(&self) -> StoreStatus {
+        StoreStatus {
+            cache: self.store.status(),
+            is_busy: self.store.is_running_script() || self.files.is_stalled(),
+            longest_turn: self.store.state.timing.longest_turn,
+        }
+    }
+
+    /// State of the replication, for checkers.
+    #[must_use]
+    pub fn probe(&self) -> StoreProbe<'_> {
+        StoreProbe {
+            replication: self.store.replication(),
+            stream: &self.store.state.replication.id,
+            replaces_files: self.store.replaces_files() || self.files.is_replacing(),
+        }
+    }
+
+    /// All keys as a file of RDB, for checkers.
+    #[must_use]
+    pub fn snapshot(&self) -> SnapshotWriter {
+        self.store.state.keyspace.snapshot(Dialect::default(), &[])
+    }
+
+    /// Begins a turn, or continues the present one.
+    fn join_turn(&mut self, now: Now) {
+        if self.phase == Phase::Failed
+            || mem::replace(&mut self.phase, Phase::Running) != Phase::Idle
+        {
+            return;
+        }
+        let resumable: Vec<ClientId> = self.resumable().collect();
+        self.store.begin_turn(now);
+        resumable.into_iter().for_each(|client| self.store.resume(client));
+    }
+
+    /// Paused clients whose replies are all sent.
+    fn resumable(&self) -> impl Iterator<Item = ClientId> {
+        self.store.paused().filter(|client| !self.replies.has_backlog(*client))
+    }
+
+    /// Passes the changes of the turn to the disk and the replicas. Snapshots follow, so they match the end of the log.
+    fn write(&mut self, now: Instant) {
+        self.phase = Phase::Written;
+        if let Err(error) = self.files.write(&mut self.store, now, &mut self.outputs) {
+            self.phase = Phase::Failed;
+            return self.outputs.push_back(Output::Failed(error));
+        }
+        self.full_syncs.begin(&mut self.store, &mut self.outputs);
+    }
+
+    fn confirm(&mut self, now: Instant) {
+        self.phase = Phase::Confirmed;
+        self.replies.confirm(&mut self.store, self.files.durability(), now);
+        self.full_syncs.send(&mut self.store, &mut self.replies, &mut self.outputs);
+    }
+
+    /// Next request of the store to its caller, or next notice.
+    fn take_request(&mut self) -> Option<Output<'static>> {
+        if let Some(client) = self.store.take_dropped_replica() {
+            self.forget(client);
+            return Some(Output::Abort(client));
+        }
+        let store = &mut self.store;
+        let refused = |(client, database)| Notice::RefusedDatabase { client, database };
+        None.or_else(|| store.state.account_requests.pop_front().map(Output::Account))
+            .or_else(|| store.take_migration().map(Output::Migrate))
+            .or_else(|| store.take_link_request().map(Output::Primary))
+            .or_else(|| store.take_link_output().map(Output::ToPrimary))
+            .or_else(|| store.take_replication_event().map(Notice::Replication).map(Output::Notice))
+            .or_else(|| store.state.refused_database.take().map(refused).map(Output::Notice))
+            .or_else(|| {
+                let (level, line) = store.state.log.pop_front()?;
+                Some(Output::Notice(Notice::Script(level, line)))
+            })
+    }
+
+    fn forget(&mut self, client: ClientId) {
+        self.store.disconnect(client);
+        self.replies.forget(client);
+        self.full_syncs.end(client, &mut self.outputs);
+    }
+
+    fn configure(&mut self, new: Settings) {
+        let old = mem::replace(&mut self.setup.settings, new);
+        self.store.configure_scripts(new.scripts);
+        // Keeps a limit that a client has set with `CONFIG SET`, unless the setting has changed.
+        if (new.memory_bytes_max, new.eviction) != (old.memory_bytes_max, old.eviction) {
+            self.store.limit_memory(new.memory_bytes_max, new.eviction);
+        }
+        if new.login != old.login {
+            // The new rule applies when the clients connect again.
+            self.store.state.facts.login = new.login;
+            let clients: Vec<ClientId> = self.store.state.sessions.keys().copied().collect();
+            for client in clients {
+                self.forget(client);
+                self.outputs.push_back(Output::Abort(client));
+            }
+        }
+    }
+}
+
+fn facts(setup: &Setup, rng: &mut Rng) -> Facts {
+    Facts { run_id: new_id(rng), login: setup.settings.login, ..setup.facts.clone() }
+}

@@ -1,0 +1,255 @@
+//! The disk policy: reads the files at the start, then decides what the [`DiskWorker`] writes, and who waits for it.
+//!
+//! A *dump* is the file that `SAVE` or `BGSAVE` requests. A *base* holds the keys at the start of a log, like the base file of
+//! a Redis AOF. Positions in the log count the bytes since the start of the store.
+
+use super::{
+    DiskJob, DiskReport, DiskWorker, Notice, Output, Persist,
+    worker::{Job, WorkerSetup},
+};
+use crate::{Store, persistence::SaveRequest};
+use aof::{Directory, Error, Recovery};
+use base::{Duration, Instant, Rng};
+use std::{collections::VecDeque, mem, sync::Arc};
+
+/// After a disk error, the store tries to write again at this interval.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// Maximum size of the log that the worker has not written yet.
+const PENDING_BYTES_MAX: u64 = 64 << 20;
+/// With [`Persist::Everysec`], the maximum age of a change that is not durable.
+const UNSYNCED_MAX: Duration = Duration::from_secs(1);
+/// Changes within this time count as old as the first of them.
+const AGE_RESOLUTION: Duration = Duration::from_millis(10);
+
+type Outputs = VecDeque<Output<'static>>;
+
+pub(super) enum Files {
+    /// The keys are only in memory.
+    None,
+    /// The keys are being read. The first turn begins the recovery.
+    Loading(Box<(WorkerSetup, Option<Recovery>)>),
+    Open(Log),
+}
+
+/// State of the log, as far as it decides about replies.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Durability {
+    /// Position for which the replies of this turn must wait, or 0.
+    pub awaited: u64,
+    /// Position up to which all changes are durable.
+    pub durable: u64,
+    /// Whether the disk has failed. Changes that are not durable may then be lost in a restart.
+    pub has_failed: bool,
+}
+
+impl Files {
+    pub fn new(files: Option<(Arc<dyn Directory>, Persist)>, store: &mut Store, rng: Rng) -> Self {
+        let Some((directory, persist)) = files else { return Self::None };
+        store.begin_loading(if persist == Persist::Always { "always" } else { "everysec" });
+        Self::Loading(Box::new((WorkerSetup { directory, persist, rng }, None)))
+    }
+
+    /// Passes the changes of a turn to the replicas and the worker, or reads the next part of the files.
+    ///
+    /// # Errors
+    /// If the files cannot be read.
+    pub fn write(
+        &mut self,
+        store: &mut Store,
+        now: Instant,
+        outputs: &mut Outputs,
+    ) -> Result<(), Error> {
+        let mut changes = Vec::new();
+        store.take_log(&mut changes);
+        match self {
+            Self::None => {}
+            Self::Loading(_) => self.load(store, outputs)?,
+            Self::Open(log) => {
+                log.append(store, changes, now, outputs);
+                log.begin_files(store, now, outputs);
+            }
+        }
+        Ok(())
+    }
+
+    fn load(&mut self, store: &mut Store, outputs: &mut Outputs) -> Result<(), Error> {
+        let Self::Loading(loading) = mem::replace(self, Self::None) else { return Ok(()) };
+        let (mut setup, recovery) = *loading;
+        let mut recovery = recovery.map_or_else(|| Recovery::begin(setup.directory.clone()), Ok)?;
+        if store.load(&mut recovery)? {
+            *self = Self::Loading(Box::new((setup, Some(recovery))));
+            return Ok(());
+        }
+        let (read_bytes, cut_bytes) = (recovery.progress().total, recovery.cut_bytes());
+        // An error here, such as a full disk, is not fatal: the store serves the keys that it has read, and refuses writes.
+        let writer = recovery.finish(setup.rng.next_u64() as u32);
+        store.end_loading();
+        let keys = store.state.keyspace.len() as u64;
+        outputs.push_back(Output::Notice(Notice::Loaded { keys, read_bytes, cut_bytes }));
+        let mut log = Log { is_always: setup.persist == Persist::Always, ..Log::default() };
+        let worker = DiskWorker::new(setup, writer);
+        log.take_report(store, worker.report(store.state.now.instant));
+        outputs.push_back(Output::StartDisk(Box::new(worker)));
+        *self = Self::Open(log);
+        Ok(())
+    }
+
+    pub fn take_report(&mut self, store: &mut Store, report: DiskReport) {
+        if let Self::Open(log) = self {
+            log.take_report(store, report);
+        }
+    }
+
+    /// Decides whether the turn must wait for the disk before it is confirmed.
+    pub fn must_wait(&mut self, store: &mut Store, now: Instant) -> bool {
+        let Self::Open(log) = self else { return false };
+        let must_wait = log.has_appended && log.is_behind(now);
+        log.delays += u64::from(must_wait && !log.is_stalled);
+        store.state.persistence.status.delays = log.delays;
+        (log.is_stalled, log.has_appended) = (must_wait, must_wait);
+        must_wait
+    }
+
+    /// The last result of [`Self::must_wait`].
+    pub fn is_stalled(&self) -> bool {
+        matches!(self, Self::Open(log) if log.is_stalled)
+    }
+
+    pub fn is_replacing(&self) -> bool {
+        matches!(self, Self::Open(log) if log.is_replacing)
+    }
+
+    pub fn durability(&self) -> Durability {
+        let Self::Open(log) = self else { return Durability::default() };
+        // After a disk error, writes are refused, so replies need not wait. The exception is a turn that has changed keys
+        // before it learned of the error: these changes are lost with any policy.
+        let must_be_durable = if log.has_failed { log.has_changed } else { log.is_always };
+        let holds_replies = must_be_durable && log.confirms_changes && log.durable < log.end;
+        let awaited = if holds_replies { log.end } else { 0 };
+        Durability { awaited, durable: log.durable, has_failed: log.has_failed }
+    }
+
+    /// Time of the next turn that continues loading, or retries after a disk error.
+    pub fn deadline(&self) -> Option<Instant> {
+        match self {
+            Self::None => None,
+            Self::Loading(_) => Some(Instant::START),
+            Self::Open(log) => log.has_failed.then_some(log.retry_at),
+        }
+    }
+}
+
+/// The open log, as the store knows it.
+#[derive(Default)]
+pub(super) struct Log {
+    is_always: bool,
+    /// Position after the last turn.
+    end: u64,
+    /// Position up to which the worker has taken the log.
+    written: u64,
+    durable: u64,
+    /// Ends of the groups of changes that are not durable, each with the time of its first change. Oldest first.
+    unsynced: VecDeque<(u64, Instant)>,
+    /// Whether the present turn has given changes to the worker.
+    has_appended: bool,
+    is_stalled: bool,
+    delays: u64,
+    has_failed: bool,
+    retry_at: Instant,
+    wants_base: bool,
+    /// Whether a `Job::Replace` is in progress. No change becomes durable until it ends, so `UNSYNCED_MAX` does not apply.
+    is_replacing: bool,
+    /// The store's number of changes after the last turn, and whether that turn has increased it.
+    changes: u64,
+    has_changed: bool,
+    is_replica: bool,
+    /// Whether the replies of the turn can acknowledge writes: the store was a primary before or after it.
+    confirms_changes: bool,
+}
+
+impl Log {
+    fn take_report(&mut self, store: &mut Store, report: DiskReport) {
+        let DiskReport { mut status, written, durable, wants_base } = report;
+        (self.written, self.durable) = (self.written.max(written), durable);
+        self.has_failed = status.error.is_some();
+        self.wants_base |= wants_base;
+        self.unsynced.retain(|(end, _)| *end > durable && !self.has_failed);
+        (status.pending_bytes, status.delays) = (self.end - self.written, self.delays);
+        store.set_files_status(status);
+        self.is_replacing &= store.is_saving(SaveRequest::Base);
+    }
+
+    fn append(&mut self, store: &Store, bytes: Vec<u8>, now: Instant, outputs: &mut Outputs) {
+        let (changes, is_replica) = (store.changes(), store.replication().is_replica);
+        // Added up until the turn is confirmed, because a stalled turn comes here again.
+        let is_again = self.is_stalled;
+        self.has_changed =
+            changes != mem::replace(&mut self.changes, changes) || is_again && self.has_changed;
+        let was_replica = mem::replace(&mut self.is_replica, is_replica);
+        self.confirms_changes = !(is_replica && was_replica) || is_again && self.confirms_changes;
+        if bytes.is_empty() {
+            return;
+        }
+        self.end += bytes.len() as u64;
+        if store.replaces_files() {
+            // After a full sync, the files still hold the old keys. The new base will contain these changes.
+            self.written = self.end;
+            return;
+        }
+        match self.unsynced.back_mut() {
+            _ if self.is_always || self.is_replacing || self.has_failed => {}
+            Some((end, since)) if now.since(*since) < AGE_RESOLUTION => *end = self.end,
+            Some(_) | None => self.unsynced.push_back((self.end, now)),
+        }
+        self.has_appended = true;
+        self.push(Job::Log(bytes), outputs);
+    }
+
+    /// Whether the disk is too slow. After an error, the store must not wait, because only its turns can begin a new log.
+    fn is_behind(&self, now: Instant) -> bool {
+        let is_old =
+            self.unsynced.front().is_some_and(|(_, since)| now.since(*since) > UNSYNCED_MAX);
+        !self.has_failed && (is_old || self.end - self.written > PENDING_BYTES_MAX)
+    }
+
+    /// Starts the dumps and bases that clients or the worker have requested.
+    fn begin_files(&mut self, store: &mut Store, now: Instant, outputs: &mut Outputs) {
+        if store.is_running_script() {
+            return;
+        }
+        if store.replaces_files() {
+            self.retry_at = now.after(RETRY_INTERVAL);
+            if !store.is_saving(SaveRequest::Base) && store.begin_replacement() {
+                self.replace(store, outputs);
+            }
+            return;
+        }
+        let must_retry = self.has_failed && now >= self.retry_at;
+        if must_retry {
+            self.retry_at = now.after(RETRY_INTERVAL);
+        }
+        if (mem::take(&mut self.wants_base) || must_retry) && !store.is_saving(SaveRequest::Base) {
+            self.save(store, SaveRequest::Base, outputs);
+        }
+        while let Some(request) = store.take_save_request() {
+            self.save(store, request, outputs);
+        }
+    }
+
+    fn save(&mut self, store: &mut Store, request: SaveRequest, outputs: &mut Outputs) {
+        if self.has_failed && request == SaveRequest::Base {
+            return self.replace(store, outputs);
+        }
+        self.push(Job::Save(request, Box::new(store.snapshot(request))), outputs);
+    }
+
+    fn replace(&mut self, store: &mut Store, outputs: &mut Outputs) {
+        self.is_replacing = true;
+        self.unsynced.clear();
+        self.push(Job::Replace(Box::new(store.snapshot(SaveRequest::Base))), outputs);
+    }
+
+    fn push(&self, job: Job, outputs: &mut Outputs) {
+        outputs.push_back(Output::Disk(DiskJob { job, end: self.end }));
+    }
+}

@@ -1,0 +1,115 @@
+//! Full synchronisation: sends a snapshot of all keys to each new replica.
+//!
+//! Another thread encodes the next piece of the snapshot while the socket sends the previous one.
+
+use super::{Output, replies::Replies};
+use crate::{Store, replication::FullSync};
+use keyspace::{ClientId, SnapshotWriter};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    mem,
+};
+
+/// Number of parts of a snapshot in one piece. Most parts have 64 KiB.
+const PARTS_MAX: usize = 16;
+
+type Outputs = VecDeque<Output<'static>>;
+
+/// The job to encode the next piece of a snapshot.
+pub struct Encoding {
+    client: ClientId,
+    /// `None` after the last part.
+    snapshot: Option<SnapshotWriter>,
+    piece: Vec<u8>,
+    is_cancelled: bool,
+}
+
+impl Encoding {
+    /// The connection of the replica.
+    #[must_use]
+    pub fn client(&self) -> ClientId {
+        self.client
+    }
+
+    /// Does the job. Returns the value for [`Input::Encoded`](super::Input::Encoded), if the store still wants it.
+    #[must_use]
+    pub fn run(mut self: Box<Self>) -> Option<Box<Self>> {
+        let snapshot = self.snapshot.as_mut().filter(|_| !self.is_cancelled)?;
+        for part in std::iter::from_fn(|| snapshot.next_part()).take(PARTS_MAX) {
+            self.piece.extend_from_slice(&part);
+        }
+        self.snapshot.take_if(|snapshot| snapshot.is_complete());
+        Some(self)
+    }
+
+    /// Lets the other thread drop the snapshot, which may hold the last reference to many keys.
+    fn cancel(mut self: Box<Self>, outputs: &mut Outputs) {
+        self.is_cancelled = true;
+        outputs.push_back(Output::Encode(self));
+    }
+}
+
+struct Transfer {
+    /// Bytes that follow the file.
+    mark: String,
+    /// A piece that waits for the socket.
+    encoded: Option<Box<Encoding>>,
+}
+
+#[derive(Default)]
+pub(super) struct FullSyncs(BTreeMap<ClientId, Transfer>);
+
+impl FullSyncs {
+    /// Starts a transfer for each replica that needs one.
+    pub fn begin(&mut self, store: &mut Store, outputs: &mut Outputs) {
+        while let Some(FullSync { client, snapshot, mark }) = store.begin_full_sync() {
+            self.0.insert(client, Transfer { mark, encoded: None });
+            let (snapshot, piece) = (Some(snapshot), Vec::new());
+            let encoding = Encoding { client, snapshot, piece, is_cancelled: false };
+            outputs.push_back(Output::Encode(Box::new(encoding)));
+        }
+    }
+
+    pub fn add(&mut self, encoding: Box<Encoding>, outputs: &mut Outputs) {
+        match self.0.get_mut(&encoding.client) {
+            Some(transfer) => transfer.encoded = Some(encoding),
+            None => encoding.cancel(outputs),
+        }
+    }
+
+    /// Restarts the timeout of a replica that has read a part of its file.
+    pub fn progress(&self, store: &mut Store, client: ClientId) {
+        if self.0.contains_key(&client) {
+            store.continue_full_sync(client);
+        }
+    }
+
+    pub fn can_send(&self, replies: &Replies) -> bool {
+        self.0.iter().any(|(client, it)| it.encoded.is_some() && !replies.has_backlog(*client))
+    }
+
+    /// Sends the next piece to each replica whose socket has accepted the previous one.
+    pub fn send(&mut self, store: &mut Store, replies: &mut Replies, outputs: &mut Outputs) {
+        self.0.retain(|client, transfer| {
+            let encoded = transfer.encoded.take_if(|_| !replies.has_backlog(*client));
+            let Some(mut encoding) = encoded else { return true };
+            let (mut piece, has_more) =
+                (mem::take(&mut encoding.piece), encoding.snapshot.is_some());
+            if has_more {
+                store.continue_full_sync(*client);
+                outputs.push_back(Output::Encode(encoding));
+            } else {
+                store.end_full_sync(*client);
+                piece.extend_from_slice(transfer.mark.as_bytes());
+            }
+            replies.send_to_replica(*client, piece);
+            has_more
+        });
+    }
+
+    pub fn end(&mut self, client: ClientId, outputs: &mut Outputs) {
+        if let Some(encoding) = self.0.remove(&client).and_then(|transfer| transfer.encoded) {
+            encoding.cancel(outputs);
+        }
+    }
+}

@@ -1,0 +1,322 @@
+//! Writes the files of a running store. Its steps wait for the disk, so `server` gives it a thread of its own.
+
+use super::{Notice, Persist};
+use crate::persistence::{FilesStatus, SaveRequest, SaveStatus};
+use aof::{BaseWriter, Directory, Error, LogWriter};
+use base::{Duration, Instant, Now, Rng};
+use keyspace::SnapshotWriter;
+use std::{collections::VecDeque, io, sync::Arc};
+
+/// With [`Persist::Everysec`], the worker starts an fsync this long after the first unsynced write. The rest of the second is
+/// left for the fsync itself.
+const SYNC_AFTER: Duration = Duration::from_millis(400);
+/// With [`Persist::Everysec`], jobs are collected for this long. Otherwise each turn would wake the worker.
+const COLLECT_TIME: Duration = Duration::from_millis(50);
+/// After a base could not be written, the worker waits this long before it requests another.
+const BASE_PAUSE: Duration = Duration::from_secs(60);
+
+/// A job for the [`DiskWorker`].
+pub struct DiskJob {
+    pub(super) job: Job,
+    /// Position of the log after this job.
+    pub(super) end: u64,
+}
+
+pub(super) enum Job {
+    /// Append these bytes to the log.
+    Log(Vec<u8>),
+    /// Write all keys to a file.
+    Save(SaveRequest, Box<SnapshotWriter>),
+    /// Start over with a base of these keys and a new log. Needed after a disk error or a full sync.
+    Replace(Box<SnapshotWriter>),
+    Saved(Box<Save>),
+}
+
+/// Progress of the worker, for [`Input::Disk`](super::Input::Disk).
+#[derive(Clone, Debug)]
+pub struct DiskReport {
+    pub(super) status: FilesStatus,
+    pub(super) written: u64,
+    pub(super) durable: u64,
+    /// Whether the log is so long that a new base should replace it.
+    pub(super) wants_base: bool,
+}
+
+/// Output of a [`DiskWorker`].
+pub enum DiskOutput {
+    /// Pass this to the store.
+    Report(DiskReport),
+    /// Write this file on another thread, because the worker must keep writing the log.
+    Save(Box<Save>),
+    /// Write a line to the log of the node.
+    Notice(Notice),
+}
+
+/// A dump or a base that is being written.
+pub struct Save {
+    request: SaveRequest,
+    /// Number of the attempt to write a base.
+    number: u64,
+    file: Result<BaseWriter, Error>,
+}
+
+impl Save {
+    /// Writes the next part. Returns false after the last one, or after an error.
+    pub fn write_part(&mut self) -> bool {
+        let Ok(file) = &mut self.file else { return false };
+        file.write_part().unwrap_or_else(|error| {
+            self.file = Err(error);
+            false
+        })
+    }
+
+    /// The job that reports the result to the worker.
+    #[must_use]
+    pub fn finish(self: Box<Self>) -> DiskJob {
+        DiskJob { job: Job::Saved(self), end: 0 }
+    }
+
+    /// The job that reports that the caller could not write the file.
+    #[must_use]
+    pub fn failure(&self, reason: &str) -> DiskJob {
+        let (file, source) = ("a file with all keys".to_owned(), io::Error::other(reason));
+        Box::new(Self { file: Err(Error::Io { file, source }), ..*self }).finish()
+    }
+}
+
+pub(crate) struct WorkerSetup {
+    pub directory: Arc<dyn Directory>,
+    pub persist: Persist,
+    pub rng: Rng,
+}
+
+/// Owner of the files of a running store.
+pub struct DiskWorker {
+    setup: WorkerSetup,
+    /// `None` after an error, until a new log begins.
+    writer: Option<LogWriter>,
+    /// Position up to which the jobs are done.
+    end: u64,
+    durable: u64,
+    /// Time of the first write since the last sync.
+    written_at: Option<Instant>,
+    status: FilesStatus,
+    dump_started: Instant,
+    /// `None` if no base is being written.
+    base_started: Option<Instant>,
+    /// Earliest time at which the worker itself requests the next base.
+    next_base: Instant,
+    /// Number of the latest attempt to write a base. Results of earlier attempts are ignored, because their log has failed.
+    last_base: u64,
+    outputs: VecDeque<DiskOutput>,
+}
+
+impl DiskWorker {
+    pub(super) fn new(setup: WorkerSetup, writer: Result<LogWriter, Error>) -> Self {
+        let mut worker = Self {
+            setup,
+            writer: None,
+            end: 0,
+            durable: 0,
+            written_at: None,
+            status: FilesStatus::default(),
+            dump_started: Instant::START,
+            base_started: None,
+            next_base: Instant::START,
+            last_base: 0,
+            outputs: VecDeque::new(),
+        };
+        match writer {
+            Ok(writer) => worker.writer = Some(writer),
+            Err(error) => worker.fail(Now::START, error),
+        }
+        worker
+    }
+
+    /// Time for which the caller should collect further jobs after the first one.
+    #[must_use]
+    pub fn collect_time(&self) -> Duration {
+        if self.setup.persist == Persist::Everysec { COLLECT_TIME } else { Duration::ZERO }
+    }
+
+    /// Does the jobs in order, with one write for consecutive parts of the log. Then syncs the log, if that is due.
+    pub fn step(&mut self, now: Now, jobs: impl IntoIterator<Item = DiskJob>) {
+        let mut jobs = jobs.into_iter().peekable();
+        while let Some(DiskJob { mut job, mut end }) = jobs.next() {
+            while let Job::Log(log) = &mut job
+                && let Some(DiskJob { job: Job::Log(more), end: later }) =
+                    jobs.next_if(|next| matches!(next.job, Job::Log(_)))
+            {
+                log.extend_from_slice(&more);
+                end = later;
+            }
+            self.end = self.end.max(end);
+            self.handle(now, job).unwrap_or_else(|error| self.fail(now, error));
+        }
+        let is_due = self.deadline().is_some_and(|deadline| deadline <= now.instant);
+        if self.setup.persist == Persist::Always || is_due {
+            self.sync().unwrap_or_else(|error| self.fail(now, error));
+        }
+        self.outputs.push_back(DiskOutput::Report(self.report(now.instant)));
+    }
+
+    /// Next output.
+    pub fn poll(&mut self) -> Option<DiskOutput> {
+        self.outputs.pop_front()
+    }
+
+    /// Time at which a step is due, even without jobs.
+    #[must_use]
+    pub fn deadline(&self) -> Option<Instant> {
+        self.written_at.map(|time| time.after(SYNC_AFTER))
+    }
+
+    /// Makes the log durable, and marks its end as that of a clean stop.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn close(self) -> Result<(), Error> {
+        self.writer.map_or(Ok(()), LogWriter::close)
+    }
+
+    pub(super) fn report(&self, now: Instant) -> DiskReport {
+        let mut status = self.status.clone();
+        if let Some(writer) = &self.writer {
+            (status.log_bytes, status.base_bytes) = (writer.length(), writer.base_length());
+        }
+        let wants_base = self.writer.as_ref().is_some_and(LogWriter::needs_base)
+            && self.base_started.is_none()
+            && now >= self.next_base;
+        DiskReport { status, written: self.end, durable: self.durable, wants_base }
+    }
+
+    fn handle(&mut self, now: Now, job: Job) -> Result<(), Error> {
+        match job {
+            Job::Log(log) => {
+                let Some(writer) = &mut self.writer else { return Ok(()) };
+                writer.append(&log)?;
+                self.written_at.get_or_insert(now.instant);
+            }
+            Job::Save(SaveRequest::Dump, snapshot) => {
+                self.dump_started = now.instant;
+                let file = BaseWriter::dump(&*self.setup.directory, *snapshot);
+                self.begin_save(SaveRequest::Dump, file);
+            }
+            Job::Save(SaveRequest::Base, snapshot) => {
+                let salt = self.setup.rng.next_u64() as u32;
+                self.base_started = Some(now.instant);
+                let Some(writer) = &mut self.writer else {
+                    self.end_base(now, true);
+                    return Ok(());
+                };
+                let file = writer.begin_base(*snapshot, salt)?;
+                self.begin_save(SaveRequest::Base, Ok(file));
+            }
+            Job::Replace(snapshot) => {
+                let salt = self.setup.rng.next_u64() as u32;
+                self.base_started = Some(now.instant);
+                let (writer, file) =
+                    LogWriter::replace(self.setup.directory.clone(), *snapshot, salt)?;
+                self.writer = Some(writer);
+                self.begin_save(SaveRequest::Base, Ok(file));
+            }
+            Job::Saved(save) => match *save {
+                Save { request: SaveRequest::Dump, file, .. } => self.end_dump(now, file),
+                Save { number, file, .. } if number == self.last_base => {
+                    self.replace_base(now, file)?
+                }
+                Save { .. } => {}
+            },
+        }
+        Ok(())
+    }
+
+    fn begin_save(&mut self, request: SaveRequest, file: Result<BaseWriter, Error>) {
+        self.last_base += u64::from(request == SaveRequest::Base);
+        let save = Save { request, number: self.last_base, file };
+        self.outputs.push_back(DiskOutput::Save(Box::new(save)));
+    }
+
+    fn end_dump(&mut self, now: Now, file: Result<BaseWriter, Error>) {
+        let result = file.and_then(|file| file.finish_dump(&*self.setup.directory));
+        end_task(&mut self.status.dump, now, self.dump_started, result.is_err());
+        if let Err(error) = result {
+            self.outputs.push_back(DiskOutput::Notice(Notice::DumpFailed(error)));
+            aof::remove_incomplete_dump(&*self.setup.directory);
+        }
+    }
+
+    /// Handles the result of writing a base file. If the base belongs to a new log that replaces a
+    /// failed one, the cache accepts changes again once the base is complete.
+    fn replace_base(&mut self, now: Now, file: Result<BaseWriter, Error>) -> Result<(), Error> {
+        let Some(writer) = &mut self.writer else { return Ok(()) };
+        let is_replacement = !writer.is_listed();
+        // A failed sync is returned as an error, because the log cannot continue after it. If only
+        // the base has failed, the existing files remain usable.
+        writer.sync()?;
+        match file {
+            Ok(file) => {
+                // This replaces the manifest, which lists the current files. A failure stops the
+                // log, because it is then unknown which files the next start will read.
+                writer.finish_base(file)?;
+                self.end_base(now, false);
+            }
+            Err(error) if is_replacement => return Err(error),
+            Err(error) => {
+                self.outputs.push_back(DiskOutput::Notice(Notice::BaseFailed(error)));
+                aof::remove_incomplete_base(&*self.setup.directory)?;
+                self.next_base = now.instant.after(BASE_PAUSE);
+                self.end_base(now, true);
+            }
+        }
+        if is_replacement {
+            self.sync()?;
+            if self.status.error.take().is_some() {
+                self.outputs.push_back(DiskOutput::Notice(Notice::DiskRecovered));
+            }
+        }
+        Ok(())
+    }
+
+    fn end_base(&mut self, now: Now, has_failed: bool) {
+        if let Some(started) = self.base_started.take() {
+            end_task(&mut self.status.base, now, started, has_failed);
+        }
+    }
+
+    fn sync(&mut self) -> Result<(), Error> {
+        let Some(writer) = &mut self.writer else { return Ok(()) };
+        writer.sync()?;
+        self.written_at = None;
+        // The next start reads only a log that the manifest lists.
+        if writer.is_listed() {
+            self.durable = self.end;
+        }
+        Ok(())
+    }
+
+    /// Stops writing. The end of the log file is now unknown, so writing resumes only with a new log.
+    fn fail(&mut self, now: Now, error: Error) {
+        let reason = match &error {
+            Error::Io { source, .. } => source.to_string(),
+            other => other.to_string(),
+        };
+        if self.status.error.replace(reason.into()).is_none() {
+            self.outputs.push_back(DiskOutput::Notice(Notice::DiskFailed(error)));
+        }
+        self.status = self.report(now.instant).status;
+        (self.writer, self.written_at) = (None, None);
+        self.end_base(now, true);
+        // Frees space, because the disk may be full. If the removal fails, the next attempt to write reports the disk error.
+        let _ = aof::remove_incomplete_base(&*self.setup.directory);
+    }
+}
+
+fn end_task(status: &mut SaveStatus, now: Now, started: Instant, has_failed: bool) {
+    status.ended += 1;
+    status.last_seconds = Some(now.instant.since(started).as_secs());
+    status.has_failed = has_failed;
+    if !has_failed {
+        (status.completed, status.completed_ms) = (status.completed + 1, now.unix_ms);
+    }
+}

@@ -1,0 +1,209 @@
+//! Tests of `StoreHost`, with a worker that runs only when the test lets it.
+
+use crate::{
+    BusHost, BusInput, BusOutput, DiskJob, DiskOutput, DiskWorker, Input, LinkRequest, Output,
+    Persist, Setup, Source, StoreHost,
+};
+use aof::RealDirectory;
+use base::{Duration, Now, Rng};
+use keyspace::ClientId;
+use slots::{Bus, NodeAddress};
+use std::{collections::BTreeMap, mem, sync::Arc, task::Waker};
+use tempfile::TempDir;
+
+struct Machine {
+    host: StoreHost,
+    now: Now,
+    worker: Option<Box<DiskWorker>>,
+    jobs: Vec<DiskJob>,
+    received: BTreeMap<ClientId, String>,
+    dials: usize,
+}
+
+impl Machine {
+    fn new(setup: Setup) -> Self {
+        let host = StoreHost::new(Now::START, Rng::from_seed([1; 32]), setup);
+        let (jobs, received) = Default::default();
+        let mut machine = Self { host, now: Now::START, worker: None, jobs, received, dials: 0 };
+        while machine.host.deadline().is_some_and(|due| due <= machine.now.instant) {
+            machine.step(Input::Wake);
+        }
+        machine
+    }
+
+    fn on(directory: &TempDir, persist: Persist) -> Self {
+        let directory = Arc::new(RealDirectory::new(directory.path()).expect("a directory"));
+        Self::new(Setup { files: Some((directory, persist)), ..Setup::default() })
+    }
+
+    fn connect(&mut self) -> ClientId {
+        self.host.connect(self.now, "10.0.0.9:1", "10.0.0.1:6379")
+    }
+
+    fn step(&mut self, input: Input<'_>) {
+        self.host.step(self.now, input);
+        while let Some(output) = self.host.poll(self.now.instant) {
+            let (client, text) = match output {
+                Output::Send(client, reply) => {
+                    (client, String::from_utf8_lossy(reply.bytes()).into())
+                }
+                Output::Close(client) | Output::Abort(client) => (client, "closed".to_owned()),
+                other => {
+                    match other {
+                        Output::StartDisk(worker) => self.worker = Some(worker),
+                        Output::Disk(job) => self.jobs.push(job),
+                        Output::Primary(LinkRequest::Connect(..)) => self.dials += 1,
+                        _ => {}
+                    }
+                    continue;
+                }
+            };
+            *self.received.entry(client).or_default() += &text.replace("\r\n", " ");
+        }
+    }
+
+    fn ask(&mut self, client: ClientId, commands: &str) -> String {
+        self.step(Input::Received(client, format!("{commands}\r\n").as_bytes()));
+        self.take(client)
+    }
+
+    fn take(&mut self, client: ClientId) -> String {
+        self.received.remove(&client).unwrap_or_default().trim_end().to_owned()
+    }
+
+    /// Runs one step of the worker. Files that it begins are finished in its next step.
+    fn run_disk(&mut self) {
+        let mut worker = self.worker.take().expect("the keys are loaded");
+        worker.step(self.now, mem::take(&mut self.jobs));
+        while let Some(output) = worker.poll() {
+            match output {
+                DiskOutput::Report(report) => self.step(Input::Disk(report)),
+                DiskOutput::Save(mut save) => {
+                    while save.write_part() {}
+                    self.jobs.push(save.finish());
+                }
+                DiskOutput::Notice(notice) => panic!("{notice:?}"),
+            }
+        }
+        self.worker = Some(worker);
+    }
+
+    fn pass(&mut self, milliseconds: u64) {
+        self.now = self.now.after(Duration::from_millis(milliseconds));
+    }
+
+    /// Makes the store a replica whose primary has sent a snapshot with the key `new`.
+    fn synchronise(&mut self, operator: ClientId) {
+        let mut primary = Self::new(Setup::default());
+        let user = primary.connect();
+        primary.ask(user, "set new 1");
+        let mut snapshot = primary.host.snapshot();
+        let file: Vec<u8> = std::iter::from_fn(|| snapshot.next_part()).flatten().collect();
+        self.step(Input::Received(operator, b"replicaof 10.0.0.2 6379\r\n"));
+        self.step(Input::Wake);
+        assert_eq!(self.dials, 1);
+        self.step(Input::PrimaryOpened);
+        let (id, length) = ("a".repeat(40), file.len());
+        let head = format!("+PONG\r\n+OK\r\n+OK\r\n+OK\r\n+FULLRESYNC {id} 0\r\n${length}\r\n");
+        self.step(Input::FromPrimary(&[head.as_bytes(), &file].concat()));
+    }
+}
+
+fn directory() -> TempDir {
+    tempfile::tempdir().expect("a directory")
+}
+
+#[test]
+fn always_holds_writes_and_reads_until_the_sync() {
+    let directory = directory();
+    let mut machine = Machine::on(&directory, Persist::Always);
+    let (writer, reader) = (machine.connect(), machine.connect());
+    assert_eq!([machine.ask(writer, "set a 1"), machine.ask(reader, "get a")], ["", ""]);
+    machine.step(Input::Ended(writer));
+    machine.run_disk();
+    assert_eq!([machine.take(writer), machine.take(reader)], ["+OK closed", "$1 1"]);
+}
+
+#[test]
+fn everysec_stalls_when_a_change_is_a_second_old() {
+    let directory = directory();
+    let mut machine = Machine::on(&directory, Persist::Everysec);
+    let client = machine.connect();
+    assert_eq!(machine.ask(client, "set a 1"), "+OK");
+    machine.run_disk();
+    machine.pass(1001);
+    assert_eq!(machine.ask(client, "get a"), "$1 1");
+    assert_eq!(machine.ask(client, "set a 2"), "");
+    assert!(!machine.host.wants(Source::Clients) && machine.host.deadline().is_none());
+    machine.run_disk();
+    assert_eq!(machine.take(client), "+OK");
+    assert!(machine.ask(client, "info persistence").contains("aof_delayed_fsync:1 "));
+}
+
+/// The primary's keys arrive while an older base is being written. The files then still contain the old keys.
+#[test]
+fn changes_after_full_sync_wait_for_new_base() {
+    let directory = directory();
+    let mut machine = Machine::on(&directory, Persist::Always);
+    let [user, operator, late] = [(); 3].map(|()| machine.connect());
+    machine.ask(user, "set old 1\r\nbgrewriteaof");
+    machine.run_disk();
+    machine.synchronise(operator);
+    assert_eq!(machine.ask(late, "replicaof no one\r\nset late 1"), "");
+    let steps = (1..10).find(|_| {
+        machine.run_disk();
+        machine.take(late) == "+OK +OK"
+    });
+    assert_eq!(steps, Some(3), "the old base ends, the new one begins, and ends");
+    let mut machine = Machine::on(&directory, Persist::Always);
+    let user = machine.connect();
+    assert_eq!(machine.ask(user, "exists new late\r\ndbsize"), ":2 :2");
+}
+
+#[test]
+fn bytes_of_a_former_primary_are_ignored() {
+    let mut machine = Machine::new(Setup::default());
+    let operator = machine.connect();
+    machine.synchronise(operator);
+    machine.host.step(machine.now, Input::Received(operator, b"replicaof 10.0.0.3 6379\r\n"));
+    machine.step(Input::FromPrimary(b"*2\r\n$3\r\nDEL\r\n$3\r\nnew\r\n"));
+    assert_eq!(machine.ask(operator, "exists new"), "+OK +OK :1");
+}
+
+#[test]
+fn commands_wait_while_the_socket_is_full() {
+    let mut machine = Machine::new(Setup::default());
+    let client = machine.connect();
+    machine.step(Input::Sent { client, is_all: false });
+    assert_eq!(machine.ask(client, "ping"), "");
+    machine.step(Input::Ended(client));
+    machine.step(Input::Sent { client, is_all: true });
+    assert!(machine.host.deadline().is_some_and(|due| due <= machine.now.instant));
+    machine.step(Input::Wake);
+    assert_eq!(machine.take(client), "+PONG closed");
+}
+
+/// The nodes file can fail while the rest of the disk works. Clients that sent no `CLUSTER` command must still be served.
+#[test]
+fn unsaved_cluster_command_delays_only_its_client() {
+    let address = NodeAddress { ip: None, port: 1, plain_port: 0, bus_port: 2 };
+    let bus = Bus::new(slots::Settings::new(address), None, Now::START, Rng::from_seed([2; 32]));
+    let mut bus = BusHost::new(Now::START.instant, bus, Vec::new(), Waker::noop().clone());
+    let cluster = Some((bus.shared().clone(), Default::default()));
+    let mut machine = Machine::new(Setup { cluster, ..Setup::default() });
+    let (operator, other) = (machine.connect(), machine.connect());
+    machine.ask(operator, "cluster addslots 1\r\nping");
+    let mut is_saving = true;
+    while is_saving {
+        assert_eq!([machine.take(operator), machine.ask(other, "ping")], ["", "+PONG"]);
+        bus.step(Now::START, BusInput::Saved);
+        is_saving = false;
+        while let Some(output) = bus.poll(Now::START) {
+            match output {
+                BusOutput::Order(order) => machine.step(Input::Cluster(order)),
+                other => is_saving |= matches!(other, BusOutput::Save { .. }),
+            }
+        }
+    }
+    assert_eq!(machine.take(operator), "+OK +PONG");
+}

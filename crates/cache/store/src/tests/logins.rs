@@ -1,0 +1,33 @@
+//! Replies to logins. The test plays the role of the node.
+
+use crate::{AccountOperation, AccountReply, Facts, Store};
+use base::{Now, Rng};
+use edge::Password;
+
+fn reply_to_login(answer: AccountReply) -> String {
+    let facts = Facts { login: true, ..Facts::default() };
+    let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), facts);
+    clients.begin_turn(Now::START);
+    let client = clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
+    clients.receive(client, b"HELLO 3 AUTH bob secret\r\n");
+    let request = clients.state.account_requests.pop_front().expect("a password to check");
+    let login = AccountOperation::Login { user: "bob".into(), password: Password("secret".into()) };
+    assert_eq!(request.operation, login);
+    assert!(clients.take_output().is_none());
+    clients.end_account_request(client, answer);
+    let (_, output) = clients.take_output().expect("a reply");
+    String::from_utf8_lossy(output).into_owned()
+}
+
+#[test]
+fn wrong_password_is_refused() {
+    let refused = "-WRONGPASS invalid username-password pair or user is disabled.\r\n";
+    assert_eq!(reply_to_login(AccountReply::Wrong), refused);
+}
+
+/// Redis client libraries retry a command after `LOADING`, but report other errors to the application.
+#[test]
+fn login_at_starting_node_is_answered_with_loading() {
+    let loading = "-LOADING the node is starting: try again in a moment\r\n";
+    assert_eq!(reply_to_login(AccountReply::Starting), loading);
+}

@@ -1,0 +1,198 @@
+//! Users with permissions for a part of the keys. The test plays the role of the node.
+
+use crate::{AccountReply, Facts, ScriptSettings, Store};
+use access::{Permission, User, View};
+use base::{Duration, Now, Revision, Rng};
+use keyspace::ClientId;
+use std::collections::BTreeMap;
+
+struct TestStore {
+    clients: Store,
+    received: BTreeMap<ClientId, String>,
+}
+
+impl TestStore {
+    fn new() -> Self {
+        let facts = Facts { login: true, ..Facts::default() };
+        let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), facts);
+        clients.begin_turn(Now::START);
+        let mut store = Self { clients, received: BTreeMap::new() };
+        store.permit(&["cache/a*"]);
+        store
+    }
+
+    /// Sets the permissions of `ann`. The user `bob` may use all keys.
+    fn permit(&mut self, resources: &[&str]) {
+        let mut view = View {
+            revision: Revision(0),
+            token_key: None,
+            users: BTreeMap::new(),
+            roles: BTreeMap::new(),
+            permissions: BTreeMap::new(),
+            namespaces: BTreeMap::new(),
+        };
+        let permission = |it: &&str| Permission { resource: (*it).into(), action: "rw".into() };
+        for (name, resources) in [("ann", resources), ("bob", &["cache/*"])] {
+            view.users.insert(name.into(), User::new("hash".into()));
+            view.roles.insert(name.into(), [name.into()].into());
+            view.permissions.insert(name.into(), resources.iter().map(permission).collect());
+        }
+        self.clients.set_access(view.into());
+    }
+
+    fn log_in(&mut self, user: &str) -> ClientId {
+        let client = self.clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
+        assert!(self.authenticate(client, user).contains("proto"));
+        client
+    }
+
+    /// Sends a correct password, and returns the reply.
+    fn authenticate(&mut self, client: ClientId, user: &str) -> String {
+        self.ask(client, &format!("HELLO 3 AUTH {user} secret"));
+        self.clients.state.account_requests.pop_front().expect("a password to check");
+        let right = AccountReply::Right { user: user.into(), revision: Revision(0) };
+        self.clients.end_account_request(client, right);
+        self.take(client)
+    }
+
+    fn ask(&mut self, client: ClientId, line: &str) -> String {
+        self.clients.receive(client, format!("{line}\r\n").as_bytes());
+        self.take(client)
+    }
+
+    /// Output for a client since the last call, on one line.
+    fn take(&mut self, client: ClientId) -> String {
+        while let Some((to, bytes)) = self.clients.take_output() {
+            let text = String::from_utf8_lossy(bytes).replace("\r\n", " ");
+            self.received.entry(to).or_default().push_str(&text);
+        }
+        self.received.remove(&client).unwrap_or_default()
+    }
+}
+
+#[test]
+fn tracking_names_only_readable_keys() {
+    let mut store = TestStore::new();
+    let (ann, bob) = (store.log_in("ann"), store.log_in("bob"));
+    assert_eq!(store.ask(ann, "client tracking on bcast"), "+OK ");
+    store.ask(bob, "set secret 1");
+    assert_eq!(store.take(ann), "");
+    store.ask(bob, "mset secret 1 a1 1");
+    assert_eq!(store.take(ann), ">2 $10 invalidate *1 $2 a1 ");
+    let redirect = format!("client tracking on bcast redirect {}", bob.0);
+    assert!(store.ask(ann, &redirect).starts_with("-NOPERM"));
+}
+
+#[test]
+fn lost_permission_ends_subscriptions_and_waits() {
+    let mut store = TestStore::new();
+    let [subscriber, waiter, idle, bob] =
+        ["ann", "ann", "ann", "bob"].map(|user| store.log_in(user));
+    store.ask(subscriber, "subscribe alerts");
+    store.ask(waiter, "blpop a-queue 0");
+    store.permit(&["cache/a*", "cache/b*"]);
+    assert_eq!(store.ask(bob, "publish alerts 1"), ":1 ", "a further permission ends nothing");
+    store.permit(&["cache/b*"]);
+    assert_eq!(store.ask(bob, "publish alerts 2"), ":0 ");
+    store.ask(bob, "rpush a-queue x");
+    assert_eq!(store.ask(bob, "llen a-queue"), ":1 ");
+    assert_eq!(store.ask(idle, "set b 1"), "+OK ");
+}
+
+#[test]
+fn user_may_sort_own_keys_but_not_flush_scripts() {
+    let mut store = TestStore::new();
+    let ann = store.log_in("ann");
+    store.ask(ann, "rpush a 2 1");
+    assert_eq!(store.ask(ann, "sort a"), "*2 $1 1 $1 2 ");
+    for line in ["sort b", "sort a store b", "sort a get b*", "sort a by b*", "script flush"] {
+        let reply = store.ask(ann, line);
+        assert!(reply.starts_with("-NOPERM") || reply.contains("denied"), "{line}: {reply}");
+    }
+}
+
+/// A subscriber or replica that logs in again as a user with fewer rights is disconnected.
+/// Otherwise, it would keep receiving data that only the former user may read.
+#[test]
+fn login_with_fewer_rights_closes_receiving_connection() {
+    for command in ["subscribe secret", "psync ? -1"] {
+        for (user, is_closed) in [("ann", true), ("bob", false)] {
+            let mut store = TestStore::new();
+            let client = store.log_in("bob");
+            store.ask(client, command);
+            let reply = store.authenticate(client, user);
+            assert_eq!(reply.contains("-NOPERM"), is_closed, "{command}, {user}: {reply}");
+            assert_eq!(store.ask(client, "ping").is_empty(), is_closed, "{command}, {user}");
+        }
+    }
+}
+
+/// A user can be removed just after a successful password check, and the removal can reach the
+/// store before the result of the check.
+#[test]
+fn login_of_removed_user_is_refused() {
+    let mut store = TestStore::new();
+    let client = store.clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
+    assert!(store.authenticate(client, "removed").starts_with("-WRONGPASS"));
+}
+
+/// The store's clock, which decides when keys expire, does not advance during a script. The login
+/// timeout and `TIME` must not use that clock.
+#[test]
+fn new_connection_can_log_in_during_long_script() {
+    let mut store = TestStore::new();
+    store
+        .clients
+        .configure_scripts(ScriptSettings { are_enabled: true, time_limit: Duration::ZERO });
+    let bob = store.log_in("bob");
+    let script =
+        "local t = redis.call('time')[1] while redis.call('time')[1] - t < 60 do end return 1";
+    store.ask(bob, &format!("eval \"{script}\" 0"));
+    let at = |seconds| Now::START.after(Duration::from_secs(seconds));
+    store.clients.begin_turn(at(10));
+    let late = store.clients.connect("127.0.0.1:50001", "127.0.0.1:7010");
+    store.clients.begin_turn(at(11));
+    assert!(store.authenticate(late, "bob").contains("proto"));
+    store.clients.begin_turn(at(60));
+    assert_eq!(store.take(bob), ":1 ");
+}
+
+impl TestStore {
+    /// Begins a turn at this second.
+    fn turn(&mut self, second: u64) {
+        self.clients.begin_turn(Now::START.after(Duration::from_secs(second)));
+    }
+}
+
+#[test]
+fn user_kills_only_own_scripts() {
+    let mut store = TestStore::new();
+    let [ann, bob, operator] = ["ann", "bob", "bob"].map(|user| store.log_in(user));
+    store.ask(bob, "eval \"while true do end\" 0");
+    store.turn(6);
+    assert!(store.ask(ann, "script kill").starts_with("-NOPERM"));
+    assert_eq!(store.ask(operator, "script kill"), "+OK ");
+    store.turn(6);
+    assert!(store.take(bob).starts_with("-ERR Script killed"));
+}
+
+#[test]
+fn scripts_of_one_user_do_not_displace_those_of_another() {
+    let mut store = TestStore::new();
+    let (ann, bob) = (store.log_in("ann"), store.log_in("bob"));
+    store.ask(bob, "eval \"return 1\" 0");
+    let mut load = |client, number| {
+        let script = format!("return {number} --{}", "x".repeat(3 << 20));
+        store.ask(
+            client,
+            &format!("*3\r\n$6\r\nscript\r\n$4\r\nload\r\n${}\r\n{script}", script.len()),
+        )
+    };
+    (0..5).for_each(|number| assert!(load(ann, number).starts_with("$40")));
+    assert!(load(ann, 5).starts_with("-ERR the loaded scripts of this user need more than 16 MiB"));
+    assert!(load(bob, 5).starts_with("$40"));
+    for number in 2..600 {
+        assert_eq!(store.ask(ann, &format!("eval \"return {number}\" 0")), format!(":{number} "));
+    }
+    assert_eq!(store.ask(bob, "evalsha e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0"), ":1 ");
+}

@@ -1,0 +1,98 @@
+//! Limits of scripts that the store enforces: time, effects, and the setting that turns scripts off.
+
+use crate::{Facts, ScriptSettings, Store};
+use base::{Duration, Now, Rng};
+use keyspace::{ClientId, EvictionPolicy};
+
+const LOOP: &str = r#"eval "redis.call('incr', 'n') while true do end" 0"#;
+
+struct TestStore {
+    clients: Store,
+    one: ClientId,
+    other: ClientId,
+}
+
+impl TestStore {
+    fn new() -> Self {
+        let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
+        let [one, other] = [1, 2].map(|_| clients.connect("127.0.0.1:50000", "127.0.0.1:7010"));
+        Self { clients, one, other }
+    }
+
+    fn send(&mut self, client: ClientId, lines: &[&str]) -> String {
+        self.clients.receive(client, (lines.join("\r\n") + "\r\n").as_bytes());
+        self.output()
+    }
+
+    /// Runs a turn at this second.
+    fn turn(&mut self, second: u64) -> String {
+        self.clients.begin_turn(Now::START.after(Duration::from_secs(second)));
+        self.output()
+    }
+
+    fn output(&mut self) -> String {
+        let mut text = String::new();
+        while let Some((_, bytes)) = self.clients.take_output() {
+            text += &String::from_utf8_lossy(bytes).replace("\r\n", " ");
+        }
+        text
+    }
+}
+
+#[test]
+fn script_ends_at_time_limit_and_its_writes_stay() {
+    let mut store = TestStore::new();
+    store.send(store.one, &[LOOP]);
+    assert_eq!(store.turn(9), "");
+    assert!(store.turn(10).starts_with("-ERR Script stopped at the time limit of 10s"));
+    assert_eq!(store.send(store.other, &["get n"]), "$1 1 ");
+}
+
+#[test]
+fn scripts_of_a_transaction_share_the_time_limit() {
+    let mut store = TestStore::new();
+    store.send(store.one, &["multi", LOOP, LOOP, "get n", "exec"]);
+    let replies = store.turn(10);
+    assert!(replies.contains("-ERR the transaction has reached the time limit"), "{replies}");
+    assert!(replies.ends_with("$1 1 "), "{replies}");
+    store.turn(11);
+    assert_eq!(store.send(store.one, &[r#"eval "return 1" 0"#]), ":1 ");
+}
+
+#[test]
+fn series_of_scripts_gives_way_to_other_clients() {
+    let mut store = TestStore::new();
+    store.send(store.one, &[LOOP, LOOP, LOOP]);
+    store.turn(10);
+    assert_eq!(store.send(store.other, &["get n", r#"eval "return 7" 0"#]), "$1 1 ");
+    assert_eq!(store.turn(10), ":7 ");
+    assert!(store.clients.is_running_script());
+}
+
+#[test]
+fn effects_count_as_output() {
+    let value = "local v = ('x'):rep(2^20) for i = 1, 150 do";
+    for call in ["redis.call('set', i, v)", "redis.call('publish', 'c', v)"] {
+        let mut store = TestStore::new();
+        store.clients.limit_memory(4 << 20, EvictionPolicy::NoEviction);
+        let mut reply = store.send(store.one, &[&format!("eval \"{value} {call} end\" 0")]);
+        while store.clients.is_running_script() {
+            reply += &store.turn(0);
+        }
+        assert!(reply.starts_with("-ERR the script has produced more than 64 MiB"), "{reply}");
+    }
+}
+
+#[test]
+fn setting_turns_scripts_off() {
+    let mut store = TestStore::new();
+    store.send(store.one, &[r#"eval "return 1" 0"#]);
+    store.clients.configure_scripts(ScriptSettings { are_enabled: false, ..Default::default() });
+    let id = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
+    for line in ["eval x 0", "eval_ro x 0", &format!("evalsha {id} 0"), "script load x"] {
+        assert!(
+            store.send(store.one, &[line]).starts_with("-ERR scripts are turned off"),
+            "{line}"
+        );
+    }
+}

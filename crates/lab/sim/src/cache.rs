@@ -1,0 +1,234 @@
+//! The cache: stores of a Redis Cluster on the machines of the world, beside their nodes.
+//!
+//! A store consists of the three machines that `server` drives: `store::StoreHost`, `store::DiskWorker` and `store::BusHost`.
+//! This module gives them sockets, a disk and time, and decides nothing for them. Stores share the faults of their machine, and
+//! check passwords with its node.
+//!
+//! Clients append unique numbers to lists. The reply to `RPUSH` tells the position of the number, so every copy of a list can
+//! be checked by itself. The module `laws` has the guarantees. `cargo xtask mutate` plants bugs in the stores' code to test them.
+
+mod bus;
+mod clients;
+mod directory;
+mod disk;
+mod faults;
+mod laws;
+mod links;
+mod process;
+mod turn;
+
+pub use directory::{DirectoryFault, SimDirectory};
+pub use laws::load_keys;
+
+use crate::world::{Endpoint, World, WorldSettings, machine_address, seeded};
+use base::{Duration, Instant};
+use clients::CacheClient;
+use laws::Laws;
+use links::{Link, Packet};
+use process::{SimStore, StoreEvent};
+use std::collections::{BTreeMap, BTreeSet};
+use store::{Persist, StoreProbe};
+
+/// Redis's `cluster-node-timeout`.
+pub const NODE_TIMEOUT: Duration = Duration::from_secs(2);
+const FIRST_PORT: u16 = 6379;
+const BUS_PORT_OFFSET: u16 = 10_000;
+
+/// Shape of a cache. Store `n` runs on machine `n % machines`. The first half of the stores begin as primaries, and each has a
+/// replica on another machine.
+#[derive(Clone, Copy, Debug)]
+pub struct CacheLayout {
+    pub machines: usize,
+    pub stores_per_machine: usize,
+    pub clients: usize,
+    pub persist: Persist,
+    /// Whether clients and replicas log in.
+    pub login: bool,
+    /// Whether the clock of a store counts while it is suspended, as `CLOCK_BOOTTIME` does.
+    pub counts_suspension: bool,
+}
+
+impl Default for CacheLayout {
+    fn default() -> Self {
+        let persist = Persist::Always;
+        Self {
+            machines: 6,
+            stores_per_machine: 1,
+            clients: 6,
+            persist,
+            login: false,
+            counts_suspension: true,
+        }
+    }
+}
+
+/// Moment of a turn with client input at which a machine is suspended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Suspension {
+    /// The commands have run, and the lease is not checked again yet.
+    BeforeConfirmation,
+    /// The replies have left, or wait for the disk.
+    AfterConfirmation,
+}
+
+/// Totals of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CacheTotals {
+    pub acknowledged: usize,
+    /// Acknowledged writes that are missing at the end, as the laws allow it.
+    pub lost: usize,
+    pub epochs: u64,
+}
+
+#[derive(Default)]
+pub(crate) struct Cache {
+    layout: CacheLayout,
+    stores: Vec<SimStore>,
+    clients: Vec<CacheClient>,
+    links: BTreeMap<u64, Link>,
+    links_opened: u64,
+    laws: Laws,
+    /// Number of the last write.
+    last_write: u64,
+    /// Whether the clients have stopped sending new writes.
+    has_ended: bool,
+}
+
+pub(crate) enum CacheEvent {
+    Store {
+        store: usize,
+        generation: u64,
+        event: StoreEvent,
+    },
+    Packet {
+        link: u64,
+        end: usize,
+        packet: Packet,
+    },
+    /// A client sends its next write, or its pending write times out.
+    Client {
+        client: usize,
+        timer: u64,
+    },
+}
+
+impl World {
+    /// Starts a cluster of nodes that run a cache. A machine that has stopped stays off until `power_on`.
+    #[must_use]
+    pub fn with_cache(seed: u64, layout: CacheLayout, keep_trace: bool) -> Self {
+        let settings = WorldSettings { login: layout.login, ..WorldSettings::default() };
+        let mut world = Self::cluster(seeded(seed), layout.machines, settings, keep_trace);
+        let store = |number| SimStore::new(number, &layout, world.rng.fork());
+        let stores = (0..layout.stores()).map(store).collect();
+        let clients = (0..layout.clients).map(|_| CacheClient::default()).collect();
+        world.cache = Cache { layout, stores, clients, ..Cache::default() };
+        (0..layout.machines).for_each(|machine| world.stay_down(machine));
+        (0..layout.clients).for_each(|client| world.wake_cache_client_in(client, NODE_TIMEOUT));
+        world
+    }
+
+    pub(crate) fn handle_cache_event(&mut self, event: CacheEvent) {
+        match event {
+            CacheEvent::Store { store, generation, event } => {
+                self.handle_store_event(store, generation, event)
+            }
+            CacheEvent::Packet { link, end, packet } => self.deliver_packet(link, end, packet),
+            CacheEvent::Client { client, timer } => self.wake_cache_client(client, timer),
+        }
+    }
+
+    /// Sends a command of an operator to a store, and ignores the reply.
+    pub fn command_store(&mut self, store: usize, command: &str) {
+        self.cache.laws.is_forced |= command.ends_with("FORCE") || command.ends_with("TAKEOVER");
+        if let Some(process) = &mut self.cache.stores[store].process {
+            process.commands.push(format!("{}{command}\r\n", self.cache.layout.greeting()));
+            self.wake_store(store);
+        }
+    }
+
+    /// Replication state of a store; `None` if it does not run.
+    #[must_use]
+    pub fn probe_store(&self, store: usize) -> Option<StoreProbe<'_>> {
+        Some(self.cache.stores[store].process.as_ref()?.host.probe())
+    }
+
+    /// Stores whose latest promotion was after this time.
+    #[must_use]
+    pub fn promoted_since(&self, since: Instant) -> BTreeSet<usize> {
+        let promotions = self.cache.laws.promotions.iter();
+        promotions.filter(|(_, time)| **time > since).map(|(store, _)| *store).collect()
+    }
+
+    /// Stores that have acknowledged writes after this time.
+    #[must_use]
+    pub fn writers_since(&self, since: Instant) -> BTreeSet<usize> {
+        self.cache.laws.writers_since(since)
+    }
+
+    /// Separates the machines and the clients of the cache for which `is_inside` is true from the others.
+    pub fn split_cache(&mut self, mut is_inside: impl FnMut(Endpoint) -> bool) {
+        let machines = (0..self.machines.len()).map(Endpoint::Machine);
+        let all = machines.chain((0..self.cache.clients.len()).map(Endpoint::CacheClient));
+        let (inside, outside) = all.partition(|endpoint| is_inside(*endpoint));
+        self.inject_network(crate::NetworkFault::Split(vec![inside, outside]));
+    }
+
+    fn random_up_to(&mut self, max: Duration) -> Duration {
+        self.random_duration((Duration::ZERO, max))
+    }
+
+    /// Records the result of a law.
+    fn check_law(&mut self, result: Result<(), String>) {
+        if let Err(violation) = result {
+            self.trace.line(self.now, format_args!("violation: {violation}"));
+            self.violations.push(format!("{}: {violation}", self.now));
+        }
+    }
+}
+
+impl CacheLayout {
+    fn stores(&self) -> usize {
+        self.machines * self.stores_per_machine
+    }
+
+    /// Address of a store for clients.
+    fn address(&self, store: usize) -> std::net::SocketAddr {
+        machine_address(store % self.machines, FIRST_PORT + (store / self.machines) as u16)
+    }
+
+    /// The store with this address, for clients or of its bus.
+    fn store_at(&self, mut address: std::net::SocketAddr) -> usize {
+        address.set_port(address.port() % BUS_PORT_OFFSET);
+        (0..self.stores()).find(|store| self.address(*store) == address).expect("a known address")
+    }
+
+    fn login(&self) -> Option<(String, String)> {
+        let password = crate::host_settings().admin_password.filter(|_| self.login)?;
+        Some(("nacos".to_owned(), password))
+    }
+
+    /// First command of a connection.
+    fn greeting(&self) -> String {
+        self.login()
+            .map_or_else(String::new, |(user, password)| format!("AUTH {user} {password}\r\n"))
+    }
+
+    /// Nodes file of a store in a new cluster.
+    fn nodes_file(&self, myself: usize) -> String {
+        let (primaries, id) = (self.stores() / 2, |store: usize| format!("{:040x}", store + 1));
+        let line = |store: usize| {
+            let (address, flags) =
+                (self.address(store), if store == myself { "myself," } else { "" });
+            let head =
+                format!("{} {address}@{} {flags}", id(store), address.port() + BUS_PORT_OFFSET);
+            if store >= primaries {
+                let primary = (store + self.stores_per_machine - 1) % primaries;
+                return format!("{head}slave {} 0 0 {} connected\n", id(primary), primary + 1);
+            }
+            let [first, end] = [store, store + 1].map(|store| store * slots::SLOTS / primaries);
+            format!("{head}master - 0 0 {} connected {first}-{}\n", store + 1, end - 1)
+        };
+        let lines: String = (0..self.stores()).map(line).collect();
+        format!("{lines}vars currentEpoch {primaries} lastVoteEpoch 0\n")
+    }
+}

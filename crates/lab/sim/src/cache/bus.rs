@@ -1,0 +1,103 @@
+//! The task that connects the cluster bus of a store to the network, the disk and the store.
+
+use super::{
+    laws,
+    links::{End, Packet},
+    process::{StoreEvent, Thread},
+};
+use crate::world::World;
+use slots::Message;
+use store::{BusInput, BusOutput, Input, Order};
+
+impl World {
+    pub(super) fn run_bus(&mut self, store: usize) {
+        let now = self.store_now(store);
+        if self.process(store).bus.deadline().is_some_and(|deadline| deadline <= now.instant) {
+            self.process(store).bus.step(now, BusInput::Wake);
+        }
+        while let Some((link, packet)) = self.process(store).bus_inbox.pop_front() {
+            self.receive_on_bus(store, link, packet);
+        }
+        self.carry_out_bus(store);
+    }
+
+    fn receive_on_bus(&mut self, store: usize, link: u64, packet: Packet) {
+        let (now, layout) = (self.store_now(store), self.cache.layout);
+        let dialer = self.cache.links.get(&link).map(|link| link.ends[0]);
+        let process = self.process(store);
+        let id = process.bus_links.iter().find(|(_, known)| **known == link).map(|(id, _)| *id);
+        match (packet, id, dialer) {
+            (Packet::Open, Some(id), _) => process.bus.step(now, BusInput::Opened(id)),
+            (Packet::Open, None, Some(End::Store(peer))) if peer != store => {
+                let (peer, local) = (layout.address(peer).ip(), layout.address(store).ip());
+                process
+                    .bus_links
+                    .insert(process.bus.accept(now, peer, local).expect("a store"), link);
+            }
+            (Packet::Bytes(frame), Some(id), _) => {
+                let message = Message::decode(&frame).expect("own messages are valid");
+                process.bus.step(now, BusInput::Received(id, message));
+            }
+            (Packet::Close, Some(id), _) => {
+                process.bus_links.remove(&id);
+                process.bus.step(now, BusInput::Closed(id));
+            }
+            // This end has already closed the connection.
+            (_, None, _) => {}
+        }
+    }
+
+    pub(super) fn save_nodes_file(&mut self, store: usize, text: String, sync: bool) {
+        let (now, state) = (self.store_now(store), &mut self.cache.stores[store]);
+        if sync {
+            state.nodes.clone_from(&text);
+        }
+        state.nodes_cached = text;
+        self.process(store).bus.step(now, BusInput::Saved);
+        self.carry_out_bus(store);
+    }
+
+    pub(super) fn carry_out_bus(&mut self, store: usize) {
+        let now = self.store_now(store);
+        while let Some(output) = self.process(store).bus.poll(now) {
+            match output {
+                BusOutput::Save { text, sync } => {
+                    let delay = self.random_duration(self.settings.disk);
+                    self.plan_store(store, delay, StoreEvent::NodesSaved { text, sync });
+                }
+                BusOutput::Connect(id, address) => {
+                    let link = self.dial_store(
+                        End::Store(store),
+                        self.cache.layout.store_at(address),
+                        true,
+                    );
+                    self.process(store).bus_links.insert(id, link);
+                }
+                BusOutput::Disconnect(id) => {
+                    let Some(link) = self.process(store).bus_links.remove(&id) else { continue };
+                    self.send_packet_from(store, link, Packet::Close);
+                }
+                BusOutput::Send(id, frame) => {
+                    self.check_law(laws::check_vote(&frame, &self.cache.stores[store].nodes));
+                    let process = self.process(store);
+                    process.bus.shared().traffic.sent(id, frame.len());
+                    let link = process.bus_links[&id];
+                    self.send_packet_from(store, link, Packet::Bytes(frame.to_vec()));
+                }
+                BusOutput::Order(order) => {
+                    if let Order::Lead = order {
+                        self.cache.laws.promotions.insert(store, self.now);
+                    }
+                    self.mail(store, Input::Cluster(order));
+                }
+                // Addresses never change here.
+                BusOutput::FindNodes => {}
+                BusOutput::Notice(notice) => {
+                    self.trace.line(self.now, format_args!("s{store} {notice:?}"))
+                }
+            }
+        }
+        let deadline = self.process(store).bus.deadline();
+        self.run_at(store, Thread::Bus, deadline);
+    }
+}

@@ -1,0 +1,190 @@
+//! Random faults of the cache, and the checks that everything works again after them.
+
+use super::{
+    CacheTotals, DirectoryFault, NODE_TIMEOUT, Suspension, laws::Content, process::Thread,
+};
+use crate::{Endpoint, Fault, NetworkFault, world::World};
+use base::Duration;
+use slots::Bus;
+use storage::Survivors;
+
+/// Time in which the cache must work again after the last fault.
+const REPAIR_TIME_MAX: Duration = Duration::from_secs(60);
+
+impl World {
+    /// Injects `count` random faults over time, then heals the cache.
+    pub fn shake_cache(&mut self, count: usize) {
+        for _ in 0..count {
+            self.inject_cache_fault();
+            let pause = self.random_up_to(NODE_TIMEOUT * 2);
+            self.run(pause);
+        }
+        self.heal_cache();
+        let epochs_max = 2 * (self.cache.stores.len() + self.cache.laws.promotions.len() + count);
+        let epochs = self.cache_epochs();
+        self.check_law(if epochs <= epochs_max as u64 {
+            Ok(())
+        } else {
+            Err(format!("{epochs} elections"))
+        });
+    }
+
+    /// Stops a machine at once. It stays off until `power_on`.
+    pub fn stop_machine(&mut self, machine: usize, fault: Fault) {
+        self.stay_down(machine);
+        self.inject(machine, fault);
+    }
+
+    /// Suspends the machine of a store in its next turn with a write.
+    pub fn suspend_store(&mut self, store: usize, moment: Suspension, duration: Duration) {
+        self.process(store).suspension = Some((moment, duration));
+    }
+
+    /// Makes the disk of a store stand still.
+    pub fn stall_store_disk(&mut self, store: usize, duration: Duration) {
+        self.hang(store, Thread::Disk, duration);
+    }
+
+    fn hang(&mut self, store: usize, thread: Thread, duration: Duration) {
+        self.trace
+            .line(self.now, format_args!("s{store} thread {thread:?} hangs for {duration:?}"));
+        let until = self.now.after(duration);
+        self.process(store).hangs.insert(thread, until);
+    }
+
+    fn inject_cache_fault(&mut self) {
+        let store = self.rng.below(self.cache.stores.len() as u64) as usize;
+        let (machine, time) =
+            (self.cache.stores[store].machine, self.random_up_to(NODE_TIMEOUT * 3));
+        let (choice, bits) = (self.rng.below(20), self.rng.next_u64());
+        if self.cache.stores[store].process.is_none() {
+            return self.power_on(machine);
+        }
+        match choice {
+            0..=1 => self.stop_machine(machine, Fault::PowerLoss(Survivors::None)),
+            2 => self.stop_machine(machine, if bits % 2 == 0 { Fault::Kill } else { Fault::Stop }),
+            3..=4 => {
+                self.stop_machine(
+                    machine,
+                    if choice == 3 { Fault::Kill } else { Fault::PowerLoss(Survivors::None) },
+                );
+                self.power_on(machine);
+            }
+            5 => {
+                let other =
+                    (machine + 1 + bits as usize % (self.machines.len() - 1)) % self.machines.len();
+                self.inject_network(NetworkFault::Stall(
+                    Endpoint::Machine(machine),
+                    Endpoint::Machine(other),
+                    time,
+                ));
+            }
+            6..=7 => {
+                let mut sides = (0..64).map(|bit| bits >> bit & 1 == 0);
+                self.heal_network();
+                self.split_cache(|_| sides.next() == Some(true));
+            }
+            8..=10 => self.heal_network(),
+            11 => self.suspend_store(store, Suspension::BeforeConfirmation, time),
+            12 => self.suspend_store(store, Suspension::AfterConfirmation, time),
+            13 => self.hang(store, Thread::Store, time),
+            14..=15 => self.stall_store_disk(store, time),
+            16 => {
+                let directory = &self.cache.stores[store].directory;
+                self.trace.line(self.now, format_args!("s{store} gets a disk error"));
+                directory.fail_at(directory.operations() + 1 + bits % 4, DirectoryFault::Error);
+            }
+            17 => self.command_store(store, "BGREWRITEAOF"),
+            _ => self.command_store(store, "CLUSTER FAILOVER"),
+        }
+    }
+
+    /// Ends all faults, and waits until the stores agree and every key has been written again.
+    pub fn heal_cache(&mut self) {
+        self.heal_network();
+        (0..self.machines.len()).for_each(|machine| self.power_on(machine));
+        let healed = self.now;
+        self.await_cache("the stores agree", Self::is_cache_settled);
+        self.await_cache("every key is written", |world| {
+            world.cache.laws.all_keys_written_since(healed)
+        });
+    }
+
+    /// Runs until a condition holds. It is a violation if that takes too long.
+    pub fn await_cache(&mut self, goal: &str, is_reached: impl Fn(&Self) -> bool) {
+        let limit = self.now.after(REPAIR_TIME_MAX);
+        while !is_reached(self) && self.now < limit && self.violations.is_empty() {
+            self.run(Duration::from_millis(10));
+        }
+        if self.now >= limit {
+            let describe = |store| {
+                let nodes = self.read_bus(store, Bus::nodes).unwrap_or_default();
+                let nodes: String = nodes.iter().map(|node| format!("    {node}\n")).collect();
+                format!("  store {store}: {:?}\n{nodes}", self.probe_store(store))
+            };
+            let stores: String = (0..self.cache.stores.len()).map(describe).collect();
+            self.check_law(Err(format!("not within {REPAIR_TIME_MAX:?}: {goal}\n{stores}")));
+        }
+    }
+
+    fn read_bus<R>(&self, store: usize, read: impl FnOnce(&Bus) -> R) -> Option<R> {
+        Some(self.cache.stores[store].process.as_ref()?.bus.shared().read(read))
+    }
+
+    fn cache_epochs(&self) -> u64 {
+        self.read_bus(0, |bus| bus.info().current_epoch).unwrap_or(0)
+    }
+
+    /// Whether all stores run, agree on roles and slots, and serve clients.
+    fn is_cache_settled(&self) -> bool {
+        let view = |bus: &Bus| {
+            let facts = bus
+                .nodes()
+                .into_iter()
+                .map(|node| (node.id, node.primary, node.slots, node.config_epoch));
+            bus.info().cluster_ok.then(|| facts.collect::<Vec<_>>())
+        };
+        let mut views =
+            (0..self.cache.stores.len()).map(|store| self.read_bus(store, view).flatten());
+        views.next().flatten().is_some_and(|first| views.all(|view| view.as_ref() == Some(&first)))
+    }
+
+    fn primary_of(&self, store: usize) -> Option<usize> {
+        let primary = self.read_bus(store, |bus| bus.slot_map().primary)??;
+        (0..self.cache.stores.len()).find(|other| self.read_bus(*other, Bus::id) == Some(primary))
+    }
+
+    fn is_replicated(&self) -> bool {
+        (0..self.cache.stores.len()).all(|store| {
+            let status = |store| self.probe_store(store).map(|probe| probe.replication);
+            let Some(primary) = self.primary_of(store) else { return true };
+            status(store).zip(status(primary)).is_some_and(|(replica, primary)| {
+                replica.is_replica && replica.has_synced && replica.offset == primary.offset
+            })
+        })
+    }
+
+    /// Ends all writes, and checks that each replica equals its primary. Then read [`World::violations`].
+    pub fn finish_cache(&mut self) -> CacheTotals {
+        self.cache.has_ended = true;
+        self.run(Duration::from_secs(2));
+        self.await_cache("the replicas have caught up", |world| {
+            world.is_cache_settled() && world.is_replicated()
+        });
+        let running = self.cache.stores.iter().filter_map(|store| store.process.as_ref());
+        let contents: Vec<Content> = running.map(|process| Content::of(&process.host)).collect();
+        for store in 0..contents.len() {
+            if !self.violations.is_empty() {
+                break;
+            }
+            self.check_law(self.cache.laws.check_positions(store, &contents[store]));
+            if let Some(primary) =
+                self.primary_of(store).filter(|primary| contents[*primary] != contents[store])
+            {
+                self.check_law(Err(format!("store {store} differs from its primary {primary}")));
+            }
+        }
+        let (acknowledged, lost) = self.cache.laws.count(&contents);
+        CacheTotals { acknowledged, lost, epochs: self.cache_epochs() }
+    }
+}

@@ -1,0 +1,205 @@
+//! The guarantees of the cache. They are checked during the run, because they concern the keys of a store at one moment.
+//!
+//! ```text
+//! one writer   once a promoted store has acknowledged a write of a key, the former primary acknowledges none
+//! vote         a vote is durable before it is sent
+//! position     every copy of a list has each acknowledged number at its acknowledged position, or not at all
+//! promotion    a promoted store has all writes that it had received as a replica
+//! restart      a restarted store has the writes that it acknowledged: with `always` all of them, with `everysec` all
+//!              except those of the second before the last one
+//! ```
+
+use super::clients::{KEYS, Write};
+use base::{Duration, Instant, Now, Rng};
+use keyspace::{Caller, ClientId, Keyspace, Loader, OwnedArguments, Rights, command};
+use slots::{Body, Message, NodesFile};
+use std::collections::{BTreeMap, BTreeSet};
+use store::{Persist, StoreHost, StoreProbe};
+
+/// A copy of the keys of a store, with the clock `now`.
+///
+/// # Panics
+/// If the store's snapshot cannot be read.
+#[must_use]
+pub fn load_keys(store: &StoreHost, now: Now) -> Keyspace {
+    let (mut keyspace, mut snapshot) =
+        (Keyspace::new(now, Rng::from_seed([0; 32])), store.snapshot());
+    let file: Vec<u8> = std::iter::from_fn(|| snapshot.next_part()).flatten().collect();
+    assert!(Loader::default().receive(&mut keyspace, &file).expect("own file"), "it has an end");
+    keyspace
+}
+
+/// The list of each key.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Content(Vec<Vec<u64>>);
+
+impl Content {
+    pub fn of(store: &StoreHost) -> Self {
+        let mut keyspace = load_keys(store, Now::START);
+        let (lrange, caller) =
+            (command::find(b"lrange").expect("known"), Caller::new(ClientId(0), Rights::all()));
+        let list = |key| {
+            let name = format!("key{key}");
+            let args: OwnedArguments =
+                [&b"lrange"[..], name.as_bytes(), b"0", b"-1"].into_iter().collect();
+            let (at, mut reply) = (keyspace.locate(name.as_bytes()), Vec::new());
+            keyspace.run(lrange, args.borrow(), at, &caller, &mut reply);
+            let reply = String::from_utf8(reply).expect("text");
+            reply
+                .lines()
+                .skip(2)
+                .step_by(2)
+                .map(|number| number.parse().expect("a number"))
+                .collect()
+        };
+        Self((0..KEYS).map(list).collect())
+    }
+
+    fn has(&self, it: &Acknowledgement) -> bool {
+        self.0[it.write.key].get(it.length - 1) == Some(&it.write.number)
+    }
+}
+
+#[derive(Debug)]
+struct Acknowledgement {
+    write: Write,
+    /// Length of the list after the write.
+    length: usize,
+    store: usize,
+    time: Instant,
+    /// A position in the replication stream at or after the write.
+    stream: String,
+    offset: u64,
+}
+
+#[derive(Default)]
+pub(super) struct Laws {
+    /// Time of the latest promotion of each store. The first primaries have none.
+    pub promotions: BTreeMap<usize, Instant>,
+    /// Whether an operator has promoted a replica without pausing its primary. Both may then acknowledge writes.
+    pub is_forced: bool,
+    /// All acknowledgements, by the number of their write.
+    acknowledged: BTreeMap<u64, Acknowledgement>,
+    /// Store that has acknowledged the latest write of each key, and when.
+    writers: BTreeMap<usize, (usize, Instant)>,
+    /// For each primary, the writes that its files must keep, in order.
+    promised: BTreeMap<usize, Vec<u64>>,
+    /// For each running replica, the last position at which it had all keys of its primary.
+    received: BTreeMap<usize, (String, u64)>,
+}
+
+type Verdict = Result<(), String>;
+
+/// Checks that a vote is durable, so that a restarted store cannot vote again in the same epoch.
+pub(super) fn check_vote(frame: &[u8], nodes_file: &str) -> Verdict {
+    // Skips all other messages without decoding them. Bytes 12 and 13 contain the message type.
+    if frame[12..14] != [0, 6] {
+        return Ok(());
+    }
+    let vote = Message::decode(frame).expect("own messages are valid");
+    assert_eq!(vote.body, Body::FailoverAuthAck);
+    let (file, epoch) = (
+        NodesFile::parse(nodes_file.as_bytes()).expect("own nodes file"),
+        vote.header.current_epoch,
+    );
+    if file.last_vote_epoch >= epoch {
+        Ok(())
+    } else {
+        Err(format!("vote: not durable in epoch {epoch}"))
+    }
+}
+
+impl Laws {
+    pub fn acknowledge(
+        &mut self,
+        time: Instant,
+        store: usize,
+        probe: StoreProbe<'_>,
+        write: Write,
+        length: usize,
+    ) -> Verdict {
+        let (stream, offset) = (probe.stream.to_owned(), probe.replication.offset);
+        self.acknowledged
+            .insert(write.number, Acknowledgement { write, length, store, time, stream, offset });
+        if !probe.replaces_files && !probe.replication.is_replica {
+            self.promised.entry(store).or_default().push(write.number);
+        }
+        let previous =
+            self.writers.insert(write.key, (store, time)).map_or(store, |(previous, _)| previous);
+        let is_replaced =
+            previous != store && self.promotions.get(&store) <= self.promotions.get(&previous);
+        if is_replaced && !self.is_forced {
+            return Err(format!(
+                "one writer: store {store} acknowledges {write:?}, although {previous} has replaced it"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Follows the role of a store, and checks its keys when it has become a primary.
+    pub fn end_turn(
+        &mut self,
+        store: usize,
+        probe: StoreProbe<'_>,
+        content: impl FnOnce() -> Content,
+    ) -> Verdict {
+        if probe.replication.is_replica {
+            self.promised.remove(&store);
+            if probe.replication.has_synced {
+                self.received.insert(store, (probe.stream.to_owned(), probe.replication.offset));
+            }
+            return Ok(());
+        }
+        let Some((stream, offset)) = self.received.remove(&store) else { return Ok(()) };
+        let content = content();
+        self.check_positions(store, &content)?;
+        let mut received =
+            self.acknowledged.values().filter(|it| it.stream == stream && it.offset <= offset);
+        let missing = received.find(|it| !content.has(it));
+        missing.map_or(Ok(()), |it| {
+            Err(format!("promotion: store {store} at offset {offset} lacks {it:?}"))
+        })
+    }
+
+    pub fn end_process(&mut self, store: usize) {
+        self.received.remove(&store);
+    }
+
+    pub fn check_positions(&self, store: usize, content: &Content) -> Verdict {
+        for (length, number) in content.0.iter().flat_map(|list| (1..).zip(list)) {
+            if let Some(it) = self.acknowledged.get(number).filter(|it| it.length != length) {
+                return Err(format!("position: store {store} has {it:?} at {length}"));
+            }
+        }
+        Ok(())
+    }
+
+    pub fn check_restart(&mut self, store: usize, content: &Content, persist: Persist) -> Verdict {
+        let promised = self.promised.entry(store).or_default();
+        let last = promised.last().map(|number| self.acknowledged[number].time).unwrap_or_default();
+        let may_be_lost = |it: &Acknowledgement| {
+            persist == Persist::Everysec && last.since(it.time) <= Duration::from_secs(1)
+        };
+        let mut all = promised.iter().map(|number| &self.acknowledged[number]);
+        let lost = all.find(|it| !content.has(it) && !may_be_lost(it));
+        promised.retain(|number| content.has(&self.acknowledged[number]));
+        lost.map_or(Ok(()), |it| {
+            Err(format!("restart: store {store} has lost {it:?}, and wrote until {last}"))
+        })
+    }
+
+    pub fn all_keys_written_since(&self, since: Instant) -> bool {
+        self.writers.len() == KEYS && self.writers.values().all(|(_, time)| *time > since)
+    }
+
+    pub fn writers_since(&self, since: Instant) -> BTreeSet<usize> {
+        self.acknowledged.values().filter(|it| it.time > since).map(|it| it.store).collect()
+    }
+
+    /// Numbers of acknowledged writes: all of them, and those that none of these stores has.
+    pub fn count(&self, contents: &[Content]) -> (usize, usize) {
+        let lost =
+            self.acknowledged.values().filter(|it| !contents.iter().any(|content| content.has(it)));
+        (self.acknowledged.len(), lost.count())
+    }
+}

@@ -1,0 +1,118 @@
+//! Connections of stores and their clients.
+
+use super::{CacheEvent, clients::Write, process::Thread};
+use crate::world::{Channel, Endpoint, QueuedEvent, World};
+use base::{Duration, Instant};
+
+pub(crate) enum Packet {
+    /// The connection is open.
+    Open,
+    Bytes(Vec<u8>),
+    Close,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum End {
+    Store(usize),
+    Client(usize),
+}
+
+/// A connection. `ends[0]` has opened it.
+pub(super) struct Link {
+    pub ends: [End; 2],
+    is_bus: bool,
+    /// For each end, whether its process has ended.
+    is_dead: [bool; 2],
+    /// Last scheduled arrival at each end. Later packets must not arrive before it.
+    last_arrival: [Instant; 2],
+    /// Last write that a client has sent.
+    pub write: Option<Write>,
+}
+
+impl World {
+    /// Opens a connection. `Packet::Open` or `Packet::Close` follows.
+    pub(super) fn dial_store(&mut self, from: End, store: usize, is_bus: bool) -> u64 {
+        self.cache.links_opened += 1;
+        let (id, ends) = (self.cache.links_opened, [from, End::Store(store)]);
+        let link =
+            Link { ends, is_bus, is_dead: [false; 2], last_arrival: [self.now; 2], write: None };
+        self.cache.links.insert(id, link);
+        self.send_packet(id, 1, Packet::Open);
+        id
+    }
+
+    /// Sends a packet to an end of a connection.
+    pub(super) fn send_packet(&mut self, id: u64, end: usize, packet: Packet) {
+        let Some((from, to)) = self.direction(id, end) else { return };
+        let arrival = self.now.after(self.latency(from, to));
+        let last =
+            &mut self.cache.links.get_mut(&id).expect("it has a direction").last_arrival[end];
+        *last = arrival.max(*last);
+        self.queue.push(*last, QueuedEvent::Cache(CacheEvent::Packet { link: id, end, packet }));
+    }
+
+    pub(super) fn send_packet_from(&mut self, store: usize, id: u64, packet: Packet) {
+        let is_dialer =
+            self.cache.links.get(&id).is_some_and(|link| link.ends[0] == End::Store(store));
+        self.send_packet(id, usize::from(is_dialer), packet);
+    }
+
+    fn direction(&self, id: u64, end: usize) -> Option<(Endpoint, Endpoint)> {
+        let endpoint = |end| match end {
+            End::Store(store) => Endpoint::Machine(self.cache.stores[store].machine),
+            End::Client(client) => Endpoint::CacheClient(client),
+        };
+        let ends = self.cache.links.get(&id)?.ends;
+        Some((endpoint(ends[1 - end]), endpoint(ends[end])))
+    }
+
+    pub(crate) fn cache_channel(
+        &self,
+        event: &CacheEvent,
+    ) -> Option<(Channel, Endpoint, Endpoint)> {
+        let CacheEvent::Packet { link, end, .. } = *event else { return None };
+        self.direction(link, end).map(|(from, to)| (Channel::Cache(link, end), from, to))
+    }
+
+    pub(super) fn deliver_packet(&mut self, id: u64, end: usize, packet: Packet) {
+        let Some(&Link { ends, is_bus, is_dead, .. }) = self.cache.links.get(&id) else { return };
+        if is_dead[end] {
+            return;
+        }
+        match ends[end] {
+            End::Client(client) => self.deliver_to_cache_client(client, id, packet),
+            // The machine answers when its power is back.
+            End::Store(store) if self.cache.stores[store].is_off => {}
+            End::Store(store) if self.cache.stores[store].process.is_none() => {
+                self.reset_links_of_store(store)
+            }
+            End::Store(store) => {
+                if let (Packet::Open, 1) = (&packet, end) {
+                    self.send_packet(id, 0, Packet::Open);
+                }
+                let process = self.process(store);
+                if is_bus {
+                    process.bus_inbox.push_back((id, packet));
+                    return self.run_in(store, Thread::Bus, Duration::ZERO);
+                } else if end == 1 {
+                    process.inbox.push_back((id, packet));
+                } else if process.primary == Some(id) {
+                    process.primary_inbox.push_back(packet);
+                }
+                self.wake_store(store);
+            }
+        }
+    }
+
+    /// Tells the other ends that the process of a store no longer exists.
+    pub(super) fn reset_links_of_store(&mut self, store: usize) {
+        let mut resets = Vec::new();
+        for (id, link) in &mut self.cache.links {
+            let end = link.ends.iter().position(|end| *end == End::Store(store));
+            let Some(end) = end.filter(|end| !link.is_dead[*end]) else { continue };
+            link.is_dead[end] = true;
+            resets.push((*id, 1 - end));
+        }
+        resets.into_iter().for_each(|(id, end)| self.send_packet(id, end, Packet::Close));
+    }
+}

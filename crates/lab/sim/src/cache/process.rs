@@ -1,0 +1,270 @@
+//! Life of a store: its start, its events, and its end.
+
+use super::{
+    BUS_PORT_OFFSET, CacheEvent, CacheLayout, NODE_TIMEOUT, SimDirectory, Suspension, links::Packet,
+};
+use crate::world::{QueuedEvent, World};
+use base::{Duration, Instant, Now, Rng};
+use host::{Arrival, Host, Sending, TransportId};
+use keyspace::ClientId;
+use slots::{Bus, LinkId, NodeAddress, NodesFile};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    net::SocketAddr,
+    sync::Arc,
+    task::Waker,
+};
+use store::{
+    BusHost, DiskJob, DiskReport, DiskWorker, Encoding, Facts, Input, Save, Setup, StoreHost,
+};
+
+/// After a pause, the threads of a process resume within this time, in any order.
+const RESUME_TIME_MAX: Duration = Duration::from_millis(1);
+
+/// A store with its files.
+pub(super) struct SimStore {
+    pub machine: usize,
+    pub directory: SimDirectory,
+    /// Content of the nodes file at the latest fsync. `nodes_cached` is the newest content.
+    pub nodes: String,
+    pub nodes_cached: String,
+    /// Number of starts. Events for an earlier process are ignored.
+    pub generation: u64,
+    pub process: Option<Process>,
+    /// Whether the power is off. Connections then get no answer at all.
+    pub is_off: bool,
+}
+
+pub(super) struct Process {
+    pub host: StoreHost,
+    pub bus: BusHost,
+    pub worker: Option<Box<DiskWorker>>,
+    /// Queues between the threads.
+    pub mail: VecDeque<Input<'static>>,
+    pub jobs: Vec<DiskJob>,
+    pub reports: Vec<DiskReport>,
+    /// Commands of operators, each for a new connection.
+    pub commands: Vec<String>,
+    /// Unread packets in the sockets of clients, of the primary, and of the bus.
+    pub inbox: VecDeque<(u64, Packet)>,
+    pub primary_inbox: VecDeque<Packet>,
+    pub bus_inbox: VecDeque<(u64, Packet)>,
+    pub clients: BTreeMap<u64, ClientId>,
+    pub primary: Option<u64>,
+    pub bus_links: BTreeMap<LinkId, u64>,
+    /// Output that the socket of a client has not accepted yet.
+    pub unsent: BTreeMap<ClientId, VecDeque<Packet>>,
+    /// Connections to the node, each with whether it stays open after a message.
+    accounts: Vec<(TransportId, bool)>,
+    /// Times for which the threads are scheduled.
+    pub due: BTreeMap<Thread, Instant>,
+    /// Ends of the hangs of single threads.
+    pub hangs: BTreeMap<Thread, Instant>,
+    /// While the commands of a turn have run and it is not confirmed: whether clients have sent something.
+    pub turn: Option<bool>,
+    pub suspension: Option<(Suspension, Duration)>,
+    /// Time that the store's clock has missed.
+    pub missed: Duration,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Thread {
+    Store,
+    Bus,
+    Disk,
+}
+
+pub(crate) enum StoreEvent {
+    /// A thread runs, if it is still scheduled for this time.
+    Run(Thread, Instant),
+    NodesSaved {
+        text: String,
+        sync: bool,
+    },
+    Save(Box<Save>),
+    Encode(Box<Encoding>),
+    /// The socket of a client accepts more output.
+    Writable(ClientId),
+}
+
+impl SimStore {
+    pub fn new(number: usize, layout: &CacheLayout, rng: Rng) -> Self {
+        let (machine, nodes) = (number % layout.machines, layout.nodes_file(number));
+        let (directory, nodes_cached) = (SimDirectory::new(rng), nodes.clone());
+        Self {
+            machine,
+            directory,
+            nodes,
+            nodes_cached,
+            generation: 0,
+            process: None,
+            is_off: false,
+        }
+    }
+}
+
+impl World {
+    pub(super) fn process(&mut self, store: usize) -> &mut Process {
+        self.cache.stores[store].process.as_mut().expect("the store runs")
+    }
+
+    /// Clocks of a running store.
+    pub(super) fn store_now(&mut self, store: usize) -> Now {
+        let mut now = self.machines[self.cache.stores[store].machine].now(self.now);
+        now.instant =
+            Instant::START.after(now.instant.since(Instant::START) - self.process(store).missed);
+        now
+    }
+
+    pub(super) fn stores_on(&self, machine: usize) -> Vec<usize> {
+        (machine..self.cache.stores.len()).step_by(self.machines.len()).collect()
+    }
+
+    pub(crate) fn start_stores(&mut self, machine: usize) {
+        for store in self.stores_on(machine) {
+            self.reset_links_of_store(store);
+            let process = self.new_process(store, self.machines[machine].now(self.now));
+            let state = &mut self.cache.stores[store];
+            (state.generation, state.process, state.is_off) =
+                (state.generation + 1, Some(process), false);
+            self.ask_node(store, self.cache.layout.address(store), Arrival::WatchAccess);
+            self.wake_store(store);
+            self.run_in(store, Thread::Bus, Duration::ZERO);
+        }
+    }
+
+    fn new_process(&mut self, store: usize, now: Now) -> Process {
+        let (layout, state) = (self.cache.layout, &self.cache.stores[store]);
+        let (ip, port) = (layout.address(store).ip(), layout.address(store).port());
+        let address =
+            NodeAddress { ip: Some(ip), port, plain_port: 0, bus_port: port + BUS_PORT_OFFSET };
+        let settings =
+            slots::Settings { node_timeout: NODE_TIMEOUT, ..slots::Settings::new(address) };
+        let file = NodesFile::parse(state.nodes_cached.as_bytes()).expect("own nodes file");
+        let bus = Bus::new(settings, Some(&file), now, self.rng.fork());
+        let allowed = vec!["10.0.0.0/8".parse().expect("a network")];
+        let bus = BusHost::new(now.instant, bus, allowed, Waker::noop().clone());
+        let mut setup = Setup {
+            facts: Facts { port, redis_version: "7.2.4", ..Facts::default() },
+            primary_login: layout.login(),
+            files: Some((Arc::new(state.directory.clone()), layout.persist)),
+            cluster: Some((bus.shared().clone(), Default::default())),
+            ..Setup::default()
+        };
+        setup.settings.login = layout.login;
+        let (mail, jobs, reports, commands, inbox, primary_inbox, bus_inbox) = Default::default();
+        let (clients, primary, bus_links, unsent, accounts, due, hangs) = Default::default();
+        let (worker, turn, suspension, missed) = Default::default();
+        let host = StoreHost::new(now, self.rng.fork(), setup);
+        #[rustfmt::skip]
+        let process = Process {
+            host, bus, worker, mail, jobs, reports, commands, inbox, primary_inbox, bus_inbox, clients, primary, bus_links,
+            unsent, accounts, due, hangs, turn, suspension, missed,
+        };
+        process
+    }
+
+    /// Ends the stores of a machine without a shutdown. After a power loss, writes without fsync may be gone.
+    pub(crate) fn end_stores(&mut self, machine: usize, has_power: bool) {
+        for store in self.stores_on(machine) {
+            let state = &mut self.cache.stores[store];
+            (state.process, state.is_off) = (None, !has_power);
+            self.cache.laws.end_process(store);
+            if has_power {
+                self.reset_links_of_store(store);
+            } else {
+                state.directory.restart();
+                state.nodes_cached.clone_from(&state.nodes);
+            }
+        }
+    }
+
+    pub(super) fn plan_store(&mut self, store: usize, delay: Duration, event: StoreEvent) {
+        let generation = self.cache.stores[store].generation;
+        let event = CacheEvent::Store { store, generation, event };
+        self.queue.push(self.now.after(delay), QueuedEvent::Cache(event));
+    }
+
+    /// Schedules a thread, unless it runs earlier anyway.
+    pub(super) fn run_in(&mut self, store: usize, thread: Thread, delay: Duration) {
+        // The virtual time must advance, even if a deadline lies in the past.
+        let delay = delay.max(Duration::from_micros(1));
+        let time = self.now.after(delay);
+        if self.process(store).due.get(&thread).is_none_or(|due| *due > time) {
+            self.process(store).due.insert(thread, time);
+            self.plan_store(store, delay, StoreEvent::Run(thread, time));
+        }
+    }
+
+    /// Schedules a thread for a deadline on the store's clock.
+    pub(super) fn run_at(&mut self, store: usize, thread: Thread, deadline: Option<Instant>) {
+        if let Some(deadline) = deadline {
+            let delay = deadline.since(self.store_now(store).instant);
+            self.run_in(store, thread, delay);
+        }
+    }
+
+    pub(super) fn handle_store_event(&mut self, store: usize, generation: u64, event: StoreEvent) {
+        let state = &self.cache.stores[store];
+        let Some(process) = state.process.as_ref().filter(|_| state.generation == generation)
+        else {
+            return;
+        };
+        let thread = match event {
+            StoreEvent::Run(thread, time) if process.due.get(&thread) != Some(&time) => return,
+            StoreEvent::Run(thread, _) => thread,
+            StoreEvent::NodesSaved { .. } => Thread::Bus,
+            StoreEvent::Save(_) => Thread::Disk,
+            StoreEvent::Encode(_) | StoreEvent::Writable(_) => Thread::Store,
+        };
+        let hangs_until = process.hangs.get(&thread).copied().unwrap_or_default();
+        let resumes = hangs_until.max(self.machines[state.machine].paused_until);
+        if resumes > self.now {
+            let delay = resumes.since(self.now) + self.random_up_to(RESUME_TIME_MAX);
+            return self.plan_store(store, delay, event);
+        }
+        if let StoreEvent::Run(..) = event {
+            self.process(store).due.remove(&thread);
+        }
+        match event {
+            StoreEvent::Run(Thread::Store, _) => self.run_turn(store),
+            StoreEvent::Run(Thread::Bus, _) => self.run_bus(store),
+            StoreEvent::Run(Thread::Disk, _) => self.run_store_disk(store),
+            StoreEvent::NodesSaved { text, sync } => self.save_nodes_file(store, text, sync),
+            StoreEvent::Save(save) => self.continue_save(store, save),
+            StoreEvent::Encode(encoding) => {
+                encoding.run().into_iter().for_each(|it| self.mail(store, Input::Encoded(it)));
+            }
+            StoreEvent::Writable(client) => self.send_rest(store, client),
+        }
+    }
+
+    /// Passes a request of a store to its node.
+    pub(super) fn ask_node(&mut self, store: usize, remote: SocketAddr, arrival: Arrival) {
+        let machine = self.cache.stores[store].machine;
+        let (host, now) =
+            (self.machines[machine].host().cloned(), self.machines[machine].now(self.now));
+        let host = host.expect("a store runs beside its node");
+        let connection = host.open_for_store(now, remote, self.cache.layout.address(store));
+        self.process(store).accounts.push((connection, matches!(arrival, Arrival::WatchAccess)));
+        host.deliver(now, connection, arrival);
+    }
+
+    /// Passes the messages of a node to its stores.
+    pub(crate) fn pass_accounts(&mut self, machine: usize, host: &Host) {
+        for store in self.stores_on(machine) {
+            let mut accounts = std::mem::take(&mut self.process(store).accounts);
+            accounts.retain(|(connection, is_watch)| {
+                while let Some(Sending::Store(mail)) = host.take_sending(*connection) {
+                    self.mail(store, mail.into());
+                    if !is_watch {
+                        host.close(self.machines[machine].now(self.now), *connection, "answered");
+                        return false;
+                    }
+                }
+                true
+            });
+            self.process(store).accounts = accounts;
+        }
+    }
+}

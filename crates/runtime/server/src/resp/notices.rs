@@ -1,0 +1,99 @@
+//! Lines that a store and its cluster bus write to the log.
+
+use crate::accept::FailureLog;
+use store::{BusNotice, LogLevel, Notice, ReplicationEvent};
+
+/// Writes notices. Limits the rate of those that clients or other stores can repeat.
+#[derive(Default)]
+pub(super) struct NoticeLog {
+    refused: FailureLog,
+    dropped: FailureLog,
+}
+
+impl NoticeLog {
+    pub(super) fn write(&mut self, notice: Notice) {
+        match notice {
+            Notice::Loaded { keys, read_bytes, cut_bytes } => {
+                if cut_bytes > 0 {
+                    tracing::warn!(
+                        cut_bytes,
+                        "the log of the cache ended within a command, as after a power failure: this end was removed"
+                    );
+                }
+                tracing::info!(keys, read_bytes, "keys of the cache read from disk");
+            }
+            Notice::DiskFailed(error) => {
+                tracing::error!(%error, "cache cannot write to disk: commands that change keys are refused until it can");
+            }
+            Notice::DiskRecovered => tracing::info!("cache writes to disk again"),
+            Notice::DumpFailed(error) => tracing::warn!(%error, "dump of the cache not written"),
+            Notice::BaseFailed(error) => tracing::warn!(%error, "log of the cache not shortened"),
+            Notice::Replication(event) => write_replication(event),
+            Notice::RefusedDatabase { client, database } => {
+                let Some(count) = self.refused.record() else { return };
+                tracing::warn!(
+                    %client,
+                    database,
+                    count,
+                    "cache connection closed after SELECT: only database 0 exists, and the client would go on in it. \
+                     Configure the client for database 0, with a prefix for its keys"
+                );
+            }
+            Notice::Script(LogLevel::Debug | LogLevel::Verbose, line) => {
+                tracing::debug!(line, "script logged")
+            }
+            Notice::Script(LogLevel::Notice, line) => tracing::info!(line, "script logged"),
+            Notice::Script(LogLevel::Warning, line) => tracing::warn!(line, "script logged"),
+        }
+    }
+
+    pub(super) fn write_of_bus(&mut self, notice: BusNotice) {
+        match notice {
+            BusNotice::Line(slots::LogLevel::Info, text) => tracing::info!("cluster bus: {text}"),
+            BusNotice::Line(slots::LogLevel::Warn, text) => tracing::warn!("cluster bus: {text}"),
+            BusNotice::NotContacted(address) => {
+                let Some(count) = self.refused.record() else { return };
+                tracing::warn!(
+                    %address,
+                    count,
+                    "other stores not contacted: if the address belongs to a store, add it to bus_allow in [cache]"
+                );
+            }
+            BusNotice::NotFollowed(primary, ip) => tracing::error!(
+                %primary,
+                ip = ip.to_string(),
+                "the store does not copy its primary: if the address belongs to a store, add it to bus_allow in [cache]"
+            ),
+            BusNotice::PublicationDropped => {
+                let Some(count) = self.dropped.record() else { return };
+                tracing::warn!(
+                    count,
+                    "published messages of other stores dropped: this store receives them faster than it can send them to subscribers"
+                );
+            }
+        }
+    }
+}
+
+fn write_replication(event: ReplicationEvent) {
+    match event {
+        ReplicationEvent::ReplicaOnline(replica) => tracing::info!(replica, "replica has all keys"),
+        ReplicationEvent::ReplicaLost(replica) => tracing::info!(replica, "replica disconnected"),
+        ReplicationEvent::ReplicaTooSlow(replica) => tracing::warn!(
+            replica,
+            "replica disconnected, because it does not read or answer: it connects again by itself"
+        ),
+        ReplicationEvent::Synced { primary, keys } => {
+            tracing::info!(primary, keys, "keys of the primary received");
+        }
+        ReplicationEvent::Continued(primary) => tracing::info!(primary, "replication continued"),
+        ReplicationEvent::Lost { primary, reason } => {
+            tracing::warn!(primary, reason, "no connection to the primary: the store tries again");
+        }
+        ReplicationEvent::Stopped { primary, reason } => tracing::error!(
+            primary,
+            reason,
+            "replication stopped, because the store cannot run a command of its primary: it keeps its keys. To copy all keys again, remove the unsupported keys and send REPLICAOF or CLUSTER REPLICATE"
+        ),
+    }
+}

@@ -1,0 +1,173 @@
+//! Reads the mailbox and the sockets of a store.
+
+use super::{
+    super::{connection::Connection, socket::Socket},
+    LISTENER, Loop, Mail, PRIMARY, StoreSettings, TurnResult, WAKER,
+};
+use crate::accept::{ACCEPT_BACKOFF, ConnectionPermit};
+use base::RequestId;
+use keyspace::ClientId;
+use mio::{Events, Interest, Token, event::Event, net::TcpStream};
+use std::{
+    io::{self, ErrorKind, Read, Write},
+    mem,
+    net::SocketAddr,
+    ops::ControlFlow,
+};
+use store::{Input, Source};
+
+/// Maximum number of messages that one turn takes from the mailbox.
+const MAIL_MAX: usize = 1000;
+const REJECTION: &[u8] = b"-ERR max number of clients reached\r\n";
+const NEEDS_TLS: &[u8] = b"-ERR this server accepts only TLS: use rediss://\r\n";
+
+impl Loop {
+    pub(super) fn read_mail(&mut self) -> TurnResult {
+        self.has_mail = true;
+        for _ in 0..MAIL_MAX {
+            if !self.store.wants(Source::Mail) {
+                break;
+            }
+            match self.inbox.try_recv() {
+                Ok(Mail::Input(input)) => self.step(input),
+                Ok(Mail::Settings(settings)) => self.apply(settings),
+                Ok(Mail::Request(request, receiver)) => {
+                    self.last_request += 1;
+                    self.operators.insert(RequestId(self.last_request), receiver);
+                    self.step(Input::Request(RequestId(self.last_request), request));
+                }
+                Ok(Mail::Stop) => return ControlFlow::Break(Ok(())),
+                Err(_) => {
+                    self.has_mail = false;
+                    break;
+                }
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn apply(&mut self, new: StoreSettings) {
+        let old = mem::replace(&mut self.context.settings, new);
+        self.step(Input::Settings(new.store));
+        if new.plaintext != old.plaintext {
+            // The new rule applies when the clients connect again.
+            let clients: Vec<ClientId> = self.connections.keys().copied().collect();
+            clients.into_iter().for_each(|client| self.close(client));
+        }
+    }
+
+    pub(super) fn read_sockets(&mut self, events: &Events) {
+        for (client, reads_all) in mem::take(&mut self.unfinished) {
+            self.read(client, reads_all);
+        }
+        if self.accept_retry_at.take_if(|at| *at <= self.now.instant).is_some() {
+            self.accept();
+        }
+        events.iter().for_each(|event| self.handle(event));
+        if let Err(error) = self.read_primary() {
+            self.step(Input::PrimaryClosed(error.to_string()));
+        }
+    }
+
+    fn handle(&mut self, event: &Event) {
+        match event.token() {
+            LISTENER => self.accept(),
+            WAKER => {}
+            PRIMARY => self.primary.is_readable = true,
+            Token(client) => {
+                let client = ClientId(client as u64);
+                if event.is_writable() {
+                    self.send_rest(client);
+                }
+                if event.is_readable() || event.is_read_closed() {
+                    self.read(client, event.is_read_closed());
+                }
+            }
+        }
+    }
+
+    fn read_primary(&mut self) -> io::Result<()> {
+        if self.primary.open(self.poll.registry(), PRIMARY)? {
+            self.step(Input::PrimaryOpened);
+        }
+        if self.primary.is_readable
+            && self.store.wants(Source::Primary)
+            && let length @ 1.. = self.primary.read(&mut self.buffer)?
+        {
+            self.store.step(self.now, Input::FromPrimary(&self.buffer[..length]));
+        }
+        self.primary.send(&[])
+    }
+
+    fn accept(&mut self) {
+        loop {
+            match self.listener.accept() {
+                Ok((socket, remote)) => match self.context.permits.acquire(remote.ip()) {
+                    Ok(permit) => self.open(socket, remote, permit),
+                    Err(limit) => {
+                        self.context.host.counters.reject(limit);
+                        self.step(Input::Rejected);
+                        let _ = (&socket).write(REJECTION);
+                    }
+                },
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return,
+                Err(error) => {
+                    if let Some(count) = self.accept_errors.record() {
+                        tracing::warn!(%error, count, "connections of the cache could not be accepted");
+                    }
+                    self.accept_retry_at = Some(self.context.clock.instant().after(ACCEPT_BACKOFF));
+                    return;
+                }
+            }
+        }
+    }
+
+    fn open(&mut self, mut socket: TcpStream, remote: SocketAddr, permit: ConnectionPermit) {
+        let Ok(local) = socket.local_addr() else { return };
+        // Small replies must be sent immediately.
+        let _ = socket.set_nodelay(true);
+        let client = self.store.connect(self.now, &remote.to_string(), &local.to_string());
+        let interest = Interest::READABLE | Interest::WRITABLE;
+        if self.poll.registry().register(&mut socket, Token(client.0 as usize), interest).is_err() {
+            return self.step(Input::Closed { client, is_too_slow: false });
+        }
+        let needs_tls =
+            self.context.tls.is_some() && !self.context.settings.plaintext.accepts(remote.ip());
+        self.connections.insert(client, Connection::new(Socket::New(socket), needs_tls, permit));
+    }
+
+    /// Reads from a connection once. `reads_all` is true if the client has closed its side. The socket then reports no more
+    /// events, so later turns keep reading until the end of the stream.
+    fn read(&mut self, client: ClientId, reads_all: bool) {
+        if !self.store.wants(Source::Clients) {
+            *self.unfinished.entry(client).or_default() |= reads_all;
+            return;
+        }
+        let Self { connections, buffer, context, store, now, .. } = self;
+        let Some(connection) = connections.get_mut(&client) else { return };
+        let config = || Some(context.tls.as_ref()?.acceptor().config().clone());
+        let received = connection.socket.detect(config).and_then(|()| {
+            if connection.needs_tls && !connection.socket.is_tls() {
+                let _ = connection.socket.write(NEEDS_TLS);
+                return Err(ErrorKind::PermissionDenied.into());
+            }
+            connection.socket.read(buffer)
+        });
+        let is_finished = match received {
+            Ok(0) => {
+                connection.has_input_ended = true;
+                return store.step(*now, Input::Ended(client));
+            }
+            Ok(length) => {
+                store.step(*now, Input::Received(client, &buffer[..length]));
+                length < buffer.len() && !reads_all && !connection.socket.is_tls()
+            }
+            Err(error) if error.kind() == ErrorKind::WouldBlock => true,
+            Err(error) if error.kind() == ErrorKind::Interrupted => false,
+            Err(_) => return self.close(client),
+        };
+        if !is_finished {
+            self.unfinished.insert(client, reads_all);
+        }
+    }
+}

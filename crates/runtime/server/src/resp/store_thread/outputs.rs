@@ -1,0 +1,101 @@
+//! Carries out the outputs of a store.
+
+use super::{super::disk::DiskThread, Loop, TurnResult, refuse_files, stop::Outlet};
+use keyspace::ClientId;
+use std::{io, ops::ControlFlow, thread};
+use store::{DiskWorker, Encoding, Input, Output};
+
+impl Loop {
+    /// Ends the turn. Does nothing but end the thread if the store was left behind.
+    pub(super) fn carry_out(&mut self) -> TurnResult {
+        let shared = self.shared.clone();
+        let mut outlet = shared.outlet();
+        let Some(outlet) = &mut *outlet else { return ControlFlow::Break(Ok(())) };
+        // Commands have run, and this thread runs none until the next turn. So one reading serves all polls.
+        let now = self.context.clock.instant();
+        let mut primary = Ok(());
+        while let Some(output) = self.store.poll(now) {
+            match output {
+                Output::Send(client, reply) => {
+                    let Some(connection) = self.connections.get_mut(&client) else { continue };
+                    let had_unsent = connection.has_unsent();
+                    if !connection.send(reply) {
+                        self.close(client);
+                    } else if !had_unsent && connection.has_unsent() {
+                        self.step(Input::Sent { client, is_all: false });
+                    }
+                }
+                Output::Close(client) => {
+                    let Some(connection) = self.connections.get_mut(&client) else { continue };
+                    connection.closing = true;
+                    self.send_rest(client);
+                }
+                Output::Abort(client) => self.close(client),
+                Output::Primary(request) => {
+                    primary = self.primary.follow(request, &self.mailbox.waker)
+                }
+                Output::ToPrimary(bytes) => {
+                    primary = primary.and_then(|()| self.primary.send(&bytes))
+                }
+                // These fail only when the server stops, or when the operator has given up.
+                Output::Account(request) => drop(self.requests.accounts.send(request)),
+                Output::Migrate(request) => drop(self.requests.migrations.send(request)),
+                Output::Answer(id, reply) => {
+                    drop(self.operators.remove(&id).map(|it| it.send(reply)))
+                }
+                Output::StartDisk(worker) => self.start_disk(*worker, outlet)?,
+                Output::Disk(job) => {
+                    outlet.disk.as_ref().expect("the worker has started").push(job)
+                }
+                Output::Encode(encoding) => self.encode(encoding),
+                Output::Notice(notice) => self.log.write(notice),
+                Output::Failed(error) => {
+                    refuse_files(&self.context, &error);
+                    return ControlFlow::Break(Ok(()));
+                }
+            }
+        }
+        if let Err(error) = primary {
+            self.primary.fail(error);
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn start_disk(
+        &mut self,
+        worker: DiskWorker,
+        outlet: &mut Outlet,
+    ) -> ControlFlow<io::Result<()>> {
+        let node = (self.context.host.clone(), self.context.clock);
+        match DiskThread::start(worker, node, self.mailbox.waker.clone()) {
+            Ok((disk, reports)) => (outlet.disk, self.disk_reports) = (Some(disk), Some(reports)),
+            Err(error) => {
+                refuse_files(&self.context, &format_args!("cannot start a thread: {error}"));
+                return ControlFlow::Break(Ok(()));
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn encode(&mut self, encoding: Box<Encoding>) {
+        let (client, mailbox) = (encoding.client(), self.mailbox.clone());
+        let run =
+            move || encoding.run().into_iter().for_each(|it| mailbox.input(Input::Encoded(it)));
+        if let Err(error) = thread::Builder::new().name("store-sync".to_owned()).spawn(run) {
+            tracing::warn!(%error, "keys not sent to a replica: it tries again");
+            self.close(client);
+        }
+    }
+
+    /// Continues to send unsent output.
+    pub(super) fn send_rest(&mut self, client: ClientId) {
+        let Some(connection) = self.connections.get_mut(&client) else { return };
+        let had_unsent = connection.has_unsent();
+        if !connection.flush() {
+            self.close(client);
+        } else if had_unsent {
+            let is_all = !connection.has_unsent();
+            self.step(Input::Sent { client, is_all });
+        }
+    }
+}

@@ -8,6 +8,7 @@ mod binary;
 mod formats;
 mod tree;
 
+use crate::command::{output, run_command, target_directory};
 use architecture::Architecture;
 use formats::Format;
 use std::{
@@ -55,8 +56,7 @@ pub fn run(root: &Path, arguments: &[&str]) -> Result<(), String> {
 
 impl Release {
     fn new(root: &Path, architecture: Architecture) -> Result<Self, String> {
-        let target = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| OsString::from("target"));
-        let target = root.join(target);
+        let target = target_directory(root);
         let dist = target.join("dist");
         // Start with an empty directory, so that files of an earlier build do not end up in the
         // checksums.
@@ -105,22 +105,4 @@ impl Release {
         print!("{}:\n{sums}", self.dist.display());
         Ok(())
     }
-}
-
-/// Runs a program that must succeed.
-fn run_command(command: &mut Command) -> Result<(), String> {
-    let program = command.get_program().to_string_lossy().into_owned();
-    let status = command.status().map_err(|error| format!("{program} did not start: {error}"))?;
-    if status.success() { Ok(()) } else { Err(format!("{program} failed: {status}")) }
-}
-
-/// Runs a program that must succeed. Returns its standard output.
-fn output(command: &mut Command) -> Result<String, String> {
-    let program = command.get_program().to_string_lossy().into_owned();
-    let output = command.stderr(std::process::Stdio::inherit()).output();
-    let output = output.map_err(|error| format!("{program} did not start: {error}"))?;
-    if !output.status.success() {
-        return Err(format!("{program} failed: {}", output.status));
-    }
-    String::from_utf8(output.stdout).map_err(|_| format!("{program} did not print text"))
 }

@@ -1,8 +1,11 @@
 //! Tasks of the repository. `cargo tidy` reads every tracked file and reports violations of the rules in
-//! ARCHITECTURE.md; `cargo test` runs the same checks. `cargo xtask dist` builds the files of a release.
+//! ARCHITECTURE.md; `cargo test` runs the same checks. `cargo xtask dist` builds the files of a release, and
+//! `cargo xtask mutate` plants bugs that the simulator must find.
 #![forbid(unsafe_code)]
 
+mod command;
 mod dist;
+mod mutate;
 mod tidy;
 
 use std::path::Path;
@@ -12,20 +15,21 @@ fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["tidy"] => report(),
-        ["dist", ref formats @ ..] => match dist::run(root(), formats) {
-            Ok(()) => ExitCode::SUCCESS,
-            Err(problem) => {
-                eprintln!("dist: {problem}");
-                ExitCode::FAILURE
-            }
-        },
+        ["dist", ref formats @ ..] => exit_code("dist", dist::run(root(), formats)),
+        ["mutate", ref names @ ..] => exit_code("mutate", mutate::run(root(), names)),
         _ => {
             eprintln!(
-                "usage: cargo xtask tidy\n       cargo xtask dist [--arch ARCH] [all | sbom deb rpm image]"
+                "usage: cargo xtask tidy\n       cargo xtask dist [--arch ARCH] [all | sbom deb rpm image]\n       cargo xtask mutate [NAME…]"
             );
             ExitCode::from(2)
         }
     }
+}
+
+fn exit_code(task: &str, result: Result<(), String>) -> ExitCode {
+    let Err(problem) = result else { return ExitCode::SUCCESS };
+    eprintln!("{task}: {problem}");
+    ExitCode::FAILURE
 }
 
 fn report() -> ExitCode {

@@ -18,6 +18,7 @@ mod lints;
 mod machine;
 mod manifest;
 mod module_tree;
+mod mutations;
 mod names;
 mod private_names;
 mod samples;
@@ -69,6 +70,7 @@ const CHECKS: &[Check] = &[
     select::check,
     sleep::check,
     machine::check,
+    mutations::check,
     documents::check,
     dead_files::check,
 ];

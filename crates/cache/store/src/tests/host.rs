@@ -137,7 +137,7 @@ fn everysec_stalls_when_a_change_is_a_second_old() {
     assert!(!machine.host.wants(Source::Clients) && machine.host.deadline().is_none());
     machine.run_disk();
     assert_eq!(machine.take(client), "+OK");
-    assert!(machine.ask(client, "info persistence").contains("aof_delayed_fsync:1 "));
+    assert!(machine.ask(client, "info persistence").contains("aof_delayed_fsync:1"));
 }
 
 /// The primary's keys arrive while an older base is being written. The files then still contain the old keys.

@@ -1,0 +1,116 @@
+//! Tests the checkers: `cargo xtask mutate [NAME…]` plants each bug of [`MUTATIONS`] in a scratch checkout of the shipped
+//! code, and runs the test that must find it.
+//!
+//! A mutation counts as found only if its test passes without it, the changed code compiles, and the test then fails with the
+//! expected text. So a typing error or an unrelated failure is never taken for a proof.
+
+mod list;
+
+pub use list::MUTATIONS;
+
+use crate::command::{output, target_directory};
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+/// A bug that can be planted.
+pub struct Mutation {
+    pub name: &'static str,
+    /// Path from the workspace root.
+    pub file: &'static str,
+    /// Occurs exactly once in the file.
+    pub text: &'static str,
+    pub replacement: &'static str,
+    pub test: Test,
+    /// Part of the output of the failed test.
+    pub finding: &'static str,
+}
+
+/// A test of `sim`: its file in `tests/`, and its name.
+pub type Test = (&'static str, &'static str);
+
+/// Plants the bugs with these names, or all.
+///
+/// # Errors
+/// If a name is unknown, or a bug was not found.
+pub fn run(root: &Path, names: &[&str]) -> Result<(), String> {
+    if let Some(name) = names.iter().find(|name| MUTATIONS.iter().all(|it| it.name != **name)) {
+        return Err(format!("there is no mutation `{name}`: see xtask/src/mutate/list.rs"));
+    }
+    let is_chosen = |mutation: &&Mutation| names.is_empty() || names.contains(&mutation.name);
+    let chosen: Vec<&Mutation> = MUTATIONS.iter().filter(is_chosen).collect();
+    let checkout = Checkout::of(root)?;
+    for test in chosen.iter().map(|mutation| mutation.test).collect::<BTreeSet<_>>() {
+        if let Some(failure) = checkout.failure_of(test)? {
+            return Err(format!("{} fails without a mutation:\n{failure}", test.1));
+        }
+    }
+    let mut missed = 0;
+    for mutation in &chosen {
+        let Mutation { name, file, test, finding, .. } = mutation;
+        let failure = checkout.failure_with(mutation)?;
+        let lines = || failure.iter().flat_map(|text| text.lines());
+        match lines().find(|line| line.contains(finding)) {
+            Some(line) => println!("found  {name} in {file}\n       {}: {line:.160}", test.1),
+            None => {
+                missed += 1;
+                println!("MISSED {name} in {file}: {} did not report `{finding}`", test.1);
+                lines().take(20).for_each(|line| println!("       {line:.160}"));
+            }
+        }
+    }
+    println!("{} found, {missed} missed", chosen.len() - missed);
+    if missed == 0 { Ok(()) } else { Err("a planted bug was not found".to_owned()) }
+}
+
+/// A copy of the working tree, with a build directory of its own.
+struct Checkout(PathBuf);
+
+impl Checkout {
+    /// Copies only the files that differ, so that an earlier build is used again.
+    fn of(root: &Path) -> Result<Self, String> {
+        let checkout = Self(target_directory(root).join("mutate"));
+        let list = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"];
+        for file in output(Command::new("git").args(list).current_dir(root))?.split('\0') {
+            // The index also lists deleted files and links to folders.
+            let Ok(content) = fs::read(root.join(file)) else { continue };
+            if fs::read(checkout.0.join(file)).ok().as_ref() != Some(&content) {
+                checkout.write(file, &content)?;
+            }
+        }
+        Ok(checkout)
+    }
+
+    fn write(&self, file: &str, content: &[u8]) -> Result<(), String> {
+        let path = self.0.join(file);
+        let written = path.parent().map_or(Ok(()), fs::create_dir_all);
+        written.and_then(|()| fs::write(&path, content)).map_err(|error| format!("{file}: {error}"))
+    }
+
+    fn failure_with(&self, mutation: &Mutation) -> Result<Option<String>, String> {
+        let Mutation { name, file, text, replacement, test, .. } = *mutation;
+        let original = fs::read_to_string(self.0.join(file));
+        let original = original.map_err(|error| format!("{file}: {error}"))?;
+        self.write(file, original.replacen(text, replacement, 1).as_bytes())?;
+        let failure = self.failure_of(test);
+        self.write(file, original.as_bytes())?;
+        failure.map_err(|error| format!("with {name}: {error}"))
+    }
+
+    /// Runs a test. Returns its output if it fails.
+    fn failure_of(&self, (file, name): Test) -> Result<Option<String>, String> {
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo.current_dir(&self.0).env("CARGO_TARGET_DIR", self.0.join("target"));
+        cargo.env("CARGO_INCREMENTAL", "1").env("RUSTFLAGS", "--cap-lints=allow");
+        cargo.args(["test", "--quiet", "-p", "sim", "--test", file, "--", "--exact", name]);
+        let run = cargo.output().map_err(|error| format!("cargo did not start: {error}"))?;
+        let text = String::from_utf8_lossy(&run.stdout).into_owned();
+        if !text.contains("running 1 test") {
+            return Err(format!("{name} did not run:\n{}", String::from_utf8_lossy(&run.stderr)));
+        }
+        Ok((!run.status.success()).then_some(text))
+    }
+}

@@ -6,7 +6,15 @@
 //!
 //! The transfer is not atomic. Its result contains each config that was not published.
 
-use config::{Author, CHANGES_MAX, Change, ConfigKey, Details, Outcome, Reply, Request};
+use crate::{
+    Edge, Next, Step, Then,
+    ask::{
+        Failure,
+        config::{NotPublished, Publish, PublishMany},
+    },
+};
+use archive::Archive;
+use config::{Author, CHANGES_MAX, Change, ConfigKey, Details};
 use std::{collections::VecDeque, sync::Arc};
 
 /// Treatment of configs that exist already. Whether a config exists is checked when it is published.
@@ -43,10 +51,12 @@ pub enum TransferContent {
 impl TransferContent {
     /// Content to publish, or the reason why there is none. One unsuitable file must not prevent the others from being
     /// published.
-    fn read(&self, file: impl Fn(usize) -> Option<String>) -> Result<Arc<str>, &'static str> {
+    fn read(&self, archive: Option<&Archive>) -> Result<Arc<str>, &'static str> {
         let text = match self {
             Self::Text(text) => Arc::clone(text),
-            Self::File(number) => file(*number).ok_or("its content is not UTF-8")?.into(),
+            Self::File(number) => {
+                archive.and_then(|it| it.content(*number)).ok_or("its content is not UTF-8")?.into()
+            }
         };
         if text.trim().is_empty() { Err("it is empty") } else { Ok(text) }
     }
@@ -61,38 +71,32 @@ pub struct UnpublishedConfig {
     pub reason: String,
 }
 
-/// Configs in the request that is not answered yet.
-#[derive(Debug)]
-enum PendingRequest {
-    One(ConfigKey),
-    /// All remaining configs.
-    Batch,
-}
-
 /// A transfer in progress, or its result.
 #[derive(Debug)]
 pub struct ConfigTransfer {
     policy: TransferPolicy,
     author: Author,
     remaining: VecDeque<TransferItem>,
-    pending: Option<PendingRequest>,
-    /// Whether publishing the configs together was tried, or is impossible.
-    batch_tried: bool,
+    archive: Option<Archive>,
     published: usize,
     failed: Vec<UnpublishedConfig>,
     skipped: Vec<UnpublishedConfig>,
 }
 
 impl ConfigTransfer {
-    /// Creates a transfer. `next` returns its requests.
+    /// Creates a transfer. `archive` has the files of the items.
     #[must_use]
-    pub fn new(policy: TransferPolicy, author: Author, items: Vec<TransferItem>) -> Self {
+    pub fn new(
+        policy: TransferPolicy,
+        author: Author,
+        items: Vec<TransferItem>,
+        archive: Option<Archive>,
+    ) -> Self {
         Self {
             policy,
             author,
             remaining: items.into(),
-            pending: None,
-            batch_tried: false,
+            archive,
             published: 0,
             failed: Vec::new(),
             skipped: Vec::new(),
@@ -117,30 +121,51 @@ impl ConfigTransfer {
         &self.skipped
     }
 
-    /// Request that publishes all configs, or the next one; `None` at the end. `content` reads a file of the archive.
-    pub fn next(&mut self, content: impl Fn(usize) -> Option<String>) -> Option<Request> {
-        if !std::mem::replace(&mut self.batch_tried, true)
-            && let Some(changes) = self.changes(&content)
-        {
-            self.pending = Some(PendingRequest::Batch);
-            let author = self.author.clone();
-            return Some(Request::PublishMany { changes, author });
-        }
-        while let Some(TransferItem { key, content: source, details }) = self.remaining.pop_front()
-        {
-            let content = match source.read(&content) {
-                Ok(content) => content,
-                Err(reason) => {
-                    self.failed.push(unpublished(&key, reason.to_owned()));
-                    continue;
+    /// Publishes the configs, and continues with the result.
+    ///
+    /// # Errors
+    /// If the node is unavailable, or the next step fails.
+    pub fn run<E: Edge>(mut self, cx: &mut E::Context<'_>, then: impl Then<E, Self>) -> Next<E> {
+        let Some(changes) = self.changes() else { return self.publish_next(cx, then) };
+        Step::try_ask(PublishMany { changes, author: self.author.clone() }, |cx, published| {
+            match published {
+                Ok(Ok(_)) => self.published = std::mem::take(&mut self.remaining).len(),
+                Ok(Err(_)) | Err(Failure::Config(_)) => {}
+                Err(failure) => return Err(E::error(cx, failure)),
+            }
+            self.publish_next(cx, then)
+        })
+    }
+
+    fn publish_next<E: Edge>(
+        mut self,
+        cx: &mut E::Context<'_>,
+        then: impl Then<E, Self>,
+    ) -> Next<E> {
+        let Some(request) = self.next_request() else { return then(cx, self) };
+        let key = request.key.clone();
+        Step::try_ask(request, move |cx, published| {
+            match published {
+                Ok(Ok(_)) => self.published += 1,
+                Ok(Err(reason)) => self.leave_out(&key, reason),
+                Err(Failure::Config(why)) => self.failed.push(unpublished(&key, why.to_string())),
+                Err(failure) => return Err(E::error(cx, failure)),
+            }
+            self.publish_next(cx, then)
+        })
+    }
+
+    fn next_request(&mut self) -> Option<Publish> {
+        loop {
+            let TransferItem { key, content, details } = self.remaining.pop_front()?;
+            let (cas_md5, author) = (self.cas_condition(), self.author.clone());
+            match content.read(self.archive.as_ref()) {
+                Ok(text) => {
+                    return Some(Publish { key, content: text.into(), cas_md5, details, author });
                 }
-            };
-            self.pending = Some(PendingRequest::One(key.clone()));
-            let cas_md5 = self.cas_condition();
-            let (content, author) = (content.into(), self.author.clone());
-            return Some(Request::Publish { key, content, cas_md5, details, author });
+                Err(reason) => self.failed.push(unpublished(&key, reason.to_owned())),
+            }
         }
-        None
     }
 
     /// CAS condition for publishing. Unless the policy is `Overwrite`, the condition is an empty md5, which matches
@@ -151,13 +176,13 @@ impl ConfigTransfer {
 
     /// Changes that publish all configs together, if this is possible. Records configs without suitable content as
     /// failed.
-    fn changes(&mut self, content: impl Fn(usize) -> Option<String>) -> Option<Vec<Change>> {
+    fn changes(&mut self) -> Option<Vec<Change>> {
         if !(2..=CHANGES_MAX).contains(&self.remaining.len()) {
             return None;
         }
         let mut changes = Vec::with_capacity(self.remaining.len());
         for item in std::mem::take(&mut self.remaining) {
-            match item.content.read(&content) {
+            match item.content.read(self.archive.as_ref()) {
                 Ok(text) => {
                     let (key, to) = (item.key.clone(), Some((text.into(), item.details.clone())));
                     changes.push(Change { key, cas_md5: self.cas_condition(), to });
@@ -169,55 +194,22 @@ impl ConfigTransfer {
         (changes.len() > 1).then_some(changes)
     }
 
-    /// Handles the reply to the last request. Call `next` afterwards.
-    ///
-    /// # Errors
-    /// Returns the reply as the error if it does not match the request.
-    pub fn handle(&mut self, reply: Reply) -> Result<(), Reply> {
-        match (self.pending.take(), reply) {
-            (Some(PendingRequest::One(key)), reply) => self.handle_one(&key, reply),
-            (
-                Some(PendingRequest::Batch),
-                Reply::Outcome(Outcome::Published(_) | Outcome::Unchanged),
-            ) => {
-                self.published = self.remaining.len();
-                self.remaining.clear();
-                Ok(())
+    fn leave_out(&mut self, key: &ConfigKey, reason: NotPublished) {
+        let reason = match reason {
+            NotPublished::QuotaExceeded { bytes_max } => {
+                format!("the configs of the namespace would exceed its quota of {bytes_max} bytes")
             }
-            (
-                Some(PendingRequest::Batch),
-                Reply::Outcome(Outcome::Conflicts(_) | Outcome::QuotaExceeded { .. })
-                | Reply::Refused(_),
-            ) => Ok(()),
-            (_, reply) => Err(reply),
-        }
-    }
-
-    fn handle_one(&mut self, key: &ConfigKey, reply: Reply) -> Result<(), Reply> {
-        match reply {
-            Reply::Outcome(Outcome::Published(_) | Outcome::Unchanged) => self.published += 1,
-            Reply::Outcome(Outcome::Conflicts(_)) => {
-                let existing = unpublished(key, String::new());
-                match self.policy {
-                    TransferPolicy::Skip => self.skipped.push(existing),
-                    TransferPolicy::Overwrite => self.failed.push(existing),
-                    TransferPolicy::Abort => {
-                        self.failed.push(existing);
-                        let rest = self.remaining.drain(..);
-                        self.skipped.extend(rest.map(|item| unpublished(&item.key, String::new())));
-                    }
-                }
+            NotPublished::Conflicts(_) if self.policy == TransferPolicy::Skip => {
+                return self.skipped.push(unpublished(key, String::new()));
             }
-            Reply::Outcome(Outcome::QuotaExceeded { bytes_max }) => {
-                let reason = format!(
-                    "the configs of the namespace would exceed its quota of {bytes_max} bytes"
-                );
-                self.failed.push(unpublished(key, reason));
+            NotPublished::Conflicts(_) if self.policy == TransferPolicy::Abort => {
+                let rest = self.remaining.drain(..);
+                self.skipped.extend(rest.map(|item| unpublished(&item.key, String::new())));
+                String::new()
             }
-            Reply::Refused(refusal) => self.failed.push(unpublished(key, refusal.to_string())),
-            reply => return Err(reply),
-        }
-        Ok(())
+            _ => String::new(),
+        };
+        self.failed.push(unpublished(key, reason));
     }
 }
 

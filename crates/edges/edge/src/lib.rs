@@ -8,6 +8,8 @@
 //! [`Views`] if possible. Otherwise it sends a [`Request`] and receives exactly one [`Reply`]. It also receives a
 //! [`Notification`] for each change that its client has subscribed to.
 //!
+//! The work for one call is an *operation*: a chain of [`Step`]s with the typed requests of [`ask`].
+//!
 //! # Path of a request
 //!
 //! ```text
@@ -25,6 +27,7 @@
 #![forbid(unsafe_code)]
 
 mod anonymous_client;
+pub mod ask;
 mod backup;
 mod cache;
 mod cache_rights;
@@ -40,9 +43,9 @@ pub mod limits;
 mod load;
 mod names;
 mod node_read;
+mod operation;
 mod output;
 mod password;
-mod password_check;
 mod reply;
 mod request;
 mod session;
@@ -75,12 +78,15 @@ pub use json::{JsonExcess, check_json};
 pub use load::{Load, LoadMinute};
 pub use names::{NameRule, is_invisible, shorten_error};
 pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse};
+pub use operation::{
+    Admission, Caller, Edge, Next, NotAdmitted, PasswordCheck, PasswordRefusal, PasswordStep,
+    Requirement, Right, Step, Suspended, Then, VerifiedUser,
+};
 pub use output::{
     COUNTED_BYTES_MIN, OutputBudget, ReadProgress, Room, SLOW_CHECK_INTERVAL,
     SMALL_OUTPUT_BYTES_MAX, count_bytes, slowest,
 };
 pub use password::Password;
-pub use password_check::{PasswordCheck, PasswordStep};
 pub use reply::{HostReply, Reloaded, Reply, Unavailable};
 pub use request::{HostRequest, Request, RequestKind};
 pub use session::{Notification, Session, SessionEvent};

@@ -1,6 +1,7 @@
 //! Password check, shared by all client protocols.
 
-use crate::{HostReply, HostRequest, Password, Reply, Request, Views};
+use super::{Edge, Next, Step, Then};
+use crate::{HostReply, HostRequest, Password, Reply, Request, Views, ask};
 use access::{LoginAttempt, PASSWORD_BYTES_MAX, PasswordDigest};
 use base::Duration;
 use std::sync::Arc;
@@ -102,5 +103,65 @@ impl PasswordCheck {
 
     fn last_step(&self, matches: bool) -> PasswordStep {
         if matches { PasswordStep::Right(self.attempt.user.clone()) } else { PasswordStep::Wrong }
+    }
+}
+
+/// A user whose password was right.
+#[derive(Debug)]
+pub struct VerifiedUser {
+    /// Name of the user.
+    pub name: Arc<str>,
+    /// The accounts from before the end of the check, as `View::issue` requires them.
+    pub access: Arc<access::View>,
+}
+
+/// Reason why a password was not accepted: see [`PasswordStep`].
+#[derive(Clone, Copy, Debug)]
+pub enum PasswordRefusal {
+    /// The user is unknown or the password is wrong.
+    Wrong,
+    /// The next attempt is allowed after this time.
+    TooManyFailures(Duration),
+}
+
+impl<E: Edge> Step<E> {
+    /// Runs a check from [`PasswordCheck::new`], and continues with its result.
+    ///
+    /// # Errors
+    /// If the node is unavailable, or the next step fails.
+    pub fn check_password(
+        cx: &mut E::Context<'_>,
+        check: Option<PasswordCheck>,
+        then: impl Then<E, Result<VerifiedUser, PasswordRefusal>>,
+    ) -> Next<E> {
+        match check {
+            Some(check) => Self::continue_check(cx, check, None, then),
+            None => then(cx, Err(PasswordRefusal::Wrong)),
+        }
+    }
+
+    fn continue_check(
+        cx: &mut E::Context<'_>,
+        mut check: PasswordCheck,
+        reply: Option<Reply>,
+        then: impl Then<E, Result<VerifiedUser, PasswordRefusal>>,
+    ) -> Next<E> {
+        let views = E::views(cx);
+        let access = views.access();
+        let step = match reply {
+            None => check.begin(views),
+            Some(reply) => check.resume(views, reply),
+        };
+        match step {
+            PasswordStep::Ask(request) => Ok(Self::send(request, |cx, reply| {
+                Self::continue_check(cx, check, Some(reply), then)
+            })),
+            PasswordStep::Right(name) => then(cx, Ok(VerifiedUser { name, access })),
+            PasswordStep::Wrong => then(cx, Err(PasswordRefusal::Wrong)),
+            PasswordStep::TooManyFailures { retry_after } => {
+                then(cx, Err(PasswordRefusal::TooManyFailures(retry_after)))
+            }
+            PasswordStep::Failed(reply) => Err(E::error(cx, ask::unavailable(reply))),
+        }
     }
 }

@@ -1,0 +1,38 @@
+//! Requests to the stores of this node: see [`crate::CacheRequest`].
+
+use super::{Failure, unavailable};
+use crate::{
+    CacheKey, CacheReply as Reply, CacheRequest as Request, HostReply, HostRequest, HotCacheKey,
+    KeyOrSlot, KeyRedirect, SlotState, StoreOverview,
+};
+use bytes::Bytes;
+use std::sync::Arc;
+
+/// One element for each store that has received the request, in order; `None` if that store has not answered.
+pub type Answer<T> = Vec<Option<T>>;
+
+requests! {
+    Status {} -> Box<StoreOverview> { Reply::Status(overview) => overview }
+    Restart { store: usize } -> () { Reply::Status(_) => () }
+    /// Finds keys and the next cursor, or `None` if the pattern takes too many steps.
+    Keys { store: usize, pattern: Arc<str>, cursor: u64, limit: usize } -> Option<(Vec<String>, Option<u64>)>
+        { Reply::Keys(keys, next) => Some((keys, next)), Reply::SlowPattern => None }
+    Key { key: Arc<str> } [Request::Key(key)] -> Result<Option<CacheKey>, KeyRedirect>
+        { Reply::Key(found) => Ok(found), Reply::Redirect(redirect) => Err(redirect) }
+    Set { key: Arc<str>, value: Bytes, ttl_ms: Option<u64> } -> Result<Result<(), String>, KeyRedirect>
+        { Reply::Set(result) => Ok(result), Reply::Redirect(redirect) => Err(redirect) }
+    HotKeys { limit: usize } -> (usize, Vec<HotCacheKey>) { Reply::HotKeys(samples, keys) => (samples, keys) }
+    Slots { limit: usize } -> (Box<StoreOverview>, Vec<(u16, usize)>) { Reply::Slots(overview, slots) => (overview, slots) }
+    Explain { subject: KeyOrSlot } [Request::Explain(subject)] -> Box<SlotState> { Reply::Slot(state) => state }
+}
+
+fn wrap(request: Request) -> crate::Request {
+    HostRequest::Cache(request).into()
+}
+
+fn read<T>(reply: crate::Reply, answer: fn(Reply) -> T) -> Result<Answer<T>, Failure> {
+    let crate::Reply::Host(HostReply::Cache(replies)) = reply else {
+        return Err(unavailable(reply));
+    };
+    Ok(replies.into_iter().map(|it| (it != Reply::Unavailable).then(|| answer(it))).collect())
+}

@@ -1,0 +1,83 @@
+//! Requests to the config center: see [`config::Request`].
+
+use super::{Failure, unavailable, wrong_reply};
+use crate::Request::Config as wrap;
+use base::Revision;
+use config::{
+    Audience, Author, Change, ConfigKey, Conflict, Content, Details, GrayName, GrayPatch,
+    HistoryRow, KeyListener, Outcome, PastVersion, Patch, Reply, Request, Rollout, RolloutPlan,
+    RolloutRefusal, RolloutRequest,
+};
+use std::sync::Arc;
+
+/// Outcome of a publish: its revision, or `None` if everything already was as requested.
+pub type Published = Result<Option<Revision>, NotPublished>;
+
+/// Reason why the log has refused a publish: see [`Outcome`].
+#[derive(Clone, Debug)]
+#[allow(missing_docs)]
+pub enum NotPublished {
+    Missing,
+    Conflicts(Vec<Conflict>),
+    KeyMissing(ConfigKey),
+    QuotaExceeded { bytes_max: u64 },
+    TooManyVersions { limit: usize },
+    RolloutRefused(RolloutRefusal),
+}
+
+requests! {
+    Publish { key: ConfigKey, content: Content, cas_md5: Option<Arc<str>>, details: Details, author: Author }
+        -> Published { Reply::Outcome(outcome) => published(outcome) }
+    PublishMany { changes: Vec<Change>, author: Author } -> Published { Reply::Outcome(outcome) => published(outcome) }
+    PatchMany { patches: Vec<Patch>, author: Author } -> Published { Reply::Outcome(outcome) => published(outcome) }
+    CheckMany { patches: Vec<Patch> } -> Option<NotPublished>
+        { Reply::Checked(outcome) => outcome.and_then(|outcome| published(outcome).err()) }
+    PatchGray { patch: Box<GrayPatch<Content>>, author: Author } -> Published
+        { Reply::Outcome(outcome) => published(outcome) }
+    PromoteGray { key: ConfigKey, name: GrayName, cas_md5: Option<Arc<str>>, author: Author } -> Published
+        { Reply::Outcome(outcome) => published(outcome) }
+    RecordPast { versions: Vec<PastVersion> } -> Published { Reply::Outcome(outcome) => published(outcome) }
+    /// The answer tells whether the config existed.
+    Remove { key: ConfigKey, author: Author } -> bool { Reply::Outcome(Outcome::Removed { existed }) => existed }
+    /// The answer tells whether the version existed.
+    RemoveGray { key: ConfigKey, name: GrayName, author: Author } -> bool
+        { Reply::Outcome(Outcome::Removed { existed }) => existed }
+    StartRollout {
+        key: ConfigKey, content: Content, encrypted_data_key: Option<Arc<str>>, cas_md5: Option<Arc<str>>,
+        plan: Box<RolloutPlan>, author: Author,
+    } [Request::Rollout(RolloutRequest::Start { key, content, encrypted_data_key, cas_md5, plan, author })]
+        -> Published { Reply::Outcome(outcome) => published(outcome) }
+    /// The answer tells whether a rollout was running.
+    StopRollout { key: ConfigKey, author: Author } [Request::Rollout(RolloutRequest::Stop { key, author })] -> bool
+        { Reply::Outcome(Outcome::Removed { existed }) => existed }
+    ReadRollout { key: ConfigKey } [Request::Rollout(RolloutRequest::Read { key })] -> Option<Arc<Rollout>>
+        { Reply::Rollout(rollout) => rollout }
+    Listen { listener: u64, items: Vec<(ConfigKey, Arc<str>)>, audience: Audience } -> Vec<ConfigKey>
+        { Reply::Listening(changed) => changed }
+    Listeners { key: ConfigKey } -> Vec<KeyListener> { Reply::Listeners(listeners) => listeners }
+    History { key: ConfigKey, before: Option<Revision>, limit: usize } -> Vec<HistoryRow> { Reply::History(rows) => rows }
+}
+
+fn published(outcome: Outcome) -> Published {
+    Err(match outcome {
+        Outcome::Published(revision) => return Ok(Some(revision)),
+        Outcome::Unchanged => return Ok(None),
+        Outcome::Missing => NotPublished::Missing,
+        Outcome::Conflicts(conflicts) => NotPublished::Conflicts(conflicts),
+        Outcome::KeyMissing(key) => NotPublished::KeyMissing(key),
+        Outcome::QuotaExceeded { bytes_max } => NotPublished::QuotaExceeded { bytes_max },
+        Outcome::TooManyVersions { limit } => NotPublished::TooManyVersions { limit },
+        Outcome::RolloutRefused(why) => NotPublished::RolloutRefused(why),
+        Outcome::Removed { .. } => wrong_reply(&outcome),
+    })
+}
+
+type Answer<T> = T;
+
+fn read<T>(reply: crate::Reply, answer: fn(Reply) -> T) -> Result<T, Failure> {
+    let crate::Reply::Config(reply) = reply else { return Err(unavailable(reply)) };
+    match reply {
+        Reply::Refused(why) => Err(Failure::Config(why)),
+        reply => Ok(answer(reply)),
+    }
+}

@@ -1,0 +1,38 @@
+//! Requests to the host: see [`crate::HostRequest`].
+
+use super::{Failure, unavailable};
+use crate::{
+    AnonymousClient, Backup, ConnectedClient, ContentDiff, ContentPair, HostReply as Reply,
+    HostRequest as Request, LoadMinute, MoveClients, Password, Reloaded, Request::Host as wrap,
+};
+use archive::{Archive, ArchiveError};
+use base::ConnectionId;
+use bytes::Bytes;
+use std::{collections::BTreeSet, sync::Arc};
+
+requests! {
+    /// `current` is the stored hash, if the user exists.
+    Hash { password: Password, current: Option<Arc<str>> } [Request::hash(password, current.as_deref())] -> Arc<str>
+        { Reply::Hashed(hash) => hash }
+    Inspect { archive: Bytes } [Request::Inspect(archive)] -> Result<Archive, ArchiveError>
+        { Reply::Inspected(archive) => archive }
+    Pack { files: Vec<(Arc<str>, Arc<str>)> } [Request::Pack(files)] -> Bytes { Reply::Packed(archive) => archive }
+    Compare { pairs: Vec<ContentPair> } [Request::Compare(pairs)] -> Vec<ContentDiff>
+        { Reply::Compared(diffs) => diffs }
+    ReadBackup { backup: Backup } [Request::ReadBackup(backup)] -> Option<Bytes> { Reply::BackupPart(part) => part }
+    NewId {} -> Arc<str> { Reply::NewId(id) => id }
+    Clients { limit: usize } -> Vec<ConnectedClient> { Reply::Clients(clients) => clients }
+    FindClients { ids: BTreeSet<ConnectionId> } [Request::FindClients(ids)] -> Vec<ConnectedClient>
+        { Reply::Clients(clients) => clients }
+    Load {} -> Vec<LoadMinute> { Reply::Load(minutes) => minutes }
+    AnonymousClients {} -> Vec<AnonymousClient> { Reply::AnonymousClients(clients) => clients }
+    Reload {} -> Result<Reloaded, Arc<str>> { Reply::Reloaded(result) => result }
+    Move { clients: MoveClients } [Request::Move(clients)] -> usize { Reply::Moved(count) => count }
+}
+
+type Answer<T> = T;
+
+fn read<T>(reply: crate::Reply, answer: fn(Reply) -> T) -> Result<T, Failure> {
+    let crate::Reply::Host(reply) = reply else { return Err(unavailable(reply)) };
+    Ok(answer(reply))
+}

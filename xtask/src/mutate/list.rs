@@ -33,11 +33,11 @@ pub const MUTATIONS: &[Mutation] = &[
         finding: "one writer:",
     },
     Mutation {
-        name: "slot-map-late",
+        name: "replica-keeps-slot-map",
         file: "crates/cache/store/src/cluster/orders.rs",
         text: "view.number > it.view.number",
-        replacement: "view.number > it.view.number && view.number % 2 == 0",
-        test: SUSPENSION,
+        replacement: "view.number > it.view.number && it.view.map.primary.is_none()",
+        test: FAILOVER,
         finding: "not within",
     },
     Mutation {
@@ -46,7 +46,7 @@ pub const MUTATIONS: &[Mutation] = &[
         text: "me.config_epoch = me.config_epoch.max(epoch);",
         replacement: "",
         test: SUSPENSION,
-        finding: "violation:",
+        finding: "not within",
     },
     Mutation {
         name: "promotion-lost",
@@ -54,7 +54,7 @@ pub const MUTATIONS: &[Mutation] = &[
         text: "Order::Lead => self.take_role(None),",
         replacement: "Order::Lead => {}",
         test: FAILOVER,
-        finding: "violation:",
+        finding: "not within",
     },
     Mutation {
         name: "demotion-lost",
@@ -62,7 +62,7 @@ pub const MUTATIONS: &[Mutation] = &[
         text: "self.take_role(address);",
         replacement: "if self.state.keyspace.len() == 0 { self.take_role(address); }",
         test: FAILOVER,
-        finding: "violation:",
+        finding: "not within",
     },
     Mutation {
         name: "stream-part-lost",

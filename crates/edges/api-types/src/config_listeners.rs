@@ -40,7 +40,7 @@ pub struct ConfigListener {
 }
 
 /// Listener counts of several configs.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(JsonSchema))]
 pub struct ListenerCounts {
     /// Counts for each config, in the requested order.

@@ -5,14 +5,16 @@
 
 use crate::{
     names,
-    operation::{Context, HttpResponse, Next, Operation, unexpected_reply},
-    problem::Problem,
+    operation::{Api, Context, HttpRequest, Next, Plan, Step, json, relay},
 };
 use access::Principal;
 use base::{LogIndex, NodeId};
-use edge::{NodeRead, NodeResponse, QuotaOwner, Views};
+use edge::{
+    NodeRead, NodeResponse, QuotaOwner, Right, Then, Views,
+    ask::{self, Gathered},
+};
 use serde::{Serialize, de::DeserializeOwned};
-use std::{fmt, marker::PhantomData, sync::Arc};
+use std::sync::Arc;
 
 /// Response that can be merged from the responses of all nodes.
 pub(crate) trait Merge: Serialize + DeserializeOwned + Send {
@@ -23,46 +25,41 @@ pub(crate) trait Merge: Serialize + DeserializeOwned + Send {
     fn merge(parts: Vec<Self>, silent: Vec<String>) -> Self;
 }
 
-/// Operation that passes a request to all nodes and merges their responses.
-pub(crate) struct AllNodes<T> {
+/// Responses by node.
+pub(crate) type Responses = Gathered<Vec<(NodeId, NodeResponse)>>;
+
+/// Plan of a route that merges the responses of all nodes. `own` is the part of one node.
+pub(crate) fn plan<T: Merge>(
+    request: &HttpRequest,
+    right: Right,
+    own: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+) -> Plan {
+    match request.all_nodes() {
+        Some(uri) => Plan::new(right, |cx| read_merged(cx, uri, |_, merged: T| json(&merged))),
+        None => Plan::new(right, own),
+    }
+}
+
+/// Passes a read to all nodes. `uri` is its path and query.
+pub(crate) fn read(cx: &Context<'_>, uri: Arc<str>, then: impl Then<Api, Responses>) -> Next {
+    Step::ask(request(cx.principal, cx.quota_owner(), uri), then)
+}
+
+/// Like `read`, with the responses merged. If this node answers with a problem, the client receives it.
+pub(crate) fn read_merged<T: Merge>(
+    cx: &Context<'_>,
     uri: Arc<str>,
-    response: PhantomData<fn() -> T>,
+    then: impl Then<Api, T>,
+) -> Next {
+    read(cx, uri, |cx, responses| {
+        merge(cx.views, cx.facts.connection.node, responses)
+            .map_or_else(relay, |merged| then(cx, merged))
+    })
 }
 
-impl<T: Merge> AllNodes<T> {
-    /// `uri` is the path and query to send to the nodes, as `HttpRequest::all_nodes` returns it.
-    pub(crate) fn new(uri: Arc<str>) -> Self {
-        Self { uri, response: PhantomData }
-    }
-}
-
-impl<T> fmt::Debug for AllNodes<T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("AllNodes").field("uri", &self.uri).finish()
-    }
-}
-
-impl<T: Merge> Operation for AllNodes<T> {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        match reply {
-            None => {
-                Ok(Next::Request(request(cx.principal, cx.quota_owner(), Arc::clone(&self.uri))))
-            }
-            Some(edge::Reply::Responses { responses, silent }) => {
-                Ok(match merge::<T>(cx.views, cx.facts.connection.node, responses, silent) {
-                    Ok(merged) => HttpResponse::json(&merged),
-                    Err(response) => Next::Relay(response),
-                })
-            }
-            other => unexpected_reply(&other),
-        }
-    }
-}
-
-/// Request that forwards a read to all nodes. `merge` handles the reply.
-pub(crate) fn request(principal: &Principal, by: QuotaOwner, uri: Arc<str>) -> edge::Request {
+pub(crate) fn request(principal: &Principal, by: QuotaOwner, uri: Arc<str>) -> ask::Read {
     let read = NodeRead { uri, principal: principal.clone(), seen: LogIndex(0) };
-    edge::Request::Read { by, from: None, read }
+    ask::Read { by, from: None, read }
 }
 
 /// Merges the responses of all nodes. If this node answered with a problem, such as an unknown
@@ -72,8 +69,7 @@ pub(crate) fn request(principal: &Principal, by: QuotaOwner, uri: Arc<str>) -> e
 pub(crate) fn merge<T: Merge>(
     views: &dyn Views,
     own: NodeId,
-    responses: Vec<(NodeId, NodeResponse)>,
-    mut silent: Vec<NodeId>,
+    Gathered { found: responses, mut silent }: Responses,
 ) -> Result<T, NodeResponse> {
     let (mut parts, mut too_old) = (Vec::new(), None);
     let answered: Vec<NodeId> = responses.iter().map(|(node, _)| *node).collect();

@@ -1,9 +1,9 @@
 //! Authentication and authorization.
 
-use crate::{ConsoleFacts, operation::Right, problem::Problem, route::TokenRule};
+use crate::{ConsoleFacts, problem::Problem, route::TokenRule};
 use access::{Action, Denial, Principal};
 use base::Now;
-use edge::{Login, Views};
+use edge::{Login, NotAdmitted, Right, Views};
 use http::{HeaderMap, header::AUTHORIZATION};
 use std::sync::Arc;
 
@@ -71,28 +71,24 @@ pub(crate) fn authorize(
     principal: &Principal,
     right: &Right,
 ) -> Result<(), Problem> {
-    let access = views.access();
-    let allows = |action: &Action, resource| access.allows(principal, *action, resource);
-    let (action, allowed) = match right {
-        Right::Everyone => return Ok(()),
-        Right::To(action, resource) => (*action, allows(action, resource)),
-        Right::ToAll(action, all) => (*action, all.iter().try_for_each(|it| allows(action, it))),
-        Right::Cache(usage) => (usage.action(), usage.check(&access, principal)),
+    right.check(views, principal).map_err(|why| refusal(principal, &why))
+}
+
+pub(crate) fn refusal(principal: &Principal, why: &NotAdmitted) -> Problem {
+    let (verb, denied) = match why {
+        NotAdmitted::Token(error) => return unauthenticated(error.denial(), &error.to_string()),
+        NotAdmitted::Right(Action::Read, denied) => ("read", denied),
+        NotAdmitted::Right(Action::Write, denied) => ("write", denied),
     };
-    allowed.map_err(|denied| {
-        let verb = match action {
-            Action::Read => "read",
-            Action::Write => "write",
-        };
-        Problem::new(
-            403,
-            "forbidden",
-            format!("no permission to {verb} this"),
-            denied.to_string(),
-            "ask an administrator for the permission, or log in as another user",
-        )
-        .denied(Denial::NoRight, principal.name())
-    })
+    let next = "ask an administrator for the permission, or log in as another user";
+    Problem::new(
+        403,
+        "forbidden",
+        format!("no permission to {verb} this"),
+        denied.to_string(),
+        next,
+    )
+    .denied(Denial::NoRight, principal.name())
 }
 
 fn unauthenticated(denial: Denial, why: &str) -> Problem {

@@ -10,8 +10,8 @@
 //! * `Session`: one connection, as a state machine without sockets. HTTP requests and replies of the node are inputs.
 //!   HTTP responses and requests to the node are outputs.
 //! * Operation: one file per operation under `op/`. It parses an HTTP request into a plan, which
-//!   names the required permission and how fresh the views must be. Then it runs as a state machine
-//!   that takes one step per reply from the node.
+//!   names the required permission and how fresh the views must be. Then it runs as a chain of
+//!   `edge::Step`s, one for each reply from the node.
 //! * Route: method, path and parser of an operation, and its description in the OpenAPI document.
 //! * Stream: a response that stays open and sends events (server-sent events), for `watch=true` and for tasks.
 //! * Task: work that takes longer than a request, for example the drain of an instance.
@@ -21,8 +21,8 @@
 //! 1. Find the route.
 //! 2. Authenticate the client by its token.
 //! 3. Parse path, query and body.
-//! 4. Authorize the client (`access::View::allows`).
-//! 5. Wait until the views are fresh enough (`edge::Request::Fresh`), unless the host can tell at once that they are.
+//! 4. Wait until the views are fresh enough, unless the host can tell at once that they are.
+//! 5. Authorize the client with these views. Both are `edge::Requirement::admit`.
 //! 6. Run the operation, which may send requests to the node.
 //! 7. Send one response.
 //!

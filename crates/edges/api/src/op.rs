@@ -13,14 +13,21 @@ pub(crate) mod namespaces;
 pub(crate) mod node;
 pub(crate) mod services;
 
-use crate::{operation::unexpected_reply, problem::Problem};
+use crate::{operation::Context, problem::Problem};
 use access::{Action, Resource};
 use config::ConfigKey;
+use edge::{
+    Right,
+    ask::{
+        Failure,
+        lock::{LockFailure, NotHeld},
+    },
+};
 use naming::ServiceKey;
 use std::sync::Arc;
 
-fn service_right(action: Action, key: &ServiceKey) -> crate::operation::Right {
-    crate::operation::Right::To(action, service_resource(key))
+fn service_right(action: Action, key: &ServiceKey) -> Right {
+    Right::To(action, service_resource(key))
 }
 
 fn service_resource(key: &ServiceKey) -> Resource {
@@ -31,8 +38,8 @@ fn service_resource(key: &ServiceKey) -> Resource {
     }
 }
 
-fn config_right(action: Action, key: &ConfigKey) -> crate::operation::Right {
-    crate::operation::Right::To(action, config_resource(key))
+fn config_right(action: Action, key: &ConfigKey) -> Right {
+    Right::To(action, config_resource(key))
 }
 
 /// All configs of a namespace, or of one of its groups.
@@ -52,18 +59,25 @@ fn config_resource(key: &ConfigKey) -> Resource {
     }
 }
 
-/// Reply of the registry. Refusals become problems.
-fn naming_reply(reply: Option<edge::Reply>) -> Result<naming::Reply, Problem> {
-    match reply {
-        Some(edge::Reply::Naming(
-            naming::Reply::Refused(refusal)
-            | naming::Reply::Outcome(naming::Outcome::Refused(refusal)),
-        )) => Err(naming_refusal(&refusal)),
-        Some(edge::Reply::Naming(naming::Reply::Outcome(
-            naming::Outcome::Done | naming::Outcome::Edited(_),
-        ))) => Ok(naming::Reply::Done),
-        Some(edge::Reply::Naming(reply)) => Ok(reply),
-        other => unexpected_reply(&other),
+/// Problem for a request that has failed.
+pub(crate) fn problem(cx: &Context<'_>, failure: Failure) -> Problem {
+    match failure {
+        Failure::Unavailable(why) => Problem::unavailable(why),
+        Failure::Naming(why) => naming_refusal(&why),
+        Failure::Config(why) => config_refusal(&why),
+        Failure::Access(why) => Problem::invalid("nothing was changed", why, "correct it"),
+        Failure::Cluster(why) => cluster_refusal(&why, &cx.names()),
+        Failure::Lock(LockFailure::Unknown) => {
+            Problem::unavailable(edge::Unavailable::OutcomeUnknown)
+        }
+        Failure::Lock(LockFailure::Full(limit, what)) => Problem::limit(
+            "the lock was not granted",
+            format!("there are {limit} {what} already"),
+            "try again later",
+        ),
+        Failure::Lock(LockFailure::Refused(why)) => {
+            Problem::invalid("nothing was changed", why.to_string(), "correct it and send it again")
+        }
     }
 }
 
@@ -152,15 +166,6 @@ fn no_namespace(id: &str) -> Problem {
     )
 }
 
-/// Reply of the config center. Refusals become problems.
-fn config_reply(reply: Option<edge::Reply>) -> Result<config::Reply, Problem> {
-    match reply {
-        Some(edge::Reply::Config(config::Reply::Refused(refusal))) => Err(config_refusal(&refusal)),
-        Some(edge::Reply::Config(reply)) => Ok(reply),
-        other => unexpected_reply(&other),
-    }
-}
-
 fn config_refusal(refusal: &config::Refusal) -> Problem {
     match refusal {
         config::Refusal::ContentTooLarge { .. } => Problem::new(
@@ -191,47 +196,13 @@ fn config_refusal(refusal: &config::Refusal) -> Problem {
     }
 }
 
-/// Outcome of a change of users, roles, permissions or namespaces. Refusals become problems.
-fn access_outcome(reply: Option<edge::Reply>) -> Result<access::Outcome, Problem> {
-    match reply {
-        Some(edge::Reply::Access(access::Reply::Outcome(outcome))) => Ok(outcome),
-        Some(edge::Reply::Access(access::Reply::Refused(why))) => {
-            Err(Problem::invalid("nothing was changed", why, "correct it"))
-        }
-        other => unexpected_reply(&other),
-    }
-}
-
 /// Right for an action on a lock.
-fn lock_right(action: Action, key: &str) -> crate::operation::Right {
-    crate::operation::Right::To(action, Resource::Lock(key.into()))
-}
-
-/// Outcome of a lock command. Refusals become problems.
-fn lock_outcome(reply: Option<edge::Reply>) -> Result<lock::Outcome, Problem> {
-    match reply {
-        Some(edge::Reply::Lock(lock::Reply::Outcome(lock::Outcome::Full { what, limit }))) => {
-            Err(Problem::limit(
-                "the lock was not granted",
-                format!("there are {limit} {what} already"),
-                "try again later",
-            ))
-        }
-        Some(edge::Reply::Lock(lock::Reply::Outcome(outcome))) => Ok(outcome),
-        Some(edge::Reply::Lock(lock::Reply::Unknown)) => {
-            Err(Problem::unavailable(edge::Unavailable::OutcomeUnknown))
-        }
-        Some(edge::Reply::Lock(lock::Reply::Refused(refusal))) => Err(Problem::invalid(
-            "nothing was changed",
-            refusal.to_string(),
-            "correct it and send it again",
-        )),
-        other => unexpected_reply(&other),
-    }
+fn lock_right(action: Action, key: &str) -> Right {
+    Right::To(action, Resource::Lock(key.into()))
 }
 
 /// Problem for a request whose fencing token does not belong to the lock's current holder.
-fn not_held(key: &str, current: Option<lock::Token>) -> Problem {
+fn not_held(key: &str, NotHeld(current): NotHeld) -> Problem {
     let why = match current {
         Some(token) => format!("it is held with token {token}"),
         None => "nobody holds it".to_owned(),
@@ -254,28 +225,6 @@ fn quota_exceeded(bytes_max: u64) -> Problem {
         format!("the configs of the namespace would exceed its quota of {bytes_max} bytes"),
         "remove configs that are no longer used",
     )
-}
-
-/// Outcome of a config write.
-fn config_outcome(reply: Option<edge::Reply>) -> Result<config::Outcome, Problem> {
-    match config_reply(reply)? {
-        config::Reply::Outcome(outcome) => Ok(outcome),
-        other => unexpected_reply(&Some(edge::Reply::Config(other))),
-    }
-}
-
-/// Reply of the cluster plane. Refusals become problems.
-fn cluster_reply(
-    cx: &crate::operation::Context<'_>,
-    reply: Option<edge::Reply>,
-) -> Result<membership::Reply, Problem> {
-    match reply {
-        Some(edge::Reply::Cluster(membership::Reply::Refused(why))) => {
-            Err(cluster_refusal(&why, &cx.names()))
-        }
-        Some(edge::Reply::Cluster(reply)) => Ok(reply),
-        other => unexpected_reply(&other),
-    }
 }
 
 fn cluster_refusal(why: &membership::Refusal, names: &membership::Names) -> Problem {

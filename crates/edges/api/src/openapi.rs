@@ -11,7 +11,7 @@ mod parameters;
 mod tests;
 
 use crate::{
-    operation::{HttpRequest, Plan, Right},
+    operation::{HttpRequest, Plan},
     params::Params,
     problem,
     route::{ROUTES, Route, SchemaOf, TokenRule},
@@ -19,7 +19,7 @@ use crate::{
 use access::{Action, Resource};
 use api_types::Problem;
 use bytes::Bytes;
-use edge::CallId;
+use edge::{CallId, Right};
 use http::HeaderMap;
 use parameters::{PathParameter, QueryParameter};
 use schemars::generate::{SchemaGenerator, SchemaSettings};
@@ -97,10 +97,10 @@ fn operation(route: &Route, schemas: &mut SchemaGenerator) -> Value {
     }
     let mut operation = json!({
         "summary": description.summary,
-        "description": permission(&plan.right, route.token),
+        "description": permission(&plan.requirement.right, route.token),
         "tags": [route.path.split('/').nth(2).unwrap_or("probes")],
         "parameters": parameters,
-        "responses": responses(route, &plan.right, schemas),
+        "responses": responses(route, &plan.requirement.right, schemas),
     });
     if description.body.is_some() {
         operation["requestBody"] = request_body(route);

@@ -1,11 +1,12 @@
-//! Common parts of all operations. An operation first parses its HTTP request into a `Plan`. When it runs, it may send
-//! requests to the node, and continues with each reply.
+//! Common parts of all operations. An operation first parses its HTTP request into a `Plan`, and then runs as a chain of
+//! [`edge::Step`]s.
 
 use crate::{ConsoleFacts, params::Params, problem::Problem, stream::Watch};
-use access::{Action, Principal, Resource};
+use access::Principal;
+use api_types::WriteResult;
 use base::{Consistency, Freshness, Now};
 use bytes::Bytes;
-use edge::{CacheUse, CallId, QuotaOwner, Views};
+use edge::{CallId, NodeResponse, QuotaOwner, Requirement, Right, Views, ask::Failure};
 use http::HeaderMap;
 use serde::{Serialize, de::DeserializeOwned};
 use std::{fmt::Debug, sync::Arc};
@@ -78,41 +79,69 @@ impl HttpRequest {
     }
 }
 
-#[derive(Clone, Debug)]
-pub(crate) enum Right {
-    /// Needs no permission. The `TokenRule` of the route may still require a login.
-    Everyone,
-    /// One action on one resource.
-    To(Action, Resource),
-    /// One action on each of these resources.
-    ToAll(Action, Vec<Resource>),
-    /// The right to the corresponding command of Redis.
-    Cache(CacheUse),
-}
-
 /// Parsed request, ready to run.
 #[derive(Debug)]
 pub(crate) struct Plan {
-    pub(crate) right: Right,
-    /// Required consistency of the views. With `None`, the operation runs at once, and may read stale views.
-    pub(crate) consistency: Option<Consistency>,
-    /// Operation to run when the views are fresh enough.
-    pub(crate) operation: Box<dyn Operation>,
+    pub(crate) requirement: Requirement,
+    pub(crate) start: Start,
+}
+
+/// First step of an operation.
+pub(crate) struct Start(pub(crate) Box<dyn FnOnce(&Context<'_>) -> Next + Send>);
+
+impl Debug for Start {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Start")
+    }
 }
 
 impl Plan {
-    pub(crate) fn new(right: Right, operation: impl Operation + 'static) -> Self {
-        Self { right, consistency: None, operation: Box::new(operation) }
+    pub(crate) fn new(
+        right: Right,
+        start: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+    ) -> Self {
+        Self {
+            requirement: Requirement { right, consistency: None },
+            start: Start(Box::new(start)),
+        }
     }
 
     /// Requires views with this consistency.
     pub(crate) fn with_consistency(mut self, consistency: Consistency) -> Self {
-        self.consistency = Some(consistency);
+        self.requirement.consistency = Some(consistency);
         self
     }
 }
 
+/// Responds with status 200 and JSON.
+pub(crate) fn json(value: &impl Serialize) -> Next {
+    respond(HttpResponse::of(200, JSON, value))
+}
+
+/// Responds with status 200, JSON and an entity tag.
+pub(crate) fn tagged(value: &impl Serialize, etag: &str) -> Next {
+    respond(HttpResponse { etag: Some(etag.to_owned()), ..HttpResponse::of(200, JSON, value) })
+}
+
+/// Responds to a write that has no revision.
+pub(crate) fn written(changed: bool) -> Next {
+    json(&WriteResult { revision: None, changed })
+}
+
+pub(crate) fn respond(response: HttpResponse) -> Next {
+    Ok(Step::Done(Done::Respond(response)))
+}
+
+pub(crate) fn relay(response: NodeResponse) -> Next {
+    Ok(Step::Done(Done::Relay(response)))
+}
+
+pub(crate) fn stream(watch: Watch) -> Next {
+    Ok(Step::Done(Done::Watch(watch)))
+}
+
 /// Data that an operation may read.
+#[derive(Clone)]
 pub(crate) struct Context<'a> {
     pub(crate) now: Now,
     pub(crate) facts: &'a ConsoleFacts,
@@ -147,24 +176,37 @@ impl Context<'_> {
     }
 }
 
+/// This edge.
+pub(crate) struct Api;
+
+pub(crate) type Step = edge::Step<Api>;
+pub(crate) type Next = edge::Next<Api>;
+
+impl edge::Edge for Api {
+    type Context<'a> = Context<'a>;
+    type Response = Done;
+    type Error = Problem;
+
+    fn views<'a>(cx: &Self::Context<'a>) -> &'a dyn Views {
+        cx.views
+    }
+
+    fn error(cx: &Context<'_>, failure: Failure) -> Problem {
+        crate::op::problem(cx, failure)
+    }
+}
+
+/// End of an operation.
 #[derive(Debug)]
-pub(crate) enum Next {
+pub(crate) enum Done {
     Respond(HttpResponse),
     /// Like `Respond`, for a body that counts against the output budget already. `None` if there was no room for it.
     RespondCounted(Option<HttpResponse>),
     /// Send the response of another node unchanged.
-    Relay(edge::NodeResponse),
-    Request(edge::Request),
+    Relay(NodeResponse),
+
     /// Respond with a stream of events.
     Watch(Watch),
-}
-
-/// Operation in progress, as a state machine.
-pub(crate) trait Operation: Debug + Send {
-    /// Runs the next step. In the first step, `reply` is `None`. Later steps get the reply to the
-    /// last `Next::Request`. That reply is never `Unavailable`, because the session handles that
-    /// case itself.
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem>;
 }
 
 /// HTTP response with its complete body.
@@ -180,22 +222,9 @@ pub(crate) struct HttpResponse {
 }
 
 impl HttpResponse {
-    /// Response with status 200 and JSON.
-    pub(crate) fn json(value: &impl Serialize) -> Next {
-        Next::Respond(Self::of(200, JSON, value))
-    }
-
-    /// Response with status 200, JSON and an entity tag.
-    pub(crate) fn tagged(value: &impl Serialize, etag: &str) -> Next {
-        let mut response = Self::of(200, JSON, value);
-        response.etag = Some(etag.to_owned());
-        Next::Respond(response)
-    }
-
-    /// Response with status 200 and a zip archive.
-    pub(crate) fn archive(body: Bytes) -> Next {
-        let content_type = ARCHIVE;
-        Next::Respond(Self { status: 200, content_type, body, etag: None, allow: None })
+    /// Response with status 200.
+    pub(crate) fn ok(content_type: &'static str, body: Bytes) -> Self {
+        Self { status: 200, content_type, body, etag: None, allow: None }
     }
 
     /// Response with any status and JSON.
@@ -203,9 +232,4 @@ impl HttpResponse {
         let body = serde_json::to_vec(value).expect("API types have text keys and finite numbers");
         Self { status, content_type, body: body.into(), etag: None, allow: None }
     }
-}
-
-/// Panics, because a reply of another kind is a bug of the host.
-pub(crate) fn unexpected_reply(reply: &Option<edge::Reply>) -> ! {
-    panic!("the host sent a reply of the wrong kind: {reply:?}");
 }

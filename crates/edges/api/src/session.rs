@@ -6,8 +6,8 @@ mod tasks;
 
 use crate::{
     ConsoleFacts, Input, Output, auth,
-    op::node::node_read::ReadElsewhere,
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right},
+    op::node::node_read,
+    operation::{Api, Context, Done, HttpRequest, HttpResponse, Next, Plan, Start, Step, relay},
     params::Params,
     problem::Problem,
     route,
@@ -17,7 +17,9 @@ use access::{Action, DeniedRequest, Principal};
 use base::{Consistency, Duration, Freshness, Instant, Limit, LogIndex, Now, RequestId};
 use bytes::Bytes;
 use edge::{
-    CallId, INDEX_HEADER, NodePhase, NodeRead, Notification, SessionEvent, Unavailable, Views,
+    Admission, CallId, Caller, Edge, INDEX_HEADER, Login, NodePhase, NodeRead, Notification,
+    Requirement, Right, SessionEvent, Suspended, Unavailable, Views,
+    ask::{self, Ask},
 };
 use http::{HeaderMap, Request, Response, header};
 use naming::ServiceKey;
@@ -63,9 +65,9 @@ pub struct Session {
 #[derive(Debug)]
 pub(crate) enum PendingReply {
     /// Call that waits for fresh views.
-    Freshness(Box<Call>),
+    Freshness(Box<Call>, Start),
     /// Call whose operation has sent the request.
-    Operation(Box<Call>),
+    Operation(Box<Call>, Suspended<Api>),
     /// The task of the stream with this id has sent the request.
     Task(CallId),
     /// A request that ends a subscription, such as `Unsubscribe`. Its reply is ignored.
@@ -91,15 +93,14 @@ pub(crate) struct Call {
     address: Arc<str>,
     pub(crate) token: Option<Arc<str>>,
     pub(crate) principal: Principal,
-    pub(crate) right: Right,
+    pub(crate) requirement: Requirement,
     pub(crate) freshness: Option<Freshness>,
-    /// Required consistency of the views. With `None`, the operation runs at once, and may read stale views.
-    consistency: Option<Consistency>,
+
     /// Log index that the client has seen so far.
     seen: LogIndex,
     /// Whether the method of the request is one that can change data.
     may_write: bool,
-    operation: Box<dyn Operation>,
+
     /// Service that the call has subscribed to. If the call becomes a stream, the stream takes over the subscription.
     pub(crate) subscribed: Option<ServiceKey>,
     /// Whether the client no longer waits for the response. The operation still continues, for example to count a wrong
@@ -194,35 +195,26 @@ impl Session {
             received.request.uri().path(),
             crate::names::of_nodes(views).of(self.facts.connection.node)
         );
-        let call = match self.begin(now, views, received, &location) {
-            Ok(call) => call,
+        match self.begin(now, views, received, &location) {
+            Ok((call, start)) => self.admit(views, call, start, None),
             Err(problem) => {
                 self.note_denial(&problem, &location, &address);
                 if self.pending.len() >= CALLS_MAX {
                     self.rejected = Some(edge::limits::CALLS);
                 }
-                return self.refuse(views, id, &location, problem);
-            }
-        };
-        let Some(consistency) = call.consistency else {
-            return self.resume(now, views, call, None);
-        };
-        match views.freshness(now, consistency, call.seen) {
-            Some(freshness) => self.set_freshness(now, views, call, freshness),
-            None => {
-                self.send_request(edge::Request::Fresh(consistency), PendingReply::Freshness(call))
+                self.refuse(views, id, &location, problem);
             }
         }
     }
 
-    /// Runs all steps before the first request to the node: routing, authentication, parsing, authorization.
+    /// Routes, authenticates and parses a request.
     fn begin(
         &self,
         now: Now,
         views: &dyn Views,
         received: Received,
         location: &str,
-    ) -> Result<Box<Call>, Problem> {
+    ) -> Result<(Box<Call>, Start), Problem> {
         let Received { call, address, request, of_node } = received;
         let (head, body) = request.into_parts();
         let (route, segments) = route::find(&head.method, head.uri.path())?;
@@ -247,7 +239,9 @@ impl Session {
                 let uri = format!("{}?{}", head.uri.path(), params.encode()).into();
                 let read = NodeRead { uri, principal: principal.clone(), seen };
                 // The other node checks the rights.
-                Plan::new(Right::Everyone, ReadElsewhere { node, read })
+                Plan::new(Right::Everyone, move |cx| {
+                    node_read::ask(cx, node, read, |_, response| relay(response))
+                })
             }
             None => {
                 let (headers, uri) = (head.headers, head.uri);
@@ -258,23 +252,23 @@ impl Session {
                 plan
             }
         };
-        auth::authorize(views, &principal, &plan.right)?;
+
         let call = Box::new(Call {
             id: call,
             location: location.to_owned(),
             address,
             token,
             principal,
-            right: plan.right,
+            requirement: plan.requirement,
             freshness: None,
-            consistency: plan.consistency,
+
             seen,
             may_write: !head.method.is_safe(),
-            operation: plan.operation,
+
             subscribed: None,
             dropped: false,
         });
-        Ok(call)
+        Ok((call, plan.start))
     }
 
     fn check_capacity(&self, views: &dyn Views) -> Result<(), Unavailable> {
@@ -292,98 +286,84 @@ impl Session {
             self.release_watch(gone, &stream.watch);
         }
         for pending in self.pending.values_mut() {
-            match pending {
-                PendingReply::Freshness(call) | PendingReply::Operation(call)
-                    if call.id == gone =>
-                {
-                    call.dropped = true;
-                }
-                PendingReply::Freshness(_)
-                | PendingReply::Operation(_)
-                | PendingReply::Task(_)
-                | PendingReply::Ignored => {}
+            if let PendingReply::Freshness(call, _) | PendingReply::Operation(call, _) = pending {
+                call.dropped |= call.id == gone;
             }
         }
     }
 
     fn handle_reply(&mut self, now: Now, views: &dyn Views, id: RequestId, reply: edge::Reply) {
         let pending = self.pending.remove(&id).expect("each request gets exactly one reply");
-        match (pending, reply) {
-            (PendingReply::Ignored, _) => {}
-            (PendingReply::Task(call), reply) => self.resume_task(now, views, call, Some(reply)),
-            (
-                PendingReply::Freshness(call) | PendingReply::Operation(call),
-                edge::Reply::Unavailable(reason),
-            ) => {
-                self.fail(views, *call, Problem::unavailable(reason));
-            }
-            (PendingReply::Freshness(call), edge::Reply::Fresh(freshness)) => {
-                // The fresh views may contain a reset that has ended the token.
-                let token = call.token.as_deref();
-                match token.map(|_| auth::authenticate(now, &self.facts, views, token)) {
-                    Some(Err(problem)) => self.fail(views, *call, problem),
-                    Some(Ok(_)) | None => self.set_freshness(now, views, call, freshness),
-                }
-            }
-            (PendingReply::Freshness(_), other) => crate::operation::unexpected_reply(&Some(other)),
-            (PendingReply::Operation(mut call), reply) => {
+        match pending {
+            PendingReply::Ignored => {}
+            PendingReply::Task(call) => self.resume_task(now, views, call, Some(reply)),
+            PendingReply::Freshness(call, start) => match ask::Fresh::answer(reply) {
+                Ok(freshness) => self.admit(views, call, start, Some(freshness)),
+                Err(failure) => self.run(views, call, |cx| Err(Api::error(cx, failure))),
+            },
+            PendingReply::Operation(mut call, operation) => {
                 if matches!(reply, edge::Reply::Config(config::Reply::Outcome(_))) {
                     // The log has decided this outcome, however old the views are.
                     let (level, staleness) = (Consistency::Linearizable, Some(Duration::ZERO));
                     let views = views.freshness(now, Consistency::Stale, LogIndex(0));
                     call.freshness = views.map(|views| Freshness { level, staleness, ..views });
                 }
-                self.resume(now, views, call, Some(reply));
+                self.run(views, call, |cx| operation.resume(cx, reply));
             }
         }
     }
 
-    fn set_freshness(
+    fn admit(
         &mut self,
-        now: Now,
         views: &dyn Views,
         mut call: Box<Call>,
-        freshness: Freshness,
+        start: Start,
+        waited: Option<Freshness>,
     ) {
-        let consistency =
-            call.consistency.expect("only calls with a required consistency wait for fresh views");
-        call.freshness = Some(if is_registry_right(&call.right) {
-            // Reports the registry's own freshness. The requested consistency covers only the part
-            // of the registry that Raft replicates, while ephemeral instances arrive through
-            // Distro.
-            views.registry_freshness()
-        } else {
-            freshness.satisfy(consistency, call.seen).unwrap_or(freshness)
-        });
-        self.resume(now, views, call, None);
+        let token = call.token.as_deref().filter(|_| self.facts.login != Login::Open);
+        let caller = Caller { principal: &call.principal, token, seen: call.seen };
+        match call.requirement.admit(self.now, views, caller, waited) {
+            Ok(Admission::Wait(level)) => {
+                self.send_request(edge::Request::Fresh(level), PendingReply::Freshness(call, start))
+            }
+            Ok(Admission::Run(freshness)) => {
+                call.freshness = freshness;
+                self.run(views, call, |cx| start.0(cx));
+            }
+            Err(why) => {
+                let problem = auth::refusal(&call.principal, &why);
+                self.fail(views, *call, problem);
+            }
+        }
     }
 
-    fn resume(
+    /// Runs one step of an operation.
+    fn run(
         &mut self,
-        now: Now,
         views: &dyn Views,
         mut call: Box<Call>,
-        reply: Option<edge::Reply>,
+        step: impl FnOnce(&mut Context<'_>) -> Next,
     ) {
-        let Call { address, principal, operation, freshness, .. } = &mut *call;
+        let (now, Call { address, principal, freshness, .. }) = (self.now, &*call);
         let freshness = *freshness;
-        let cx = Context { now, facts: &self.facts, address, views, principal, freshness };
-        match operation.resume(&cx, reply) {
-            Ok(Next::Request(request)) => {
+        match step(&mut Context { now, facts: &self.facts, address, views, principal, freshness }) {
+            Ok(Step::Ask(request, operation)) => {
                 if let edge::Request::Naming(naming::Request::Subscribe { service, .. }) = &request
                 {
                     *self.subscriptions.entry(service.clone()).or_default() += 1;
                     call.subscribed = Some(service.clone());
                 }
-                self.send_request(request, PendingReply::Operation(call));
+                self.send_request(request, PendingReply::Operation(call, operation));
             }
-            Ok(Next::Respond(response)) => {
+            Ok(Step::Done(Done::Respond(response))) => {
                 let counted = count_output(views, &call, response);
                 self.respond_counted(views, *call, counted);
             }
-            Ok(Next::RespondCounted(counted)) => self.respond_counted(views, *call, counted),
-            Ok(Next::Relay(response)) => self.relay(views, &call, response),
-            Ok(Next::Watch(watch)) => self.watch(now, views, *call, watch),
+            Ok(Step::Done(Done::RespondCounted(counted))) => {
+                self.respond_counted(views, *call, counted)
+            }
+            Ok(Step::Done(Done::Relay(response))) => self.relay(views, &call, response),
+            Ok(Step::Done(Done::Watch(watch))) => self.watch(now, views, *call, watch),
             Err(problem) => self.fail(views, *call, problem),
         }
     }
@@ -493,15 +473,10 @@ fn count_output(
     call: &Call,
     mut response: HttpResponse,
 ) -> Option<HttpResponse> {
-    let is_write =
-        matches!(call.right, Right::To(Action::Write, _) | Right::ToAll(Action::Write, _));
+    let is_write = call.requirement.right.action() == Some(Action::Write);
     let (output, body) = (views.output(), response.body);
     response.body = if is_write { output.count(body) } else { output.admit(body)? };
     Some(response)
-}
-
-fn is_registry_right(right: &Right) -> bool {
-    matches!(right, Right::To(_, access::Resource::Service { .. }))
 }
 
 /// Log index that the client has seen on any node, from the request header. 0 if the header is missing.

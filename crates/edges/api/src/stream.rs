@@ -3,16 +3,12 @@
 //! A stream stores the newest unsent state of its subject, and sends one chunk at a time. A slow client misses
 //! intermediate states, but never the last one.
 
-use crate::{
-    op::namespaces::list,
-    operation::{EVENTS, Right},
-    task::RunningTask,
-};
+use crate::{op::namespaces::list, operation::EVENTS, task::RunningTask};
 use api_types::ConfigName;
 use base::{Duration, Instant, Now};
 use bytes::Bytes;
 use config::ConfigKey;
-use edge::Views;
+use edge::{Right, Views};
 use naming::{ClusterNames, ServiceKey, ServiceView};
 use serde::Serialize;
 use std::sync::Arc;

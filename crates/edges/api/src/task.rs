@@ -6,7 +6,7 @@
 use crate::operation::{BINARY, EVENTS};
 use base::{Instant, Now};
 use bytes::{Bytes, BytesMut};
-use edge::Views;
+use edge::{Views, ask::Ask};
 use std::fmt::Debug;
 
 /// Task as a state machine.
@@ -37,6 +37,12 @@ pub(crate) enum Await {
     Shared(Bytes),
     /// Nothing: the task has ended.
     Nothing,
+}
+
+impl Await {
+    pub(crate) fn reply(request: impl Ask) -> Self {
+        Self::Reply(Box::new(request.into_request()))
+    }
 }
 
 /// Task with the events that were not sent yet.

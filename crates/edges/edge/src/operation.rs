@@ -52,6 +52,7 @@ impl<E: Edge, T, F> Then<E, T> for F where
 }
 
 /// What the session must do for an operation.
+#[expect(clippy::large_enum_variant, reason = "a step is returned, never stored")]
 pub enum Step<E: Edge> {
     /// Send the request, and resume the operation with its reply.
     Ask(Request, Suspended<E>),

@@ -45,6 +45,9 @@ fn finish(mut world: World) -> CacheTotals {
 fn await_promotion(world: &mut World, store: usize) {
     let since = world.now();
     world.await_cache("a promotion", |world| world.promoted_since(since).contains(&store));
+    world.await_cache("a write of the promoted store", |world| {
+        world.writers_since(since).contains(&store)
+    });
 }
 
 #[test]

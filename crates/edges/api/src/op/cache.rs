@@ -14,87 +14,72 @@ pub(crate) mod slots;
 pub(crate) mod status;
 mod stores;
 
-use super::node::node_read::ReadElsewhere;
+use super::node::node_read;
 use crate::{
-    all_nodes,
-    operation::{Context, HttpRequest, Next, Operation, Plan, Right, unexpected_reply},
+    all_nodes::{self, Responses},
+    operation::{Api, Context, HttpRequest, Next, Plan, Step, relay},
     problem::Problem,
 };
 use base::{LogIndex, NodeId};
-use edge::{CacheReply, CacheRequest, CacheUse, HostReply, HostRequest, NodeRead, NodeResponse};
+use edge::{CacheUse, NodeRead, NodeResponse, Right, Then, ask::Ask};
 use serde::de::DeserializeOwned;
-use std::{collections::BTreeSet, fmt::Debug, sync::Arc};
+use std::{collections::BTreeSet, sync::Arc};
 
-/// A read that all stores answer.
-trait CacheRead: Debug + Send + 'static {
-    fn request(&self) -> CacheRequest;
-
-    /// Builds this node's response from the replies of its stores.
-    fn of_node(&self, cx: &Context<'_>, replies: StoreReplies) -> Result<Next, Problem>;
-
-    /// Merges the responses of all nodes into the response for the client.
-    fn merge(&self, cx: &Context<'_>, responses: NodeResponses) -> Next;
-}
-
-fn read(http: &HttpRequest, right: Right, read: impl CacheRead) -> Plan {
-    Plan::new(right, Read { read, uri: http.all_nodes(), elsewhere: None })
-}
-
-#[derive(Debug)]
-struct Read<R> {
-    read: R,
-    /// Path and query for forwarding the read to other nodes. `None` if only this node may answer.
-    uri: Option<Arc<str>>,
-    elsewhere: Option<ReadElsewhere>,
-}
-
-impl<R: CacheRead> Operation for Read<R> {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if let Some(elsewhere) = &mut self.elsewhere {
-            return elsewhere.resume(cx, reply);
+/// Plan of a read that all stores answer. `of_node` builds the response of one node from the replies of its stores, and `merge`
+/// that for the client from the responses of all nodes.
+fn read<T>(
+    http: &HttpRequest,
+    right: Right,
+    request: impl Ask<Answer = Vec<Option<T>>> + Send,
+    of_node: impl FnOnce(&Context<'_>, StoreReplies<T>) -> Next + Send + 'static,
+    merge: impl FnOnce(&Context<'_>, NodeResponses) -> Next + Send + 'static,
+) -> Plan {
+    let uri = http.all_nodes();
+    Plan::new(right, |cx| match (uri, single_owner(cx)) {
+        (Some(uri), None) => all_nodes::read(cx, uri, |cx, mut all| {
+            let has_answered = |node: &NodeId| all.found.iter().any(|(it, _)| it == node);
+            all.silent.extend(all_nodes::stopped_nodes(cx.views).filter(|it| !has_answered(it)));
+            merge(cx, NodeResponses::new(cx, all)?)
+        }),
+        (Some(uri), Some(node)) if node != cx.facts.connection.node => {
+            read_at(cx, node, uri, |_, response| relay(response))
         }
-        match reply {
-            None => match (self.uri.clone(), single_owner(cx)) {
-                (Some(uri), None) => Ok(ask_all_nodes(cx, uri)),
-                (Some(uri), Some(node)) if node != cx.facts.connection.node => {
-                    self.elsewhere.insert(read_at(cx, node, uri)).resume(cx, None)
-                }
-                _ => Ok(ask_stores(self.read.request())),
-            },
-            Some(edge::Reply::Host(HostReply::Cache(replies))) => {
-                self.read.of_node(cx, StoreReplies::new(cx, replies)?)
-            }
-            Some(edge::Reply::Responses { responses, mut silent }) => {
-                let has_answered = |node: &NodeId| responses.iter().any(|(it, _)| it == node);
-                silent.extend(all_nodes::stopped_nodes(cx.views).filter(|it| !has_answered(it)));
-                Ok(self.read.merge(cx, NodeResponses::new(cx, responses, &silent)?))
-            }
-            other => unexpected_reply(&other),
-        }
-    }
+        _ => Step::ask(request, |cx, replies| of_node(cx, StoreReplies::new(cx, replies)?)),
+    })
+}
+
+fn read_at(
+    cx: &Context<'_>,
+    node: NodeId,
+    uri: Arc<str>,
+    then: impl Then<Api, NodeResponse>,
+) -> Next {
+    let read = NodeRead { uri, principal: cx.principal.clone(), seen: LogIndex(0) };
+    node_read::ask(cx, node, read, then)
 }
 
 /// Replies of the stores of this node. At least one has answered.
-struct StoreReplies {
+struct StoreReplies<T> {
     /// Names of the stores that have answered, with their replies.
-    replies: Vec<(String, CacheReply)>,
+    replies: Vec<(String, T)>,
     /// Names of the stores that did not answer.
     silent: Vec<String>,
 }
 
-impl StoreReplies {
-    fn new(cx: &Context<'_>, all: Vec<CacheReply>) -> Result<Self, Problem> {
+impl<T> StoreReplies<T> {
+    fn new(cx: &Context<'_>, all: Vec<Option<T>>) -> Result<Self, Problem> {
         let node = cx.node_name();
         if all.is_empty() {
             return Err(no_cache(format!("{node} runs no store")));
         }
-        let named = (1..).map(|number| store_name(&node, number)).zip(all);
-        let (silent, replies): (Vec<_>, Vec<_>) =
-            named.partition(|(_, reply)| *reply == CacheReply::Unavailable);
-        if replies.is_empty() {
-            return Err(no_answer());
+        let (mut replies, mut silent) = (Vec::new(), Vec::new());
+        for (name, reply) in (1..).map(|number| store_name(&node, number)).zip(all) {
+            match reply {
+                Some(reply) => replies.push((name, reply)),
+                None => silent.push(name),
+            }
         }
-        Ok(Self { replies, silent: silent.into_iter().map(|(name, _)| name).collect() })
+        if replies.is_empty() { Err(no_answer()) } else { Ok(Self { replies, silent }) }
     }
 }
 
@@ -107,14 +92,11 @@ struct NodeResponses {
 }
 
 impl NodeResponses {
-    fn new(
-        cx: &Context<'_>,
-        mut responses: Vec<(NodeId, NodeResponse)>,
-        silent: &[NodeId],
-    ) -> Result<Self, Problem> {
+    fn new(cx: &Context<'_>, all: Responses) -> Result<Self, Problem> {
+        let Responses { found: mut responses, silent } = all;
         let has_answered = |node: &NodeId| responses.iter().any(|(it, _)| it == node);
         let absent = nodes_with_stores(cx).into_iter().filter(|node| !has_answered(node));
-        let silent: BTreeSet<NodeId> = absent.chain(silent.iter().copied()).collect();
+        let silent: BTreeSet<NodeId> = absent.chain(silent).collect();
         responses.retain(|(_, response)| problem_code(response).as_deref() != Some("no-cache"));
         let names = cx.names().of_all(&silent);
         if !responses.is_empty() {
@@ -174,21 +156,6 @@ fn store_name(node: &str, number: usize) -> String {
     format!("{node}/{number}")
 }
 
-fn ask_stores(request: CacheRequest) -> Next {
-    Next::Request(HostRequest::Cache(request).into())
-}
-
-pub(crate) fn ask_all_nodes(cx: &Context<'_>, uri: Arc<str>) -> Next {
-    Next::Request(all_nodes::request(cx.principal, cx.quota_owner(), uri))
-}
-
-fn read_at(cx: &Context<'_>, node: NodeId, uri: Arc<str>) -> ReadElsewhere {
-    ReadElsewhere {
-        node,
-        read: NodeRead { uri, principal: cx.principal.clone(), seen: LogIndex(0) },
-    }
-}
-
 fn all_keys() -> Right {
     Right::Cache(CacheUse::List)
 }
@@ -207,9 +174,4 @@ fn no_answer() -> Problem {
         "it is starting, or busy with a long command",
         "try again in a moment; read a key before you write it again",
     )
-}
-
-/// Panics, because a reply of another kind is a bug of the store.
-fn unexpected_store_reply(reply: &CacheReply) -> ! {
-    panic!("a store sent a reply of the wrong kind: {reply:?}");
 }

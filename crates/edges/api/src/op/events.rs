@@ -13,7 +13,7 @@ mod journal;
 mod topic;
 
 use crate::{
-    operation::{Context, HttpRequest, Next, Operation, Plan, Right},
+    operation::{HttpRequest, Plan, stream},
     problem::Problem,
     stream::Watch,
     task::{Await, RunningTask, Task},
@@ -21,7 +21,7 @@ use crate::{
 use access::{Action, Principal, Resource};
 use base::{Duration, NodeId, Now};
 use bytes::BytesMut;
-use edge::{QuotaOwner, Views};
+use edge::{QuotaOwner, Right, Views};
 use std::collections::BTreeSet;
 use topic::Topic;
 
@@ -52,24 +52,12 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         ));
     }
     // Permissions are checked per topic. If one topic is denied, the other topics continue.
-    Ok(Plan::new(Right::Everyone, FollowTopics { topics }))
-}
-
-#[derive(Debug)]
-struct FollowTopics {
-    topics: Vec<Topic>,
-}
-
-impl Operation for FollowTopics {
-    fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        Ok(Next::Watch(Watch::Task(RunningTask::new(TopicsTask {
-            node: cx.facts.connection.node,
-            principal: cx.principal.clone(),
-            quota_owner: cx.quota_owner(),
-            topics: std::mem::take(&mut self.topics),
-            current: 0,
-        }))))
-    }
+    Ok(Plan::new(Right::Everyone, |cx| {
+        let (node, principal, quota_owner) =
+            (cx.facts.connection.node, cx.principal.clone(), cx.quota_owner());
+        let task = TopicsTask { node, principal, quota_owner, topics, current: 0 };
+        stream(Watch::Task(RunningTask::new(task)))
+    }))
 }
 
 /// Reads the topics one after another.

@@ -3,12 +3,11 @@
 use super::{explain::Events, instances::get::InstanceKey, service_right};
 use crate::{
     event_data, names,
-    operation::{
-        Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
-    },
+    operation::{Context, HttpRequest, Next, Plan, json},
     problem::Problem,
 };
 use access::{Action, Resource};
+use edge::Right;
 use journal::{Event, Subject};
 use std::sync::Arc;
 
@@ -41,7 +40,9 @@ pub(crate) fn of_namespace(request: &mut HttpRequest) -> Result<Plan, Problem> {
 fn plan(request: &mut HttpRequest, right: Right, subject: Subject) -> Result<Plan, Problem> {
     let limit = request.params.limit(EVENTS_DEFAULT, EVENTS_MAX)?;
     let at_ms = request.params.time("at")?;
-    Ok(Plan::new(right, History { subject, limit, at_ms }))
+    Ok(Plan::new(right, move |cx| {
+        Events::read(cx, subject, at_ms, move |cx, events| list(cx, events, limit))
+    }))
 }
 
 impl InstanceKey {
@@ -60,37 +61,17 @@ impl InstanceKey {
     }
 }
 
-#[derive(Debug)]
-struct History {
-    subject: Subject,
+fn list(
+    cx: &Context<'_>,
+    Events { subject, events, dropped, silent, .. }: Events,
     limit: usize,
-    /// Time up to which events are returned.
-    at_ms: Option<u64>,
-}
-
-impl History {
-    /// Whether the event is about the subject itself, or about an instance of the service. Other related events are
-    /// only for `explain`.
-    fn is_own(&self, event: &Event) -> bool {
-        event.subject == self.subject || event_data::is_instance_of(&event.subject, &self.subject)
-    }
-}
-
-impl Operation for History {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        match reply {
-            None => Events::request(cx, &self.subject, self.at_ms),
-            Some(edge::Reply::Events { events, dropped, silent }) => {
-                let Events { events, dropped, silent, .. } =
-                    Events::new(cx, self.at_ms, (events, dropped, silent));
-                let own: Vec<_> = events.iter().filter(|event| self.is_own(event)).collect();
-                let newest = own.len().saturating_sub(self.limit);
-                let events = event_data::events(&own[newest..], &cx.names());
-                let subject = self.subject.to_string();
-                let silent = cx.names().of_all(&silent);
-                Ok(HttpResponse::json(&api_types::History { subject, events, dropped, silent }))
-            }
-            other => unexpected_reply(&other),
-        }
-    }
+) -> Next {
+    // Other related events are only for `explain`.
+    let is_own = |event: &&Event| {
+        event.subject == subject || event_data::is_instance_of(&event.subject, &subject)
+    };
+    let own: Vec<_> = events.iter().filter(is_own).collect();
+    let events = event_data::events(&own[own.len().saturating_sub(limit)..], &cx.names());
+    let (subject, silent) = (subject.to_string(), cx.names().of_all(&silent));
+    json(&api_types::History { subject, events, dropped, silent })
 }

@@ -41,7 +41,7 @@ impl Session {
         let mut stream = Stream {
             watch,
             token: call.token,
-            right: call.right,
+            right: call.requirement.right,
             location: call.location,
             sending: false,
             keep_alive_at: now.instant,

@@ -100,6 +100,7 @@ impl Conversation {
             "fresh" => fresh(Consistency::Linearizable, 0),
             "stale 1500" => fresh(Consistency::Stale, 1_500),
             "done" => edge::Reply::Naming(naming::Reply::Done),
+            "edited" => edge::Reply::Naming(naming::Reply::Outcome(naming::Outcome::Edited(Vec::new()))),
             "beat" => edge::Reply::Naming(naming::Reply::Beat {
                 known: true,
                 interval: Duration::from_secs(5),
@@ -652,6 +653,7 @@ testkit::scripts! {
         events_journal
         events_limits
         explain
+        admission
         freshness
         instance_patch
         instances

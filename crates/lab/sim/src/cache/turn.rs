@@ -15,6 +15,8 @@ use store::{Input, LinkRequest, Notice, Output, ReplicationEvent, Source};
 
 /// Maximum time until a woken thread runs, and between the two halves of a turn.
 const STEP_TIME_MAX: Duration = Duration::from_micros(100);
+/// After a suspension, the bus resumes this much later than the store.
+const BUS_DELAY: Duration = Duration::from_millis(100);
 /// A socket accepts a snapshot in this many packets, so that faults can hit a full sync.
 const SNAPSHOT_PACKETS: usize = 8;
 const SNAPSHOT_INTERVAL_MAX: Duration = Duration::from_millis(200);
@@ -62,6 +64,9 @@ impl World {
         if !self.cache.layout.counts_suspension {
             self.process(store).missed += duration;
         }
+        // The worst case: the bus would end the lease if it ran first.
+        let bus_resumes = self.now.after(duration + BUS_DELAY);
+        self.process(store).hangs.insert(Thread::Bus, bus_resumes);
         self.inject(self.cache.stores[store].machine, Fault::Pause(duration));
     }
 

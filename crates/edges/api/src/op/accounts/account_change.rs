@@ -1,66 +1,45 @@
 //! Common parts of the operations that change users, roles and permissions.
 
-use crate::op::access_outcome;
 use crate::{
-    operation::{Context, HttpResponse, Next, Operation, Plan, Right},
+    operation::{Context, Next, Plan, Step, json},
     problem::Problem,
 };
 use access::{Action, Change, Outcome, Resource};
 use api_types::WriteResult;
-use edge::{HostRequest, Password};
-
-/// Sends one change to the access plane.
-#[derive(Debug)]
-struct AccountChange {
-    change: Change,
-    /// Error to return if the change has no effect. `None` if a change without effect counts as a success.
-    unchanged: Option<Problem>,
-}
+use edge::{Password, Right, ask};
 
 /// Plan for a change that adds something. It also succeeds if the item already exists.
 pub(crate) fn add(change: Change) -> Plan {
-    let right = Right::To(Action::Write, Resource::Accounts);
-    Plan::new(right, AccountChange { change, unchanged: None })
+    Plan::new(Right::To(Action::Write, Resource::Accounts), |_| apply(change))
 }
 
 /// Plan for a removal. It fails with `missing` if there is nothing to remove.
 pub(crate) fn remove(change: Change, missing: Problem) -> Plan {
-    let right = Right::To(Action::Write, Resource::Accounts);
-    Plan::new(right, AccountChange { change, unchanged: Some(missing) })
-}
-
-impl Operation for AccountChange {
-    fn resume(&mut self, _cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_none() {
-            return Ok(request(self.change.clone()));
-        }
-        match access_outcome(reply)? {
-            Outcome::Unchanged if self.unchanged.is_some() => {
-                Err(self.unchanged.take().expect("checked in the pattern"))
-            }
+    Plan::new(Right::To(Action::Write, Resource::Accounts), |_| {
+        Step::ask(ask::access::Change { change }, |_, outcome| match outcome {
+            Outcome::Unchanged => Err(missing),
             outcome => respond(&outcome),
-        }
-    }
+        })
+    })
 }
 
-pub(crate) fn request(change: Change) -> Next {
-    Next::Request(edge::Request::Access(access::Request::Change(change)))
+pub(crate) fn apply(change: Change) -> Next {
+    Step::ask(ask::access::Change { change }, |_, outcome| respond(&outcome))
 }
 
-/// Asks the host to hash a new password. Fails if the password is too short or too long.
-pub(crate) fn hash(cx: &Context<'_>, user: &str, password: &Password) -> Result<Next, Problem> {
-    match access::check_new_password(&password.0, cx.facts.password_chars_min) {
-        Ok(()) => {
-            let request =
-                HostRequest::hash(password.clone(), cx.views.access().password_hash(user));
-            Ok(Next::Request(request.into()))
-        }
-        Err(why) => Err(Problem::invalid("nothing was changed", why, "use another password")),
-    }
+/// Fails if a new password is too short or too long.
+pub(crate) fn check_new(cx: &Context<'_>, password: &Password) -> Result<(), Problem> {
+    access::check_new_password(&password.0, cx.facts.password_chars_min)
+        .map_err(|why| Problem::invalid("nothing was changed", why, "use another password"))
+}
+
+/// Request for the hash of a user's new password.
+pub(crate) fn hash(cx: &Context<'_>, user: &str, password: Password) -> ask::host::Hash {
+    ask::host::Hash { password, current: cx.views.access().password_hash(user).map(Into::into) }
 }
 
 /// Response to a change of users, roles or permissions.
-pub(crate) fn respond(outcome: &Outcome) -> Result<Next, Problem> {
+pub(crate) fn respond(outcome: &Outcome) -> Next {
     let changed = match outcome {
         Outcome::Changed => true,
         Outcome::Unchanged => false,
@@ -105,5 +84,5 @@ pub(crate) fn respond(outcome: &Outcome) -> Result<Next, Problem> {
             ));
         }
     };
-    Ok(HttpResponse::json(&WriteResult { revision: None, changed }))
+    json(&WriteResult { revision: None, changed })
 }

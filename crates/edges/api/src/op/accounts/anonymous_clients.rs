@@ -1,38 +1,21 @@
 //! GET /v1/anonymous-clients: returns the clients that a required login would refuse, from all nodes.
 
 use crate::{
-    all_nodes::{AllNodes, Merge},
-    operation::{
-        Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
-    },
+    all_nodes::{self, Merge},
+    operation::{HttpRequest, Plan, Step, json},
     problem::Problem,
 };
 use access::{Action, Resource};
 use api_types::AnonymousClients;
-use edge::{HostReply, HostRequest};
+use edge::{Right, ask};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let right = Right::To(Action::Read, Resource::Accounts);
-    Ok(match request.all_nodes() {
-        Some(uri) => Plan::new(right, AllNodes::<AnonymousClients>::new(uri)),
-        None => Plan::new(right, OwnClients),
-    })
-}
-
-/// Clients of this node.
-#[derive(Debug)]
-struct OwnClients;
-
-impl Operation for OwnClients {
-    fn resume(&mut self, _: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        match reply {
-            None => Ok(Next::Request(HostRequest::AnonymousClients.into())),
-            Some(edge::Reply::Host(HostReply::AnonymousClients(clients))) => {
-                Ok(HttpResponse::json(&AnonymousClients::of_node(clients)))
-            }
-            other => unexpected_reply(&other),
-        }
-    }
+    Ok(all_nodes::plan::<AnonymousClients>(request, right, |_| {
+        Step::ask(ask::host::AnonymousClients {}, |_, clients| {
+            json(&AnonymousClients::of_node(clients))
+        })
+    }))
 }
 
 impl Merge for AnonymousClients {

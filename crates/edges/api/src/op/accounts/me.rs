@@ -1,45 +1,40 @@
 //! GET /v1/me: returns the user, and what the client may do. Needs no login, so that a login page can use it.
 
-use crate::op::namespaces::list;
 use crate::{
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right},
+    op::namespaces::list,
+    operation::{Context, HttpRequest, Next, Plan, json},
     problem::Problem,
 };
 use access::{Action, Resource};
 use api_types::{AccessLevel, Me, Namespace, NamespaceAccess};
-use edge::Login;
+use edge::{Login, Right};
 use std::sync::Arc;
 
 pub(crate) fn parse(_request: &mut HttpRequest) -> Result<Plan, Problem> {
     // Uses the current view, even if it is stale, because this node also authorizes requests with it.
-    Ok(Plan::new(Right::Everyone, GetMe))
+    Ok(Plan::new(Right::Everyone, me))
 }
 
-#[derive(Debug)]
-struct GetMe;
-
-impl Operation for GetMe {
-    fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let (access, user) = (cx.views.access(), cx.principal.name());
-        let level = |resource| access_level(&access, cx, &resource);
-        let namespaces = match level(Resource::Namespaces) {
-            AccessLevel::None => Vec::new(),
-            AccessLevel::Read | AccessLevel::Write => {
-                list::all(cx.views).into_iter().map(|one| namespace_access(one, &level)).collect()
-            }
-        };
-        let roles = access.roles.get(user).into_iter().flatten();
-        let permissions = roles.filter_map(|role| access.permissions.get(role)).flatten();
-        Ok(HttpResponse::json(&Me {
-            user: (!user.is_empty()).then(|| user.into()),
-            login_required: cx.facts.login != Login::Open,
-            admin: level(Resource::Accounts) == AccessLevel::Write,
-            server: level(Resource::Server),
-            locks: level(Resource::Lock("*".into())),
-            namespaces,
-            permissions: permissions.map(Into::into).collect(),
-        }))
-    }
+fn me(cx: &Context<'_>) -> Next {
+    let (access, user) = (cx.views.access(), cx.principal.name());
+    let level = |resource| access_level(&access, cx, &resource);
+    let namespaces = match level(Resource::Namespaces) {
+        AccessLevel::None => Vec::new(),
+        AccessLevel::Read | AccessLevel::Write => {
+            list::all(cx.views).into_iter().map(|one| namespace_access(one, &level)).collect()
+        }
+    };
+    let roles = access.roles.get(user).into_iter().flatten();
+    let permissions = roles.filter_map(|role| access.permissions.get(role)).flatten();
+    json(&Me {
+        user: (!user.is_empty()).then(|| user.into()),
+        login_required: cx.facts.login != Login::Open,
+        admin: level(Resource::Accounts) == AccessLevel::Write,
+        server: level(Resource::Server),
+        locks: level(Resource::Lock("*".into())),
+        namespaces,
+        permissions: permissions.map(Into::into).collect(),
+    })
 }
 
 fn access_level(access: &access::View, cx: &Context<'_>, resource: &Resource) -> AccessLevel {

@@ -2,30 +2,19 @@
 
 use super::user_list::parse_list;
 use crate::{
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan},
+    operation::{HttpRequest, Plan, json},
     problem::Problem,
 };
 use api_types::{List, Role};
 use std::{collections::BTreeMap, sync::Arc};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    parse_list(request, |contains, page| RoleList { contains, page })
-}
-
-#[derive(Debug)]
-struct RoleList {
-    contains: String,
-    page: (usize, usize),
-}
-
-impl Operation for RoleList {
-    fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let mut roles = roles(&cx.views.access());
-        roles.retain(|name, _| name.contains(&self.contains));
-        let (count, (offset, limit)) = (roles.len(), self.page);
-        let items = roles.into_values().skip(offset).take(limit).collect();
-        Ok(HttpResponse::json(&List { count, offset, items }))
-    }
+    parse_list(request, |access, contains, (offset, limit)| {
+        let mut roles = roles(access);
+        roles.retain(|name, _| name.contains(contains));
+        let count = roles.len();
+        json(&List { count, offset, items: roles.into_values().skip(offset).take(limit).collect() })
+    })
 }
 
 /// All roles that have at least one user or permission.

@@ -5,18 +5,17 @@
 //! own explanation is preferred, because the owner knows more than the other stores.
 
 use super::{
-    CacheRead, NodeResponses, StoreReplies,
+    StoreReplies,
     stores::{SLOTS, add_host},
-    unexpected_store_reply,
 };
 use crate::{
     explanation::{Arguments, explain_slot},
-    operation::{Context, HttpRequest, HttpResponse, Next, Plan, Right},
+    operation::{Context, HttpRequest, Next, Plan, json, relay},
     problem::Problem,
 };
 use access::{Action, Resource};
 use api_types::{Cause, Explanation, History, NoFailover, SlotCause};
-use edge::{CacheReply, CacheRequest, KeyOrSlot, SlotState};
+use edge::{KeyOrSlot, Right, SlotState, ask};
 
 /// Explains the slot of a key. Requires no permission for the key, because the explanation contains
 /// only facts about the slot.
@@ -34,51 +33,36 @@ pub(crate) fn of_slot(request: &mut HttpRequest) -> Result<Plan, Problem> {
 }
 
 fn plan(request: &HttpRequest, subject: KeyOrSlot) -> Plan {
-    super::read(request, Right::To(Action::Read, Resource::Server), ExplainSlot { subject })
-}
-
-#[derive(Debug)]
-struct ExplainSlot {
-    subject: KeyOrSlot,
-}
-
-impl CacheRead for ExplainSlot {
-    fn request(&self) -> CacheRequest {
-        CacheRequest::Explain(self.subject.clone())
-    }
-
-    fn of_node(&self, cx: &Context<'_>, replies: StoreReplies) -> Result<Next, Problem> {
-        let parts = replies.replies.into_iter().map(|(store, reply)| match reply {
-            CacheReply::Slot(mut state) => {
-                if let Some(owner) = &mut state.owner {
-                    add_host(cx, owner);
-                }
-                self.explain(cx, &store, &state)
+    let (right, ask) = (
+        Right::To(Action::Read, Resource::Server),
+        ask::cache::Explain { subject: subject.clone() },
+    );
+    let of_node = move |cx: &Context<'_>, stores: StoreReplies<Box<SlotState>>| {
+        let parts = stores.replies.into_iter().map(|(store, mut state)| {
+            if let Some(owner) = &mut state.owner {
+                add_host(cx, owner);
             }
-            other => unexpected_store_reply(&other),
+            explain(cx, &subject, &store, &state)
         });
-        Ok(choose(parts.collect(), replies.silent))
-    }
-
-    fn merge(&self, _: &Context<'_>, responses: NodeResponses) -> Next {
-        responses.parts().map_or_else(Next::Relay, |(parts, silent)| choose(parts, silent))
-    }
+        choose(parts.collect(), stores.silent)
+    };
+    super::read(request, right, ask, of_node, |_, responses| {
+        responses.parts().map_or_else(relay, |(parts, silent)| choose(parts, silent))
+    })
 }
 
-impl ExplainSlot {
-    fn explain(&self, cx: &Context<'_>, store: &str, state: &SlotState) -> Explanation {
-        let explanation = explain_slot(&self.subject, store, state);
-        let (cause, also) = explanation.findings(&Arguments::default());
-        let subject = format!("slot {}", state.slot);
-        Explanation {
-            history: History { subject, events: Vec::new(), dropped: 0, silent: Vec::new() },
-            node: cx.node_name(),
-            exists: explanation.exists,
-            cause,
-            also,
-            nodes: Vec::new(),
-            sentence: explanation.sentence(cx.now.unix_ms, cx.now.unix_ms),
-        }
+fn explain(cx: &Context<'_>, subject: &KeyOrSlot, store: &str, state: &SlotState) -> Explanation {
+    let explanation = explain_slot(subject, store, state);
+    let (cause, also) = explanation.findings(&Arguments::default());
+    let subject = format!("slot {}", state.slot);
+    Explanation {
+        history: History { subject, events: Vec::new(), dropped: 0, silent: Vec::new() },
+        node: cx.node_name(),
+        exists: explanation.exists,
+        cause,
+        also,
+        nodes: Vec::new(),
+        sentence: explanation.sentence(cx.now.unix_ms, cx.now.unix_ms),
     }
 }
 
@@ -89,7 +73,7 @@ fn choose(mut parts: Vec<Explanation>, mut silent: Vec<String>) -> Next {
         .max_by_key(|part| (authority(part), failover_insight(part)))
         .expect("a store has answered");
     best.history.silent = silent;
-    HttpResponse::json(&best)
+    json(&best)
 }
 
 /// Rank of an explanation: the epoch of the slot's owner, and whether the explanation comes from the owner itself.

@@ -1,79 +1,65 @@
 //! GET /v1/cache/keys/{key}: a key with its value, from the store that owns it.
 
-use super::{
-    CacheRead, NodeResponses, StoreReplies, no_answer, problem_code, unexpected_store_reply,
-};
+use super::{NodeResponses, StoreReplies, no_answer, problem_code};
 use crate::{
-    operation::{Context, HttpRequest, HttpResponse, Next, Plan, Right},
+    operation::{Context, HttpRequest, Next, Plan, json, relay},
     problem::Problem,
 };
 use api_types::CacheKey;
-use edge::{CacheReply, CacheRequest, CacheUse, KeyRedirect, NodeResponse, StoreDescription};
+use edge::{CacheUse, KeyRedirect, NodeResponse, Right, StoreDescription, ask};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let key: Arc<str> = request.segment(0).into();
     let right = Right::Cache(CacheUse::Read(key.clone()));
-    Ok(super::read(request, right, ReadKey { key }))
+    let ask = ask::cache::Key { key: key.clone() };
+    Ok(super::read(request, right, ask, move |_, stores| of_node(&key, stores), merge))
 }
 
-#[derive(Debug)]
-struct ReadKey {
-    key: Arc<str>,
+fn of_node(key: &str, replies: StoreReplies<Result<Option<edge::CacheKey>, KeyRedirect>>) -> Next {
+    match decisive(replies)? {
+        (store, Ok(Some(found))) => json(&CacheKey {
+            key: key.to_string(),
+            kind: found.kind.to_owned(),
+            slot: found.slot,
+            store,
+            ttl_ms: found.ttl_ms,
+            length: found.len,
+            bytes: found.bytes,
+            value: found.value,
+        }),
+        (_, Ok(None)) => Err(Problem::not_found(
+            format!("there is no key {key}"),
+            "it may have expired; `trine cache scan` lists keys",
+        )),
+        (_, Err(redirect)) => Err(refusal("the key was not read", &redirect)),
+    }
 }
 
-impl CacheRead for ReadKey {
-    fn request(&self) -> CacheRequest {
-        CacheRequest::Key(self.key.clone())
-    }
-
-    fn of_node(&self, _: &Context<'_>, replies: StoreReplies) -> Result<Next, Problem> {
-        let key = &self.key;
-        match decisive(replies)? {
-            (store, CacheReply::Key(Some(found))) => Ok(HttpResponse::json(&CacheKey {
-                key: key.to_string(),
-                kind: found.kind.to_owned(),
-                slot: found.slot,
-                store,
-                ttl_ms: found.ttl_ms,
-                length: found.len,
-                bytes: found.bytes,
-                value: found.value,
-            })),
-            (_, CacheReply::Key(None)) => Err(Problem::not_found(
-                format!("there is no key {key}"),
-                "it may have expired; `trine cache scan` lists keys",
-            )),
-            (_, CacheReply::Redirect(redirect)) => Err(refusal("the key was not read", &redirect)),
-            (_, other) => unexpected_store_reply(&other),
-        }
-    }
-
-    fn merge(&self, _: &Context<'_>, NodeResponses { responses, .. }: NodeResponses) -> Next {
-        let rank = |response: &NodeResponse| match problem_code(response).as_deref() {
-            None => 0,
-            Some("not-found") => 1,
-            Some("overloaded") => 2,
-            Some("migrating") => 3,
-            Some("moved") => 4,
-            Some(_) => 5,
-        };
-        let responses = responses.into_iter().map(|(_, response)| response);
-        Next::Relay(responses.min_by_key(rank).expect("a node has answered"))
-    }
+fn merge(_: &Context<'_>, NodeResponses { responses, .. }: NodeResponses) -> Next {
+    let rank = |response: &NodeResponse| match problem_code(response).as_deref() {
+        None => 0,
+        Some("not-found") => 1,
+        Some("overloaded") => 2,
+        Some("migrating") => 3,
+        Some("moved") => 4,
+        Some(_) => 5,
+    };
+    let responses = responses.into_iter().map(|(_, response)| response);
+    relay(responses.min_by_key(rank).expect("a node has answered"))
 }
 
 /// Picks the reply of the store that serves the key. If no store serves it, picks the most
 /// informative redirect.
-pub(super) fn decisive(
-    StoreReplies { replies, silent }: StoreReplies,
-) -> Result<(String, CacheReply), Problem> {
-    let rank = |(_, reply): &(String, CacheReply)| match reply {
-        CacheReply::Redirect(KeyRedirect::Migrating(..)) => 1,
-        CacheReply::Redirect(KeyRedirect::Moved(..)) => 2,
-        CacheReply::Redirect(KeyRedirect::ClusterDown(_)) => 3,
-        CacheReply::Redirect(KeyRedirect::Unassigned(_)) => 4,
-        _ => 0,
+pub(super) fn decisive<T>(
+    StoreReplies { replies, silent }: StoreReplies<Result<T, KeyRedirect>>,
+) -> Result<(String, Result<T, KeyRedirect>), Problem> {
+    let rank = |(_, reply): &(String, Result<T, KeyRedirect>)| match reply {
+        Ok(_) => 0,
+        Err(KeyRedirect::Migrating(..)) => 1,
+        Err(KeyRedirect::Moved(..)) => 2,
+        Err(KeyRedirect::ClusterDown(_)) => 3,
+        Err(KeyRedirect::Unassigned(_)) => 4,
     };
     // A redirect is returned only if all stores have answered, because a silent store may own the key.
     let best = replies.into_iter().min_by_key(rank);

@@ -1,66 +1,42 @@
 //! POST /v1/cache/stores/{store}/restart: replaces a store of this node by a new one. Nodes do not forward this request.
 
-use super::{ask_stores, store_name, unexpected_store_reply};
+use super::store_name;
 use crate::{
-    operation::{
-        Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
-    },
+    operation::{Context, HttpRequest, Plan, Step, written},
     problem::Problem,
 };
 use access::{Action, Resource};
-use api_types::WriteResult;
-use edge::{CacheReply, CacheRequest, HostReply};
+use edge::{Right, ask};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    let right = Right::To(Action::Write, Resource::Server);
-    Ok(Plan::new(right, Restart { store: request.segment(0).to_owned() }))
+    let name = request.segment(0).to_owned();
+    Ok(Plan::new(Right::To(Action::Write, Resource::Server), move |cx| {
+        let store = number(cx, &name).ok_or_else(|| unknown(cx, &name))?;
+        Step::ask(ask::cache::Restart { store }, move |cx, replies| match replies.first() {
+            None => Err(unknown(cx, &name)),
+            Some(Some(())) => written(true),
+            Some(None) => Err(Problem::new(
+                503,
+                "overloaded",
+                "the new store did not answer",
+                "the old one still waits for its disk, the files cannot be used, or another node runs the cache",
+                "see the log of this node, and `trine cache info`",
+            )),
+        })
+    }))
 }
 
-#[derive(Debug)]
-struct Restart {
-    /// Number or name of the store.
-    store: String,
+/// Reads the number or the name of a store. `None` if it is not a store of this node.
+fn number(cx: &Context<'_>, store: &str) -> Option<usize> {
+    let number = store.rsplit('/').next()?.parse().ok()?;
+    let is_local = store == store_name(&cx.node_name(), number);
+    (is_local || !store.contains('/')).then_some(number)
 }
 
-impl Operation for Restart {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        match reply {
-            None => match self.number(cx) {
-                Some(store) => Ok(ask_stores(CacheRequest::Restart { store })),
-                None => Err(self.unknown(cx)),
-            },
-            Some(edge::Reply::Host(HostReply::Cache(replies))) => match replies.first() {
-                None => Err(self.unknown(cx)),
-                Some(CacheReply::Status(_)) => {
-                    Ok(HttpResponse::json(&WriteResult { revision: None, changed: true }))
-                }
-                Some(CacheReply::Unavailable) => Err(Problem::new(
-                    503,
-                    "overloaded",
-                    "the new store did not answer",
-                    "the old one still waits for its disk, the files cannot be used, or another node runs the cache",
-                    "see the log of this node, and `trine cache info`",
-                )),
-                Some(other) => unexpected_store_reply(other),
-            },
-            other => unexpected_reply(&other),
-        }
-    }
-}
-
-impl Restart {
-    /// `None` if the name is not that of a store of this node.
-    fn number(&self, cx: &Context<'_>) -> Option<usize> {
-        let number = self.store.rsplit('/').next()?.parse().ok()?;
-        let is_local = self.store == store_name(&cx.node_name(), number);
-        (is_local || !self.store.contains('/')).then_some(number)
-    }
-
-    fn unknown(&self, cx: &Context<'_>) -> Problem {
-        Problem::conflict(
-            "nothing was restarted",
-            format!("{} has no store {:?}", cx.node_name(), self.store),
-            "send the request to the node of the store; `trine cache info` lists the stores",
-        )
-    }
+fn unknown(cx: &Context<'_>, store: &str) -> Problem {
+    Problem::conflict(
+        "nothing was restarted",
+        format!("{} has no store {store:?}", cx.node_name()),
+        "send the request to the node of the store; `trine cache info` lists the stores",
+    )
 }

@@ -1,16 +1,16 @@
 //! GET /v1/cache/keys: lists keys in pages, one primary store after the other.
 
 use super::{
-    NodeResponses, StoreReplies, all_keys, ask_all_nodes, ask_stores, no_answer, read_at,
-    single_owner, status, store_name, stores, unexpected_store_reply,
+    NodeResponses, StoreReplies, all_keys, no_answer, read_at, single_owner, status, store_name,
+    stores,
 };
 use crate::{
-    op::node::node_read::ReadElsewhere,
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    all_nodes,
+    operation::{Context, HttpRequest, Next, Plan, Step, json, relay},
     problem::Problem,
 };
 use api_types::{CacheKeys, CacheStatus};
-use edge::{CacheReply, CacheRequest, HostReply};
+use edge::{NodeResponse, ask};
 
 /// Largest number of keys that one request examines.
 const KEYS_MAX: usize = 10_000;
@@ -30,10 +30,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         cursor: params.take_as("cursor", "the `next` of an earlier response")?.unwrap_or(0),
         limit: params.limit(1000, KEYS_MAX)?,
         node_only: request.node_only,
-        position: None,
-        elsewhere: None,
     };
-    Ok(Plan::new(all_keys(), scan))
+    Ok(Plan::new(all_keys(), |cx| scan.run(cx)))
 }
 
 #[derive(Debug)]
@@ -44,9 +42,6 @@ struct Scan {
     cursor: u64,
     limit: usize,
     node_only: bool,
-    /// Store that this request scans. `None` until the list of stores is known.
-    position: Option<Position>,
-    elsewhere: Option<ReadElsewhere>,
 }
 
 /// Position of the scan: the store whose keys this page lists.
@@ -57,51 +52,56 @@ struct Position {
     missing: Vec<String>,
 }
 
-impl Operation for Scan {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if let Some(elsewhere) = &mut self.elsewhere {
-            let next = elsewhere.resume(cx, reply)?;
-            let Next::Relay(response) = &next else { return Ok(next) };
-            let Ok(part) = serde_json::from_slice::<CacheKeys>(response.body.as_bytes()) else {
-                return Ok(next);
-            };
-            // At the end of a store, the other node returns a cursor into its own next store. That cursor is ignored,
-            // because this node chooses the next store.
-            let is_same = part.next_store.as_ref() == self.position.as_ref().map(|it| &it.store);
-            return Ok(self.respond(part.keys, part.next.filter(|_| is_same)));
-        }
-        match reply {
-            None if self.node_only => Ok(ask_stores(CacheRequest::Status)),
-            None => match single_owner(cx) {
-                Some(node) => self.list(cx, &[store_name(&cx.names().of(node), 1)], Vec::new()),
-                None => Ok(ask_all_nodes(cx, status::PATH.into())),
-            },
-            Some(edge::Reply::Responses { responses, silent }) => {
-                match status::of_cluster(cx, NodeResponses::new(cx, responses, &silent)?) {
-                    Ok(status) => self.list_primaries(cx, status),
-                    Err(problem) => Ok(Next::Relay(problem)),
-                }
-            }
-            Some(edge::Reply::Host(HostReply::Cache(replies))) if self.position.is_none() => {
-                self.list_primaries(cx, status::of_node(cx, StoreReplies::new(cx, replies)?))
-            }
-            Some(edge::Reply::Host(HostReply::Cache(mut replies))) => match replies.pop() {
-                Some(CacheReply::Keys(keys, next)) => Ok(self.respond(keys, next)),
-                Some(CacheReply::SlowPattern) => Err(Problem::invalid(
+impl Position {
+    /// `next` is the cursor of the next page in the same store, or `None` if that store is finished.
+    fn respond(self, keys: Vec<String>, next: Option<u64>) -> Next {
+        let Self { store, next_store, missing } = self;
+        let next_store = if next.is_some() { Some(store) } else { next_store };
+        let next = next_store.is_some().then(|| next.unwrap_or(0));
+        json(&CacheKeys { keys, next, next_store, missing })
+    }
+
+    fn of_own_store(self, request: ask::cache::Keys) -> Next {
+        Step::ask(request, |_, mut replies| {
+            match replies.pop().flatten().ok_or_else(no_answer)? {
+                Some((keys, next)) => self.respond(keys, next),
+                None => Err(Problem::invalid(
                     "parameter `pattern` is not accepted",
-                    "it takes too long to match".to_owned(),
+                    "it takes too long to match",
                     "use a shorter part after each *",
                 )),
-                None | Some(CacheReply::Unavailable) => Err(no_answer()),
-                Some(other) => unexpected_store_reply(&other),
-            },
-            other => unexpected_reply(&other),
-        }
+            }
+        })
+    }
+
+    fn of_other_node(self, response: NodeResponse) -> Next {
+        let Ok(part) = serde_json::from_slice::<CacheKeys>(response.body.as_bytes()) else {
+            return relay(response);
+        };
+        // At the end of a store, the other node returns a cursor into its own next store. That cursor is ignored,
+        // because this node chooses the next store.
+        let is_same = part.next_store.as_ref() == Some(&self.store);
+        self.respond(part.keys, part.next.filter(|_| is_same))
     }
 }
 
 impl Scan {
-    fn list_primaries(&mut self, cx: &Context<'_>, status: CacheStatus) -> Result<Next, Problem> {
+    fn run(self, cx: &Context<'_>) -> Next {
+        if self.node_only {
+            return Step::ask(ask::cache::Status {}, |cx, replies| {
+                self.list_primaries(cx, status::of_node(cx, StoreReplies::new(cx, replies)?))
+            });
+        }
+        if let Some(node) = single_owner(cx) {
+            return self.list(cx, &[store_name(&cx.names().of(node), 1)], Vec::new());
+        }
+        all_nodes::read(cx, status::PATH.into(), |cx, responses| {
+            status::of_cluster(cx, NodeResponses::new(cx, responses)?)
+                .map_or_else(relay, |status| self.list_primaries(cx, status))
+        })
+    }
+
+    fn list_primaries(self, cx: &Context<'_>, status: CacheStatus) -> Next {
         let (mut names, mut missing) = (Vec::new(), status.silent);
         for store in status.stores.into_iter().filter(stores::has_own_keys) {
             if store.node.is_some() {
@@ -112,19 +112,14 @@ impl Scan {
         }
         if names.is_empty() && self.store.is_none() {
             let keys = CacheKeys { keys: Vec::new(), next: None, next_store: None, missing };
-            return Ok(HttpResponse::json(&keys));
+            return json(&keys);
         }
         self.list(cx, &names, missing)
     }
 
     /// Requests a page of keys from the store that the client has named, or else from the first
     /// store in `names`.
-    fn list(
-        &mut self,
-        cx: &Context<'_>,
-        names: &[String],
-        missing: Vec<String>,
-    ) -> Result<Next, Problem> {
+    fn list(self, cx: &Context<'_>, names: &[String], missing: Vec<String>) -> Next {
         if self.store.is_none() && self.cursor > 0 && names.len() > 1 {
             let (why, next) =
                 ("each store has its own cursors", "also send `next_store` as `store`");
@@ -135,19 +130,23 @@ impl Scan {
         let store = rest.next().ok_or_else(|| self.unknown_store())?;
         let (node, number) = store.split_once('/').ok_or_else(|| self.unknown_store())?;
         let number = number.parse().map_err(|_| self.unknown_store())?;
-        self.position =
-            Some(Position { store: store.clone(), next_store: rest.next().cloned(), missing });
+        let position = Position { store: store.clone(), next_store: rest.next().cloned(), missing };
         let (pattern, cursor, limit) = (self.pattern.as_str(), self.cursor, self.limit);
         if node == cx.node_name() {
             let pattern = pattern.into();
-            return Ok(ask_stores(CacheRequest::Keys { store: number, pattern, cursor, limit }));
+            return position.of_own_store(ask::cache::Keys {
+                store: number,
+                pattern,
+                cursor,
+                limit,
+            });
         }
         let query = form_urlencoded::Serializer::new(String::new())
             .extend_pairs([("store", store.as_str()), ("pattern", pattern)])
             .finish();
         let uri = format!("/v1/cache/keys?{query}&cursor={cursor}&limit={limit}");
         let node = crate::names::member(node, cx.views).map_err(|_| self.unknown_store())?;
-        self.elsewhere.insert(read_at(cx, node, uri.into())).resume(cx, None)
+        read_at(cx, node, uri.into(), |_, response| position.of_other_node(response))
     }
 
     fn unknown_store(&self) -> Problem {
@@ -157,15 +156,5 @@ impl Scan {
             format!("{store} is not a primary any more, or did not answer"),
             "begin again without `store` and `cursor`",
         )
-    }
-
-    /// Builds the response. `next` is the cursor of the next page in the same store, or `None` if
-    /// that store is finished.
-    fn respond(&mut self, keys: Vec<String>, next: Option<u64>) -> Next {
-        let Position { store, next_store, missing } =
-            self.position.take().expect("a store was asked");
-        let next_store = if next.is_some() { Some(store) } else { next_store };
-        let next = next_store.is_some().then(|| next.unwrap_or(0));
-        HttpResponse::json(&CacheKeys { keys, next, next_store, missing })
     }
 }

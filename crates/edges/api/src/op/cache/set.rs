@@ -2,18 +2,17 @@
 //! forward reads but not writes.
 
 use super::{
-    NodeResponses, StoreReplies, ask_all_nodes, ask_stores,
+    NodeResponses, StoreReplies,
     key::{decisive, refusal},
-    single_owner, status, unexpected_store_reply,
+    single_owner, status,
 };
 use crate::{
-    operation::{
-        Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
-    },
+    all_nodes,
+    operation::{Context, HttpRequest, Next, Plan, Step, written},
     problem::Problem,
 };
-use api_types::{CacheValue, WriteResult};
-use edge::{CacheReply, CacheRequest, CacheUse, HostReply, KeyRedirect};
+use api_types::CacheValue;
+use edge::{CacheUse, KeyRedirect, Right, StoreDescription, ask};
 use std::sync::Arc;
 
 const NOT_STORED: &str = "nothing was stored";
@@ -22,63 +21,35 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let key: Arc<str> = request.segment(0).into();
     let CacheValue { value, ttl_ms } = request.json()?;
     let right = Right::Cache(CacheUse::Write(key.clone()));
-    let request = CacheRequest::Set { key, value: value.into(), ttl_ms };
-    Ok(Plan::new(right, SetKey { request, redirect: None }))
+    let request = ask::cache::Set { key, value: value.into(), ttl_ms };
+    Ok(Plan::new(right, |cx| set(cx, request)))
 }
 
-#[derive(Debug)]
-struct SetKey {
-    request: CacheRequest,
-    /// `Moved` redirect from a local store. It is kept while the operation asks all nodes for their
-    /// stores, to name the node that runs the slot's owner.
-    redirect: Option<KeyRedirect>,
-}
-
-impl Operation for SetKey {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        match reply {
-            None => match single_owner(cx).filter(|node| *node != cx.facts.connection.node) {
-                Some(node) => Err(other_node(cx, &cx.names().of(node), "runs the cache")),
-                None => Ok(ask_stores(self.request.clone())),
-            },
-            Some(edge::Reply::Host(HostReply::Cache(replies))) => {
-                match decisive(StoreReplies::new(cx, replies)?)?.1 {
-                    CacheReply::Set(Ok(())) => {
-                        Ok(HttpResponse::json(&WriteResult { revision: None, changed: true }))
-                    }
-                    CacheReply::Set(Err(why)) => {
-                        Err(Problem::conflict(NOT_STORED, why, "correct it and try again"))
-                    }
-                    CacheReply::Redirect(redirect @ KeyRedirect::Moved(..)) => {
-                        self.redirect = Some(redirect);
-                        Ok(ask_all_nodes(cx, status::PATH.into()))
-                    }
-                    CacheReply::Redirect(redirect) => Err(refusal(NOT_STORED, &redirect)),
-                    other => unexpected_store_reply(&other),
-                }
-            }
-            Some(edge::Reply::Responses { responses, silent }) => {
-                Err(self.name_owner(cx, NodeResponses::new(cx, responses, &silent)?))
-            }
-            other => unexpected_reply(&other),
-        }
+fn set(cx: &Context<'_>, request: ask::cache::Set) -> Next {
+    if let Some(node) = single_owner(cx).filter(|node| *node != cx.facts.connection.node) {
+        return Err(other_node(cx, &cx.names().of(node), "runs the cache"));
     }
+    Step::ask(request, |cx, replies| match decisive(StoreReplies::new(cx, replies)?)?.1 {
+        Ok(Ok(())) => written(true),
+        Ok(Err(why)) => Err(Problem::conflict(NOT_STORED, why, "correct it and try again")),
+        Err(KeyRedirect::Moved(slot, owner)) => name_owner(cx, slot, owner),
+        Err(redirect) => Err(refusal(NOT_STORED, &redirect)),
+    })
 }
 
-impl SetKey {
-    fn name_owner(&self, cx: &Context<'_>, responses: NodeResponses) -> Problem {
-        let Some(redirect @ KeyRedirect::Moved(slot, owner)) = &self.redirect else {
-            unreachable!("only `Moved` starts the search")
-        };
-        let stores = status::of_cluster(cx, responses).map(|status| status.stores);
+/// Fails with the name of the node that runs the owner of a slot.
+fn name_owner(cx: &Context<'_>, slot: u16, owner: StoreDescription) -> Next {
+    all_nodes::read(cx, status::PATH.into(), move |cx, responses| {
+        let stores =
+            status::of_cluster(cx, NodeResponses::new(cx, responses)?).map(|status| status.stores);
         let store = stores.into_iter().flatten().find(|store| store.id == owner.id);
-        match store.and_then(|store| Some((store.node?, store.name))) {
+        Err(match store.and_then(|store| Some((store.node?, store.name))) {
             Some((node, name)) => {
                 other_node(cx, &node, &format!("runs store {name}, which owns slot {slot}"))
             }
-            None => refusal(NOT_STORED, redirect),
-        }
-    }
+            None => refusal(NOT_STORED, &KeyRedirect::Moved(slot, owner)),
+        })
+    })
 }
 
 fn other_node(cx: &Context<'_>, node: &str, reason: &str) -> Problem {

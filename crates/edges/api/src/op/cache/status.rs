@@ -1,16 +1,14 @@
 //! GET /v1/cache: statistics of the cache, and its stores.
 
-use super::{
-    CacheRead, NodeResponses, StoreReplies, nodes_with_stores, stores, unexpected_store_reply,
-};
+use super::{NodeResponses, StoreReplies, nodes_with_stores, stores};
 use crate::{
-    operation::{Context, HttpRequest, HttpResponse, Next, Plan, Right},
+    all_nodes::Responses,
+    operation::{Context, HttpRequest, Plan, json, relay},
     problem::Problem,
 };
 use access::{Action, Resource};
 use api_types::{CacheStatus, Warning, Warnings};
-use base::NodeId;
-use edge::{CacheDisk, CacheReply, CacheRequest, NodeResponse, StoreOverview};
+use edge::{CacheDisk, NodeResponse, Right, StoreOverview, ask};
 
 pub(crate) const PATH: &str = "/v1/cache";
 
@@ -19,34 +17,20 @@ const DISK_STATES: [CacheDisk; 4] =
     [CacheDisk::Failing, CacheDisk::Loading, CacheDisk::Ok, CacheDisk::Off];
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    Ok(super::read(request, Right::To(Action::Read, Resource::Server), ReadStatus))
-}
-
-#[derive(Debug)]
-struct ReadStatus;
-
-impl CacheRead for ReadStatus {
-    fn request(&self) -> CacheRequest {
-        CacheRequest::Status
-    }
-
-    fn of_node(&self, cx: &Context<'_>, replies: StoreReplies) -> Result<Next, Problem> {
-        Ok(HttpResponse::json(&of_node(cx, replies)))
-    }
-
-    fn merge(&self, cx: &Context<'_>, responses: NodeResponses) -> Next {
-        of_cluster(cx, responses).map_or_else(Next::Relay, |status| HttpResponse::json(&status))
-    }
+    Ok(super::read(
+        request,
+        Right::To(Action::Read, Resource::Server),
+        ask::cache::Status {},
+        |cx, stores| json(&of_node(cx, stores)),
+        |cx, responses| of_cluster(cx, responses).map_or_else(relay, |status| json(&status)),
+    ))
 }
 
 pub(super) fn of_node(
     cx: &Context<'_>,
-    StoreReplies { replies, silent }: StoreReplies,
+    StoreReplies { replies, silent }: StoreReplies<Box<StoreOverview>>,
 ) -> CacheStatus {
-    let parts = replies.into_iter().map(|(name, reply)| match reply {
-        CacheReply::Status(state) => of_store(cx, name, *state),
-        other => unexpected_store_reply(&other),
-    });
+    let parts = replies.into_iter().map(|(name, state)| of_store(cx, name, *state));
     sum(cx, parts, silent)
 }
 
@@ -64,10 +48,9 @@ pub(super) fn of_cluster(
 /// `Err` with the names of the nodes that do if none of their stores has answered.
 pub(crate) fn of_responses(
     cx: &Context<'_>,
-    responses: Vec<(NodeId, NodeResponse)>,
-    silent: &[NodeId],
+    responses: Responses,
 ) -> Result<Option<CacheStatus>, Vec<String>> {
-    let Ok(responses) = NodeResponses::new(cx, responses, silent) else {
+    let Ok(responses) = NodeResponses::new(cx, responses) else {
         let nodes = cx.names().of_all(&nodes_with_stores(cx));
         return if nodes.is_empty() { Ok(None) } else { Err(nodes) };
     };
@@ -76,14 +59,10 @@ pub(crate) fn of_responses(
 }
 
 /// Adds the warnings about the cache. `responses` are the responses of all nodes to `GET /v1/cache`.
-pub(crate) fn add_warnings(
-    cx: &Context<'_>,
-    responses: Vec<(NodeId, NodeResponse)>,
-    silent: &[NodeId],
-    warnings: &mut Warnings,
-) {
+pub(crate) fn add_warnings(cx: &Context<'_>, responses: Responses, warnings: &mut Warnings) {
     let has_peers = cx.views.cluster().is_some_and(|view| view.members.len() > 1);
-    match of_responses(cx, responses, silent) {
+    warnings.silent.extend(cx.names().of_all(&responses.silent));
+    match of_responses(cx, responses) {
         Ok(Some(status)) => {
             warnings.items.extend(Warning::of_cache(&status));
             // A store without a node runs outside this cluster, so on another machine.
@@ -95,7 +74,7 @@ pub(crate) fn add_warnings(
         Ok(None) => {}
         Err(nodes) => warnings.items.push(Warning::cache_silent(nodes)),
     }
-    warnings.silent.extend(cx.names().of_all(silent));
+
     warnings.silent.sort_unstable();
     warnings.silent.dedup();
 }

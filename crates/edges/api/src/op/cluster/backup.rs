@@ -1,7 +1,7 @@
 //! GET /v1/backup: sends the replicated state as a file for `trine backup restore`.
 
 use crate::{
-    operation::{Context, HttpRequest, Next, Operation, Plan, Right, unexpected_reply},
+    operation::{Context, HttpRequest, Next, Plan, Step, stream},
     problem::Problem,
     stream::Watch,
     task::{Await, RunningTask, Task},
@@ -9,7 +9,10 @@ use crate::{
 use access::{Action, Resource};
 use base::{Consistency, Duration, Now};
 use bytes::BytesMut;
-use edge::{Backup, BackupRefusal, HostReply, HostRequest, Views};
+use edge::{
+    Backup, BackupRefusal, Right, Views,
+    ask::{self, Ask, host::ReadBackup},
+};
 
 /// Delay before retrying to read a part of the backup while the queue of the worker threads is
 /// full.
@@ -20,31 +23,18 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let accepts_stale = consistency == Consistency::Stale;
     // A backup contains the password hashes and the signing key of the login tokens. So it is for administrators only.
     let right = Right::To(Action::Write, Resource::Server);
-    Ok(Plan::new(right, BeginBackup { accepts_stale }).with_consistency(consistency))
+    Ok(Plan::new(right, move |cx| begin(cx, accepts_stale)).with_consistency(consistency))
 }
 
-#[derive(Debug)]
-struct BeginBackup {
-    accepts_stale: bool,
-}
-
-impl Operation for BeginBackup {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        match reply {
-            None => {
-                let level = cx.freshness.map(|freshness| freshness.level);
-                if level != Some(Consistency::Linearizable) && !self.accepts_stale {
-                    return Err(no_leader());
-                }
-                Ok(Next::Request(edge::Request::Backup))
-            }
-            Some(edge::Reply::Host(HostReply::BackupBegun(Ok(backup)))) => {
-                Ok(Next::Watch(Watch::Task(RunningTask::download(SendBackup { backup }))))
-            }
-            Some(edge::Reply::Host(HostReply::BackupBegun(Err(refusal)))) => Err(refused(&refusal)),
-            other => unexpected_reply(&other),
-        }
+fn begin(cx: &Context<'_>, accepts_stale: bool) -> Next {
+    let level = cx.freshness.map(|freshness| freshness.level);
+    if level != Some(Consistency::Linearizable) && !accepts_stale {
+        return Err(no_leader());
     }
+    Step::ask(ask::Backup {}, |_, begun| {
+        let backup = begun.map_err(|refusal| refused(&refusal))?;
+        stream(Watch::Task(RunningTask::download(SendBackup { backup })))
+    })
 }
 
 fn no_leader() -> Problem {
@@ -83,15 +73,14 @@ impl Task for SendBackup {
         reply: Option<edge::Reply>,
         unsent: &mut BytesMut,
     ) -> Await {
-        match reply {
-            None => Await::Reply(Box::new(HostRequest::ReadBackup(self.backup.clone()).into())),
-            Some(edge::Reply::Host(HostReply::BackupPart(Some(part)))) => {
+        match reply.map(ReadBackup::answer) {
+            None => Await::reply(ReadBackup { backup: self.backup.clone() }),
+            Some(Ok(Some(part))) => {
                 unsent.extend_from_slice(&part);
                 Await::Sent
             }
-            Some(edge::Reply::Host(HostReply::BackupPart(None))) => Await::Nothing,
-            Some(edge::Reply::Unavailable(_)) => Await::Time(now.instant.after(RETRY_INTERVAL)),
-            other => unexpected_reply(&other),
+            Some(Ok(None)) => Await::Nothing,
+            Some(Err(_)) => Await::Time(now.instant.after(RETRY_INTERVAL)),
         }
     }
 }

@@ -1,17 +1,16 @@
 //! POST /v1/cluster/join-token: creates a join token. It is shown only once.
 //! DELETE /v1/cluster/join-token/{id}: revokes a join token.
 
-use crate::op::{cluster_reply, too_many_tokens};
 use crate::{
-    operation::{
-        Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
-    },
+    op::too_many_tokens,
+    operation::{Context, HttpRequest, Next, Plan, Step, json, written},
     problem::Problem,
 };
 use access::{Action, Resource};
-use api_types::{JoinTokenOptions, NewJoinToken, WriteResult, rfc3339};
+use api_types::{JoinTokenOptions, NewJoinToken, rfc3339};
 use base::Duration;
-use membership::{Outcome, TokenId};
+use edge::{Right, ask};
+use membership::JoinToken;
 
 /// Default validity of a join token.
 const TTL_DEFAULT: Duration = Duration::from_secs(24 * 3_600);
@@ -27,10 +26,11 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
             "use a time in seconds, or leave it out",
         ));
     }
-    Ok(Plan::new(
-        Right::To(Action::Write, Resource::Server),
-        CreateJoinToken { ttl, reusable: options.reusable },
-    ))
+    Ok(Plan::new(Right::To(Action::Write, Resource::Server), move |_| {
+        Step::ask(ask::cluster::MakeToken { ttl, reusable: options.reusable }, move |cx, token| {
+            describe(cx, &token.ok_or_else(too_many_tokens)?, ttl)
+        })
+    }))
 }
 
 pub(crate) fn parse_revoke(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -42,77 +42,21 @@ pub(crate) fn parse_revoke(request: &mut HttpRequest) -> Result<Plan, Problem> {
             "`trine cluster join-token list` lists the valid ones",
         )
     })?;
-    Ok(Plan::new(Right::To(Action::Write, Resource::Server), RevokeJoinToken { token }))
+    Ok(Plan::new(Right::To(Action::Write, Resource::Server), move |_| {
+        Step::ask(ask::cluster::EndToken { id: token }, |_, ()| written(true))
+    }))
 }
 
-#[derive(Debug)]
-struct CreateJoinToken {
-    ttl: Duration,
-    reusable: bool,
-}
-
-impl Operation for CreateJoinToken {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_none() {
-            let Self { ttl, reusable } = *self;
-            return Ok(Next::Request(edge::Request::Cluster(membership::Request::MakeToken {
-                ttl,
-                reusable,
-            })));
-        }
-        match cluster_reply(cx, reply)? {
-            membership::Reply::Outcome(Outcome::Token(token)) => {
-                let view = cx.views.cluster();
-                // Prefer the expiry that the cluster plane has stored, if the view already shows it.
-                let expires_ms = view
-                    .as_ref()
-                    .and_then(|view| view.tokens.get(&token.id))
-                    .map_or_else(|| self.expires_ms(cx), |token| token.expires_ms);
-                let address = view.map(|view| view.me.address.as_str().to_owned());
-                let token = token.text();
-                // The token is passed in a file, because all users of a machine can see the arguments of its processes.
-                let join = address.map(|at| {
-                    format!(
-                        "(umask 077; echo {token} > join-token) && \
-                         trine server --join {at} --token-file join-token"
-                    )
-                });
-                Ok(HttpResponse::json(&NewJoinToken {
-                    token,
-                    expires_at: rfc3339(expires_ms),
-                    join,
-                }))
-            }
-            membership::Reply::Outcome(Outcome::TooManyTokens) => Err(too_many_tokens()),
-            other => unexpected_reply(&Some(edge::Reply::Cluster(other))),
-        }
-    }
-}
-
-impl CreateJoinToken {
-    fn expires_ms(&self, cx: &Context<'_>) -> u64 {
-        let ttl_ms = u64::try_from(self.ttl.as_millis()).unwrap_or(u64::MAX);
-        cx.now.unix_ms.saturating_add(ttl_ms)
-    }
-}
-
-#[derive(Debug)]
-struct RevokeJoinToken {
-    token: TokenId,
-}
-
-impl Operation for RevokeJoinToken {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_none() {
-            return Ok(Next::Request(edge::Request::Cluster(membership::Request::EndToken(
-                self.token,
-            ))));
-        }
-        match cluster_reply(cx, reply)? {
-            membership::Reply::Outcome(Outcome::Done) => {
-                Ok(HttpResponse::json(&WriteResult { revision: None, changed: true }))
-            }
-            other => unexpected_reply(&Some(edge::Reply::Cluster(other))),
-        }
-    }
+fn describe(cx: &Context<'_>, token: &JoinToken, ttl: Duration) -> Next {
+    let view = cx.views.cluster();
+    // Prefer the expiry that the cluster plane has stored, if the view already shows it.
+    let stored = view.as_ref().and_then(|view| view.tokens.get(&token.id));
+    let expires_at = rfc3339(stored.map_or_else(|| cx.now.after(ttl).unix_ms, |it| it.expires_ms));
+    let token = token.text();
+    // The token is passed in a file, because all users of a machine can see the arguments of its processes.
+    let join = view.map(|view| {
+        let at = view.me.address.as_str();
+        format!("(umask 077; echo {token} > join-token) && trine server --join {at} --token-file join-token")
+    });
+    json(&NewJoinToken { token, expires_at, join })
 }

@@ -1,29 +1,35 @@
 //! GET /v1/cluster/verify: finds services that other nodes list differently.
 //! POST /v1/cluster/repair: immediately compares all records with those of another node.
 
-use crate::op::naming_reply;
 use crate::{
     names,
-    operation::{
-        Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
-    },
+    operation::{HttpRequest, Plan, Step, json},
     params::Params,
     problem::Problem,
 };
 use access::{Action, Resource};
 use api_types::{Repair, Verification};
-use edge::Views;
-use naming::{Request, ServiceKey, VerifyReport};
+use edge::{Right, Views, ask};
+use naming::{ServiceKey, VerifyReport};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let after = after(&mut request.params)?;
     // Requires the right to change the server, because the result names services of all namespaces.
-    Ok(Plan::new(Right::To(Action::Write, Resource::Server), Verify { after }))
+    Ok(Plan::new(Right::To(Action::Write, Resource::Server), |_| {
+        Step::ask(ask::naming::Verify { after }, |cx, report| {
+            json(&Verification::of(&with_all_members(*report, cx.views), &cx.names()))
+        })
+    }))
 }
 
 pub(crate) fn parse_repair(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let Repair { node } = request.json()?;
-    Ok(Plan::new(Right::To(Action::Write, Resource::Server), RepairNode { node }))
+    Ok(Plan::new(Right::To(Action::Write, Resource::Server), move |cx| {
+        let peer = names::member(&node, cx.views)?;
+        Step::ask(ask::naming::Repair { peer }, move |cx, ()| {
+            json(&Repair { node: cx.names().of(peer) })
+        })
+    }))
 }
 
 /// Reads the page cursor: either all of `after_namespace`, `after_group` and `after_service`, or
@@ -54,44 +60,4 @@ pub(crate) fn with_all_members(mut report: VerifyReport, views: &dyn Views) -> V
     report.silent.sort_unstable();
     report.silent.dedup();
     report
-}
-
-#[derive(Debug)]
-struct Verify {
-    after: Option<ServiceKey>,
-}
-
-#[derive(Debug)]
-struct RepairNode {
-    node: String,
-}
-
-impl Operation for Verify {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_none() {
-            return Ok(Next::Request(edge::Request::Naming(Request::Verify {
-                after: self.after.take(),
-            })));
-        }
-        match naming_reply(reply)? {
-            naming::Reply::VerifyReport(found) => {
-                let report = with_all_members(*found, cx.views);
-                Ok(HttpResponse::json(&Verification::of(&report, &cx.names())))
-            }
-            other => unexpected_reply(&Some(edge::Reply::Naming(other))),
-        }
-    }
-}
-
-impl Operation for RepairNode {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let peer = names::member(&self.node, cx.views)?;
-        if reply.is_none() {
-            return Ok(Next::Request(edge::Request::Naming(Request::Repair { peer })));
-        }
-        match naming_reply(reply)? {
-            naming::Reply::Done => Ok(HttpResponse::json(&Repair { node: cx.names().of(peer) })),
-            other => unexpected_reply(&Some(edge::Reply::Naming(other))),
-        }
-    }
 }

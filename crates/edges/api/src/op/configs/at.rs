@@ -1,8 +1,8 @@
 //! Searches the history of a config for the content that it had at a past time.
 
-use crate::op::{config_reply, no_config};
 use crate::{
-    operation::{Context, HttpResponse, Next, Operation, unexpected_reply},
+    op::no_config,
+    operation::{Context, Next, Step, tagged},
     past::past_time,
     problem::Problem,
 };
@@ -11,9 +11,18 @@ use base::Revision;
 use config::{
     ConfigKey, Entry, HISTORY_AGE_MAX, HISTORY_ROWS_MAX, HistoryRow, Operation as Change,
 };
+use edge::ask;
 
 /// Maximum number of changes to read from disk at once.
 const CHANGES_READ: usize = 20;
+
+/// Responds with the content of a config at a past time.
+pub(crate) fn get(cx: &Context<'_>, key: ConfigKey, at_ms: u64) -> Next {
+    PastConfig::search(cx, key, at_ms, |_, search, entry| {
+        let entry = entry.ok_or_else(|| search.did_not_exist())?;
+        tagged(&Config::from(entry), &entry.md5)
+    })
+}
 
 /// Search for the content of a config at a past time.
 #[derive(Debug)]
@@ -26,65 +35,47 @@ pub(crate) struct PastConfig {
     read_count: usize,
 }
 
-/// Result of a step of the search.
-pub(crate) enum PastConfigStep {
-    /// The search continues with the reply to this request.
-    Read(Box<edge::Request>),
-    /// Content at the requested time, or `None` if there was no config.
-    Found(Option<Box<Entry>>),
-}
-
 impl PastConfig {
-    pub(crate) fn new(key: ConfigKey, at_ms: u64) -> Self {
-        Self { key, at_ms, oldest: None, read_count: 0 }
-    }
-
-    /// Continues the search with the reply to the last request. In the first step, `reply` is
-    /// `None`.
-    pub(crate) fn resume(
-        &mut self,
+    /// Continues with the content, or with `None` if there was no config at that time.
+    pub(crate) fn search(
         cx: &Context<'_>,
-        reply: Option<edge::Reply>,
-    ) -> Result<PastConfigStep, Problem> {
-        if reply.is_none() {
-            self.at_ms = past_time(cx.now.unix_ms, "at", self.at_ms)?;
-            // The view is checked first, because the history may already have dropped the last
-            // change of a config that has long been unchanged.
-            let current = cx.views.config(&self.key);
-            if let Some(entry) = current.as_ref().filter(|entry| entry.modified_ms <= self.at_ms) {
-                return Ok(PastConfigStep::Found(Some(Entry::clone(entry).into())));
-            }
-            self.oldest = current.map(|entry| (Change::Update, entry.modified_ms));
-            return Ok(self.read_history(None));
+        key: ConfigKey,
+        at_ms: u64,
+        then: impl FnOnce(&Context<'_>, &Self, Option<&Entry>) -> Next + Send + 'static,
+    ) -> Next {
+        let at_ms = past_time(cx.now.unix_ms, "at", at_ms)?;
+        // The view is checked first, because the history may already have dropped the last
+        // change of a config that has long been unchanged.
+        let current = cx.views.config(&key);
+        let oldest = current.as_ref().map(|entry| (Change::Update, entry.modified_ms));
+        let search = Self { key, at_ms, oldest, read_count: 0 };
+        match current.filter(|entry| entry.modified_ms <= at_ms) {
+            Some(entry) => then(cx, &search, Some(&entry)),
+            None => search.read_history(None, then),
         }
-        let rows = match config_reply(reply)? {
-            config::Reply::History(rows) => rows,
-            other => unexpected_reply(&Some(edge::Reply::Config(other))),
-        };
-        self.read_count += rows.len();
-        if let Some(row) = self.find(&rows) {
-            return Ok(PastConfigStep::Found(match row.operation {
-                Change::Insert | Change::Update | Change::PublishRollout => {
-                    Some(row.entry.clone().into())
-                }
-                Change::Delete => None,
-            }));
-        }
-        if let Some(last) = rows.last() {
-            return Ok(self.read_history(Some(last.revision)));
-        }
-        let oldest_ms = self.oldest_known_ms(cx.now.unix_ms);
-        if self.at_ms < oldest_ms {
-            let what = format!("the content of {} at this time is not known", self.key);
-            return Err(Problem::too_old(what, oldest_ms));
-        }
-        Ok(PastConfigStep::Found(None))
     }
 
-    fn read_history(&self, before: Option<Revision>) -> PastConfigStep {
-        let (key, limit) = (self.key.clone(), CHANGES_READ);
-        let request = config::Request::History { key, before, limit };
-        PastConfigStep::Read(Box::new(edge::Request::Config(request)))
+    fn read_history(
+        mut self,
+        before: Option<Revision>,
+        then: impl FnOnce(&Context<'_>, &Self, Option<&Entry>) -> Next + Send + 'static,
+    ) -> Next {
+        let request = ask::config::History { key: self.key.clone(), before, limit: CHANGES_READ };
+        Step::ask(request, move |cx, rows| {
+            self.read_count += rows.len();
+            if let Some(row) = self.find(&rows) {
+                return then(cx, &self, (row.operation != Change::Delete).then_some(&row.entry));
+            }
+            if let Some(last) = rows.last() {
+                return self.read_history(Some(last.revision), then);
+            }
+            let oldest_ms = self.oldest_known_ms(cx.now.unix_ms);
+            if self.at_ms < oldest_ms {
+                let what = format!("the content of {} at this time is not known", self.key);
+                return Err(Problem::too_old(what, oldest_ms));
+            }
+            then(cx, &self, None)
+        })
     }
 
     /// Finds the newest change of the formal version that is not later than `at_ms`.
@@ -122,21 +113,5 @@ impl PastConfig {
             format!("there was no config {} at {}", self.key, rfc3339(self.at_ms)),
             "`trine config history` lists its changes",
         )
-    }
-}
-
-/// Returns the content of a config at a past time.
-#[derive(Debug)]
-pub(crate) struct ConfigAt(pub(crate) PastConfig);
-
-impl Operation for ConfigAt {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        match self.0.resume(cx, reply)? {
-            PastConfigStep::Read(request) => Ok(Next::Request(*request)),
-            PastConfigStep::Found(Some(entry)) => {
-                Ok(HttpResponse::tagged(&Config::from(&*entry), &entry.md5))
-            }
-            PastConfigStep::Found(None) => Err(self.0.did_not_exist()),
-        }
     }
 }

@@ -5,20 +5,18 @@
 //! * DELETE /v1/configs/{data_id}/gray/{name}: removes one.
 //! * POST /v1/configs/{data_id}/gray/{name}/publish: makes its content the formal version for all clients.
 
-use super::{
-    delete::remove_result,
-    put::{self, cas_conflict, refuse_conditions, required_md5},
-};
-use crate::op::{config_outcome, config_right};
+use super::put::{self, cas_conflict, refuse_conditions, required_md5};
 use crate::{
     names,
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan},
+    op::config_right,
+    operation::{Context, HttpRequest, Next, Plan, Step, json, written},
     problem::Problem,
 };
 use access::Action;
-use api_types::{GrayUpdate, GrayVersion, List, WriteResult};
+use api_types::{GrayUpdate, GrayVersion, List};
 use base::Consistency;
-use config::{ConfigKey, Content, GrayName, GrayPatch, GrayRule, Outcome, Request};
+use config::{ConfigKey, Content, GrayName, GrayPatch, GrayRule};
+use edge::ask::{self, config::NotPublished};
 use http::header::{IF_MATCH, IF_NONE_MATCH};
 use std::sync::Arc;
 
@@ -27,7 +25,7 @@ pub(crate) fn list(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let key = request.params.config(&data_id)?;
     let consistency = request.params.consistency(Consistency::Linearizable)?;
     let right = config_right(Action::Read, &key);
-    Ok(Plan::new(right, GrayList { key }).with_consistency(consistency))
+    Ok(Plan::new(right, move |cx| versions(cx, &key)).with_consistency(consistency))
 }
 
 pub(crate) fn put(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -52,20 +50,35 @@ pub(crate) fn put(request: &mut HttpRequest) -> Result<Plan, Problem> {
         GrayName::Labels(_) | GrayName::Rollout => None,
     };
     let patch = GrayPatch { key, name, rule, content: content.into(), encrypted_data_key, cas_md5 };
-    Ok(Plan::new(right, GrayPut { patch }))
+    Ok(Plan::new(right, |cx| patch_version(cx, patch)))
 }
 
 pub(crate) fn delete(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (key, name) = parse_version(request)?;
     refuse_conditions(&request.headers, &[IF_MATCH, IF_NONE_MATCH])?;
-    Ok(Plan::new(config_right(Action::Write, &key), GrayDelete { key, name }))
+    Ok(Plan::new(config_right(Action::Write, &key), |cx| {
+        let remove =
+            ask::config::RemoveGray { key: key.clone(), name: name.clone(), author: cx.author() };
+        Step::ask(
+            remove,
+            move |_, existed| if existed { written(true) } else { Err(no_version(&key, &name)) },
+        )
+    }))
 }
 
 pub(crate) fn publish(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (key, name) = parse_version(request)?;
     let cas_md5 = required_md5(&request.headers)?;
     let right = config_right(Action::Write, &key);
-    Ok(Plan::new(right, GrayPublish { key, name, cas_md5 }))
+    Ok(Plan::new(right, |cx| {
+        let author = cx.author();
+        let promote =
+            ask::config::PromoteGray { key: key.clone(), name: name.clone(), cas_md5, author };
+        Step::ask(promote, move |_, published| match published {
+            Err(NotPublished::Missing) => Err(no_version(&key, &name)),
+            published => put::respond(&[key], published),
+        })
+    }))
 }
 
 /// Reads the config and the name of its gray version from the path.
@@ -94,98 +107,32 @@ fn no_version(key: &ConfigKey, name: &GrayName) -> Problem {
     )
 }
 
-#[derive(Debug)]
-struct GrayList {
-    key: ConfigKey,
+fn versions(cx: &Context<'_>, key: &ConfigKey) -> Next {
+    let grays = cx.views.grays(key);
+    let versions = grays.iter().flat_map(|grays| grays.versions.values());
+    // The gray version that belongs to a rollout is left out, because these routes cannot
+    // change it.
+    let versions = versions.filter(|gray| gray.rule.name() != GrayName::Rollout);
+    let items: Vec<GrayVersion> = versions.map(|gray| GrayVersion::from(&**gray)).collect();
+    json(&List { count: items.len(), offset: 0, items })
 }
 
-impl Operation for GrayList {
-    fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let grays = cx.views.grays(&self.key);
-        let versions = grays.iter().flat_map(|grays| grays.versions.values());
-        // The gray version that belongs to a rollout is left out, because these routes cannot
-        // change it.
-        let versions = versions.filter(|gray| gray.rule.name() != GrayName::Rollout);
-        let items: Vec<GrayVersion> = versions.map(|gray| GrayVersion::from(&**gray)).collect();
-        Ok(HttpResponse::json(&List { count: items.len(), offset: 0, items }))
-    }
-}
-
-#[derive(Debug)]
-struct GrayPut {
-    patch: GrayPatch<Content>,
-}
-
-impl Operation for GrayPut {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let GrayPatch { key, name, .. } = &self.patch;
-        if reply.is_none() {
-            let (patch, author) = (Box::new(self.patch.clone()), cx.author());
-            let request = Request::PatchGray { patch, author };
-            return Ok(Next::Request(edge::Request::Config(request)));
+fn patch_version(cx: &Context<'_>, patch: GrayPatch<Content>) -> Next {
+    let (key, name) = (patch.key.clone(), patch.name.clone());
+    let request = ask::config::PatchGray { patch: Box::new(patch), author: cx.author() };
+    Step::ask(request, move |_, published| match (published, &name) {
+        (Err(NotPublished::Conflicts(conflicts)), _) => {
+            Err(cas_conflict(match &*conflicts[0].current_md5 {
+                "" => format!("{key} has no version {name}"),
+                md5 => format!("{key} {name} has changed: its md5 is {md5}"),
+            }))
         }
-        match (config_outcome(reply)?, name) {
-            (Outcome::Conflicts(conflicts), _) => {
-                Err(cas_conflict(match &*conflicts[0].current_md5 {
-                    "" => format!("{key} has no version {name}"),
-                    md5 => format!("{key} {name} has changed: its md5 is {md5}"),
-                }))
-            }
-            (Outcome::Missing, GrayName::Labels(name)) => Err(invalid_name(name)),
-            (Outcome::Missing, _) => Err(Problem::invalid(
-                "nothing was published",
-                "a new version `beta` needs the addresses of its clients",
-                "add them as `ips`",
-            )),
-            (outcome, _) => put::respond(&[key], outcome),
-        }
-    }
-}
-
-#[derive(Debug)]
-struct GrayDelete {
-    key: ConfigKey,
-    name: GrayName,
-}
-
-impl Operation for GrayDelete {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let Self { key, name } = self;
-        if reply.is_none() {
-            let (key, name, author) = (key.clone(), name.clone(), cx.author());
-            return Ok(Next::Request(edge::Request::Config(Request::RemoveGray {
-                key,
-                name,
-                author,
-            })));
-        }
-        if remove_result(reply)? {
-            return Ok(HttpResponse::json(&WriteResult { revision: None, changed: true }));
-        }
-        Err(no_version(key, name))
-    }
-}
-
-/// Publishes a gray version to all clients, and removes it.
-#[derive(Debug)]
-struct GrayPublish {
-    key: ConfigKey,
-    name: GrayName,
-    /// Required md5 of the formal version.
-    cas_md5: Option<Arc<str>>,
-}
-
-impl Operation for GrayPublish {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let Self { key, name, cas_md5 } = self;
-        if reply.is_none() {
-            let (key, name, cas_md5) = (key.clone(), name.clone(), cas_md5.clone());
-            let request = Request::PromoteGray { key, name, cas_md5, author: cx.author() };
-            return Ok(Next::Request(edge::Request::Config(request)));
-        }
-        match config_outcome(reply)? {
-            Outcome::Missing => Err(no_version(key, name)),
-            outcome => put::respond(&[key], outcome),
-        }
-    }
+        (Err(NotPublished::Missing), GrayName::Labels(name)) => Err(invalid_name(name)),
+        (Err(NotPublished::Missing), _) => Err(Problem::invalid(
+            "nothing was published",
+            "a new version `beta` needs the addresses of its clients",
+            "add them as `ips`",
+        )),
+        (published, _) => put::respond(&[key], published),
+    })
 }

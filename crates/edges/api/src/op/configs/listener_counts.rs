@@ -1,21 +1,17 @@
 //! GET /v1/config-listeners: counts the listeners of several configs, from all nodes.
 
-use super::listeners::{listeners, request_listeners};
+use super::listeners::own_listeners;
 use crate::{
-    all_nodes::{self, AllNodes, Merge},
+    all_nodes::{self, Merge},
     names,
-    operation::{
-        Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
-    },
+    operation::{Context, HttpRequest, Next, Plan, json},
     problem::Problem,
 };
 use access::Action;
 use api_types::{GrayListeners, ListenerCount, ListenerCounts};
 use config::ConfigKey;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use edge::Right;
+use std::{collections::BTreeMap, sync::Arc, vec};
 
 /// Maximum number of configs in one request. That many names fit into a URI, even if each has the
 /// maximum length.
@@ -33,10 +29,9 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         ));
     }
     let right = Right::ToAll(Action::Read, keys.iter().map(crate::op::config_resource).collect());
-    Ok(match request.all_nodes() {
-        Some(uri) => Plan::new(right, AllNodes::<ListenerCounts>::new(uri)),
-        None => Plan::new(right, OwnListenerCounts { keys, items: Vec::new() }),
-    })
+    Ok(all_nodes::plan::<ListenerCounts>(request, right, |_| {
+        count_own(keys.into_iter(), Vec::new())
+    }))
 }
 
 fn parse_key(name: &str) -> Result<ConfigKey, Problem> {
@@ -56,36 +51,43 @@ fn parse_key(name: &str) -> Result<ConfigKey, Problem> {
 }
 
 /// Counts the listeners that are connected to this node, one config after another.
-#[derive(Debug)]
-struct OwnListenerCounts {
-    keys: Vec<ConfigKey>,
-    items: Vec<ListenerCount>,
+fn count_own(mut keys: vec::IntoIter<ConfigKey>, mut items: Vec<ListenerCount>) -> Next {
+    let Some(key) = keys.next() else { return json(&ListenerCounts { items, silent: Vec::new() }) };
+    let (mut count, mut grays) = (empty_count(&key), BTreeMap::<String, usize>::new());
+    own_listeners(key, move |_, listeners| {
+        for (listener, gray) in listeners {
+            count.listeners += 1;
+            count.behind += usize::from(!listener.is_current);
+            if let Some(name) = gray {
+                *grays.entry(name).or_default() += 1;
+            }
+        }
+        let gray = grays.into_iter().map(|(name, listeners)| GrayListeners { name, listeners });
+        items.push(ListenerCount { gray: gray.collect(), ..count });
+        count_own(keys, items)
+    })
 }
 
-impl Operation for OwnListenerCounts {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_some() {
-            let key = &self.keys[self.items.len()];
-            let (mut count, mut grays) = (empty_count(key), BTreeMap::<String, usize>::new());
-            for (listener, gray) in listeners(cx, key, reply)? {
-                count.listeners += 1;
-                count.behind += usize::from(!listener.is_current);
-                if let Some(name) = gray {
-                    *grays.entry(name).or_default() += 1;
-                }
-            }
-            let gray = grays.into_iter().map(|(name, listeners)| GrayListeners { name, listeners });
-            count.gray = gray.collect();
-            self.items.push(count);
-        }
-        Ok(match self.keys.get(self.items.len()) {
-            Some(key) => Next::Request(request_listeners(key.clone())),
-            None => {
-                let items = std::mem::take(&mut self.items);
-                HttpResponse::json(&ListenerCounts { items, silent: Vec::new() })
-            }
-        })
+/// Adds the listeners of any number of configs on all nodes to `counts`.
+pub(crate) fn count_all(
+    cx: &Context<'_>,
+    mut keys: Vec<ConfigKey>,
+    mut counts: ListenerCounts,
+    then: impl FnOnce(&Context<'_>, ListenerCounts) -> Next + Send + 'static,
+) -> Next {
+    if keys.is_empty() {
+        counts.silent.sort_unstable();
+        counts.silent.dedup();
+        return then(cx, counts);
     }
+    // The names need no percent-encoding, because valid names contain only URI-safe characters.
+    let names = keys.drain(keys.len().saturating_sub(CONFIGS_MAX)..).map(|key| key.to_string());
+    let uri = format!("/v1/config-listeners?configs={}", names.collect::<Vec<_>>().join(","));
+    all_nodes::read_merged(cx, uri.into(), move |cx, more: ListenerCounts| {
+        counts.items.extend(more.items);
+        counts.silent.extend(more.silent);
+        count_all(cx, keys, counts, then)
+    })
 }
 
 fn empty_count(key: &ConfigKey) -> ListenerCount {
@@ -110,60 +112,5 @@ impl Merge for ListenerCounts {
             items.iter_mut().zip(other).for_each(|(sum, count)| sum.add(count));
         }
         Self { items, silent }
-    }
-}
-
-/// Counts the listeners of any number of configs on all nodes, as a part of another operation.
-#[derive(Debug, Default)]
-pub(crate) struct ListenerCounter {
-    remaining: Vec<ConfigKey>,
-    counts: Vec<ListenerCount>,
-    silent: BTreeSet<String>,
-}
-
-impl ListenerCounter {
-    pub(crate) fn new(keys: impl IntoIterator<Item = ConfigKey>) -> Self {
-        Self { remaining: keys.into_iter().collect(), ..Self::default() }
-    }
-
-    /// Handles the reply to the last request. Returns the next step, or `None` if all listeners are counted.
-    pub(crate) fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Option<Next> {
-        match reply {
-            None => {}
-            Some(edge::Reply::Responses { responses, silent }) => {
-                match all_nodes::merge::<ListenerCounts>(
-                    cx.views,
-                    cx.facts.connection.node,
-                    responses,
-                    silent,
-                ) {
-                    Ok(ListenerCounts { items, silent }) => {
-                        self.counts.extend(items);
-                        self.silent.extend(silent);
-                    }
-                    Err(response) => return Some(Next::Relay(response)),
-                }
-            }
-            other => unexpected_reply(&other),
-        }
-        if self.remaining.is_empty() {
-            return None;
-        }
-        let first = self.remaining.len().saturating_sub(CONFIGS_MAX);
-        // The names need no percent-encoding, because valid names contain only URI-safe characters.
-        let names = self.remaining.drain(first..).map(|key| key.to_string());
-        let names = names.collect::<Vec<_>>().join(",");
-        let uri = format!("/v1/config-listeners?configs={names}").into();
-        Some(Next::Request(all_nodes::request(cx.principal, cx.quota_owner(), uri)))
-    }
-
-    /// Listeners of a config.
-    pub(crate) fn count(&self, key: &ConfigKey) -> Option<&ListenerCount> {
-        self.counts.iter().find(|count| count.is_of(key))
-    }
-
-    /// Nodes that did not answer.
-    pub(crate) fn silent(&self) -> Vec<String> {
-        self.silent.iter().cloned().collect()
     }
 }

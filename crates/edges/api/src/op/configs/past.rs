@@ -1,17 +1,16 @@
 //! POST /v1/config-history: imports the history of configs that are being migrated from another
 //! server.
 
-use crate::op::{config_outcome, config_resource};
 use crate::{
     names,
-    operation::{
-        Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
-    },
+    op::config_resource,
+    operation::{HttpRequest, Plan, Step},
     problem::Problem,
 };
 use access::{Action, Resource};
-use api_types::{PastChange, PastOperation, WriteResult, parse_rfc3339};
-use config::{Author, ConfigKey, Details, Outcome, PastVersion};
+use api_types::{PastChange, PastOperation, parse_rfc3339};
+use config::{Author, ConfigKey, Details, PastVersion};
+use edge::{Right, ask};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let changes: Vec<PastChange> = request.json()?;
@@ -20,7 +19,11 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     // Only administrators may record past versions, because the request can name any user as their author.
     let mut resources = vec![Resource::Accounts];
     resources.extend(versions.iter().map(|version| config_resource(&version.key)));
-    Ok(Plan::new(Right::ToAll(Action::Write, resources), ConfigPast { versions }))
+    Ok(Plan::new(Right::ToAll(Action::Write, resources), |_| {
+        Step::ask(ask::config::RecordPast { versions }, |_, published| {
+            super::put::respond(&[], published)
+        })
+    }))
 }
 
 fn version(change: PastChange) -> Result<PastVersion, Problem> {
@@ -53,26 +56,4 @@ fn version(change: PastChange) -> Result<PastVersion, Problem> {
         author: Author { user: change.modified_by, address: change.address },
         at_ms,
     })
-}
-
-#[derive(Debug)]
-struct ConfigPast {
-    versions: Vec<PastVersion>,
-}
-
-impl Operation for ConfigPast {
-    fn resume(&mut self, _cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_none() {
-            let versions = std::mem::take(&mut self.versions);
-            return Ok(Next::Request(edge::Request::Config(config::Request::RecordPast {
-                versions,
-            })));
-        }
-        match config_outcome(reply)? {
-            Outcome::Published(revision) => {
-                Ok(HttpResponse::json(&WriteResult { revision: Some(revision.0), changed: true }))
-            }
-            other => unexpected_reply(&Some(edge::Reply::Config(config::Reply::Outcome(other)))),
-        }
-    }
 }

@@ -2,22 +2,23 @@
 //! /v1/configs.
 
 use super::{
-    listener_counts::ListenerCounter,
+    listener_counts::count_all,
     publish::{ParsedChange, keys_of, parse_changes},
     put,
 };
-use crate::op::{config_refusal, config_reply};
 use crate::{
-    operation::{
-        Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
-    },
+    op::config_refusal,
+    operation::{Context, HttpRequest, Next, Plan, Step, json},
     problem::Problem,
 };
 use access::Action;
-use api_types::{ChangeEffect, ConfigPlan};
+use api_types::{ChangeEffect, ConfigPlan, ListenerCounts};
 use base::Consistency;
 use config::{CHANGES_MAX, ConfigKey, Entry, GrayName};
-use edge::{ContentDiff, ContentPair, HostReply, HostRequest};
+use edge::{
+    ContentDiff, ContentPair, Right,
+    ask::{self, Failure},
+};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -27,78 +28,57 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     }
     // The response contains parts of the current contents, so the client must have the right to read them.
     let right = Right::ToAll(Action::Read, resources);
-    let counter = ListenerCounter::new(changes.iter().map(|change| change.key.clone()));
-    let plan = ShowPlan { changes, refusal: None, effects: Vec::new(), counter };
-    Ok(Plan::new(right, plan).with_consistency(Consistency::Linearizable))
+    Ok(Plan::new(right, |_| check(changes)).with_consistency(Consistency::Linearizable))
 }
 
-/// Checks the changes as a publish would, compares the contents, and then counts the listeners.
-#[derive(Debug)]
-struct ShowPlan {
-    changes: Vec<ParsedChange>,
-    /// Error with which a publish would refuse the changes.
-    refusal: Option<api_types::Problem>,
-    /// Effects of the changes, at first without their listeners.
-    effects: Vec<ChangeEffect>,
-    counter: ListenerCounter,
-}
-
-impl Operation for ShowPlan {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let listeners = match reply {
-            None => {
-                let patches: Vec<_> = self.changes.iter().map(ParsedChange::patch).collect();
-                let check = config::Request::CheckMany { patches };
-                return Ok(Next::Request(edge::Request::Config(check)));
-            }
-            Some(reply @ edge::Reply::Config(_)) => {
-                let location = format!("POST /v1/configs on {}", cx.node_name());
-                self.refusal = self.refusal(reply).map(|problem| problem.describe(&location));
-                let pairs = self.changes.iter().map(|change| contents(cx, change)).collect();
-                return Ok(Next::Request(HostRequest::Compare(pairs).into()));
-            }
-            Some(edge::Reply::Host(HostReply::Compared(diffs))) => {
-                let effects = self.changes.iter().zip(diffs);
-                self.effects = effects.map(|(change, diff)| effect(cx, change, diff)).collect();
-                None
-            }
-            Some(reply) => Some(reply),
+/// Checks the changes as a publish would.
+fn check(changes: Vec<ParsedChange>) -> Next {
+    let patches = changes.iter().map(ParsedChange::patch).collect();
+    Step::try_ask(ask::config::CheckMany { patches }, |cx, checked| {
+        let refusal = match checked {
+            Ok(reason) => reason.map(|reason| put::refusal(&keys_of(&changes), reason)),
+            Err(Failure::Config(why)) => Some(config_refusal(&why)),
+            Err(failure) => return Err(crate::op::problem(cx, failure)),
         };
-        if let Some(next) = self.counter.resume(cx, listeners) {
-            return Ok(next);
-        }
-        self.add_listeners(cx);
-        let (changes, refusal) = (std::mem::take(&mut self.effects), self.refusal.take());
-        Ok(HttpResponse::json(&ConfigPlan { changes, silent: self.counter.silent(), refusal }))
-    }
+        let location = format!("POST /v1/configs on {}", cx.node_name());
+        compare(cx, changes, refusal.map(|problem| problem.describe(&location)))
+    })
 }
 
-impl ShowPlan {
-    /// Problem with which a publish would refuse the changes, from the reply to `CheckMany`.
-    fn refusal(&self, reply: edge::Reply) -> Option<Problem> {
-        match config_reply(Some(reply)) {
-            Err(problem) => Some(problem),
-            Ok(config::Reply::Checked(outcome)) => {
-                outcome.map(|outcome| put::refusal(&keys_of(&self.changes), outcome))
+/// Compares the contents, and counts the listeners.
+fn compare(
+    cx: &Context<'_>,
+    changes: Vec<ParsedChange>,
+    refusal: Option<api_types::Problem>,
+) -> Next {
+    let pairs = changes.iter().map(|change| contents(cx, change)).collect();
+    Step::ask(ask::host::Compare { pairs }, move |cx, diffs| {
+        let effects = changes.iter().zip(diffs).map(|(change, diff)| effect(cx, change, diff));
+        let mut effects: Vec<ChangeEffect> = effects.collect();
+        count_all(cx, keys_of(&changes), ListenerCounts::default(), move |cx, counts| {
+            for (effect, change) in effects.iter_mut().zip(&changes) {
+                add_listeners(cx, effect, &change.key, &counts);
             }
-            Ok(other) => unexpected_reply(&Some(edge::Reply::Config(other))),
-        }
-    }
+            json(&ConfigPlan { changes: effects, silent: counts.silent, refusal })
+        })
+    })
+}
 
-    /// Fills in how many clients would receive each change. The clients of a running rollout are
-    /// included, because the change would end the rollout.
-    fn add_listeners(&mut self, cx: &Context<'_>) {
-        let rollout = GrayName::Rollout.to_string();
-        for (effect, change) in self.effects.iter_mut().zip(&self.changes) {
-            let Some(count) = self.counter.count(&change.key) else { continue };
-            let differs = effect.before_md5 != effect.after_md5;
-            effect.ends_rollout = differs && has_rollout(cx, &change.key);
-            effect.gray = count.gray.iter().filter(|gray| gray.name != rollout).cloned().collect();
-            if differs {
-                let in_gray: usize = effect.gray.iter().map(|gray| gray.listeners).sum();
-                effect.listeners = count.listeners.saturating_sub(in_gray);
-            }
-        }
+/// Fills in how many clients would receive a change. The clients of a running rollout are
+/// included, because the change would end the rollout.
+fn add_listeners(
+    cx: &Context<'_>,
+    effect: &mut ChangeEffect,
+    key: &ConfigKey,
+    counts: &ListenerCounts,
+) {
+    let Some(count) = counts.items.iter().find(|count| count.is_of(key)) else { return };
+    let (rollout, differs) = (GrayName::Rollout.to_string(), effect.before_md5 != effect.after_md5);
+    effect.ends_rollout = differs && has_rollout(cx, key);
+    effect.gray = count.gray.iter().filter(|gray| gray.name != rollout).cloned().collect();
+    if differs {
+        let in_gray: usize = effect.gray.iter().map(|gray| gray.listeners).sum();
+        effect.listeners = count.listeners.saturating_sub(in_gray);
     }
 }
 

@@ -2,21 +2,24 @@
 //! description, stay unchanged.
 
 use super::put;
-use crate::op::{config_outcome, config_resource};
 use crate::{
     names,
-    operation::{Context, HttpRequest, Next, Operation, Plan, Right},
+    op::config_resource,
+    operation::{HttpRequest, Plan},
     problem::Problem,
 };
 use access::{Action, Resource};
 use api_types::PlannedChange;
-use config::{ConfigKey, DetailsPatch, Patch, Request};
+use config::{ConfigKey, DetailsPatch, Patch};
+use edge::Right;
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (changes, resources) = parse_changes(request)?;
     let right = Right::ToAll(Action::Write, resources);
-    Ok(Plan::new(right, ConfigPublish { changes }))
+    Ok(Plan::new(right, move |cx| {
+        put::publish(cx, changes.iter().map(ParsedChange::patch).collect())
+    }))
 }
 
 /// Returns the changes in the body, and the resource of each change.
@@ -68,24 +71,6 @@ pub(crate) struct ParsedChange {
     pub(crate) update: DetailsPatch,
 }
 
-#[derive(Debug)]
-struct ConfigPublish {
-    changes: Vec<ParsedChange>,
-}
-
-impl Operation for ConfigPublish {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_some() {
-            return put::respond(&keys_of(&self.changes), config_outcome(reply)?);
-        }
-        let patches: Vec<_> = self.changes.iter().map(ParsedChange::patch).collect();
-        Ok(Next::Request(edge::Request::Config(Request::PatchMany {
-            patches,
-            author: cx.author(),
-        })))
-    }
-}
-
 impl ParsedChange {
     pub(crate) fn patch(&self) -> Patch {
         let Self { key, content, cas_md5, update } = self;
@@ -94,6 +79,6 @@ impl ParsedChange {
     }
 }
 
-pub(crate) fn keys_of(changes: &[ParsedChange]) -> Vec<&ConfigKey> {
-    changes.iter().map(|change| &change.key).collect()
+pub(crate) fn keys_of(changes: &[ParsedChange]) -> Vec<ConfigKey> {
+    changes.iter().map(|change| change.key.clone()).collect()
 }

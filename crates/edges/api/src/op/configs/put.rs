@@ -1,14 +1,15 @@
 //! PUT /v1/configs/{data_id}: publishes the body as content. With `If-Match: "md5"`, only if the
 //! current content has this md5. Omitted details, such as type and description, stay unchanged.
 
-use crate::op::{config_outcome, config_right, quota_exceeded};
 use crate::{
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    op::{config_right, no_config, quota_exceeded},
+    operation::{Context, HttpRequest, Next, Plan, Step, json},
     problem::Problem,
 };
 use access::Action;
 use api_types::WriteResult;
-use config::{CONTENT_TYPES, ConfigKey, Conflict, DetailsPatch, Outcome, Patch, Request};
+use config::{CONTENT_TYPES, ConfigKey, Conflict, DetailsPatch, Patch, RolloutRefusal};
+use edge::ask::config::{NotPublished, PatchMany, Published};
 use http::{
     HeaderMap,
     header::{IF_MATCH, IF_NONE_MATCH},
@@ -34,7 +35,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     })?;
     let right = config_right(Action::Write, &key);
     let to = Some((Arc::<str>::from(content).into(), details));
-    Ok(Plan::new(right, ConfigPut(Patch { key, cas_md5, to })))
+    Ok(Plan::new(right, |cx| publish(cx, vec![Patch { key, cas_md5, to }])))
 }
 
 pub(crate) fn required_md5(headers: &HeaderMap) -> Result<Option<Arc<str>>, Problem> {
@@ -81,55 +82,51 @@ pub(crate) fn check_type(details: &DetailsPatch) -> Result<(), Problem> {
     }
 }
 
-#[derive(Debug)]
-struct ConfigPut(Patch);
-
-impl Operation for ConfigPut {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_some() {
-            return respond(&[&self.0.key], config_outcome(reply)?);
-        }
-        let (patches, author) = (vec![self.0.clone()], cx.author());
-        Ok(Next::Request(edge::Request::Config(Request::PatchMany { patches, author })))
-    }
+pub(crate) fn publish(cx: &Context<'_>, patches: Vec<Patch>) -> Next {
+    let keys: Vec<ConfigKey> = patches.iter().map(|patch| patch.key.clone()).collect();
+    Step::ask(PatchMany { patches, author: cx.author() }, move |_, published| {
+        respond(&keys, published)
+    })
 }
 
 /// Response to a publish of these configs.
-pub(crate) fn respond(keys: &[&ConfigKey], outcome: Outcome) -> Result<Next, Problem> {
-    let revision = match outcome {
-        Outcome::Published(revision) => Some(revision.0),
-        Outcome::Unchanged => None,
-        refused => return Err(refusal(keys, refused)),
-    };
-    Ok(HttpResponse::json(&WriteResult { revision, changed: revision.is_some() }))
+pub(crate) fn respond(keys: &[ConfigKey], published: Published) -> Next {
+    let revision = published.map_err(|reason| refusal(keys, reason))?.map(|revision| revision.0);
+    json(&WriteResult { revision, changed: revision.is_some() })
 }
 
-/// Problem for a publish of these configs that was refused with this outcome.
-pub(crate) fn refusal(keys: &[&ConfigKey], outcome: Outcome) -> Problem {
-    match outcome {
-        Outcome::Conflicts(conflicts) => {
+/// Problem for a publish of these configs that was refused for this reason.
+pub(crate) fn refusal(keys: &[ConfigKey], reason: NotPublished) -> Problem {
+    match reason {
+        NotPublished::Conflicts(conflicts) => {
             let reason =
                 |conflict: &Conflict| Some(conflict_reason(keys.get(conflict.at)?, conflict));
             cas_conflict(conflicts.iter().filter_map(reason).collect::<Vec<_>>().join("; "))
         }
-        Outcome::KeyMissing(key) => Problem::invalid(
+        NotPublished::KeyMissing(key) => Problem::invalid(
             "nothing was published",
             format!("{key} is encrypted, and the new content has no key"),
             "send its key as `encrypted_data_key` (--encrypted-data-key), or an empty key for a content in plain text",
         ),
-        Outcome::QuotaExceeded { bytes_max } => quota_exceeded(bytes_max),
-        Outcome::TooManyVersions { limit } => Problem::limit(
+        NotPublished::QuotaExceeded { bytes_max } => quota_exceeded(bytes_max),
+        NotPublished::TooManyVersions { limit } => Problem::limit(
             "nothing was published",
             format!("the config has {limit} gray versions already"),
             "remove one of them",
         ),
-        other @ (Outcome::Published(_)
-        | Outcome::Unchanged
-        | Outcome::Missing
-        | Outcome::Removed { .. }
-        | Outcome::RolloutRefused(_)) => {
-            unexpected_reply(&Some(edge::Reply::Config(config::Reply::Outcome(other))))
+        NotPublished::Missing | NotPublished::RolloutRefused(RolloutRefusal::NoConfig) => {
+            no_config(&keys[0])
         }
+        NotPublished::RolloutRefused(RolloutRefusal::AlreadyRuns) => Problem::conflict(
+            "nothing was published",
+            format!("a rollout of {} is running", keys[0]),
+            "wait for its end, or roll it back with `trine config rollout stop`",
+        ),
+        NotPublished::RolloutRefused(RolloutRefusal::TooMany { limit }) => Problem::limit(
+            "nothing was published",
+            format!("{limit} rollouts are running already"),
+            "wait until one of them has ended",
+        ),
     }
 }
 

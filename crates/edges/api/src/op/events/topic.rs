@@ -5,7 +5,6 @@ use super::{Reader, journal::JournalTopic};
 use crate::{
     all_nodes, auth, names,
     op::{config_resource, service_resource},
-    operation::{Right, unexpected_reply},
     problem::Problem,
     stream::{EventIds, ServerEvent, Watch},
 };
@@ -14,6 +13,10 @@ use api_types::{Agreement, Perspectives, RefusedTopic, ServicesVersion, Status};
 use base::{Duration, Instant};
 use bytes::{Bytes, BytesMut};
 use config::ConfigKey;
+use edge::{
+    Right,
+    ask::{self, Ask},
+};
 use naming::ServiceKey;
 use serde::Serialize;
 
@@ -119,7 +122,8 @@ impl Topic {
     /// Request for the newest state. `None` if the state can be read directly from the views.
     pub(super) fn request(&mut self, reader: &Reader<'_>) -> Option<edge::Request> {
         let by = || reader.quota_owner.clone();
-        let all_nodes = |uri: &str| all_nodes::request(reader.principal, by(), uri.into());
+        let all_nodes =
+            |uri: &str| all_nodes::request(reader.principal, by(), uri.into()).into_request();
         match &mut self.state {
             State::Published(_) | State::Services(_) => None,
             State::Status(_) => Some(edge::Request::Status),
@@ -142,10 +146,9 @@ impl Topic {
         reply: Option<edge::Reply>,
         events: &mut BytesMut,
     ) -> Option<Bytes> {
-        match (&mut self.state, reply) {
-            // The failed read is skipped, because the next one may succeed.
-            (_, Some(edge::Reply::Unavailable(_))) => {}
-            (State::Published(watch), None) => {
+        // A failed read is skipped, because the next one may succeed.
+        match &mut self.state {
+            State::Published(watch) => {
                 watch.refresh(reader.views);
                 let event = watch.next_event(reader.views, EventIds::None)?;
                 if event.len() > edge::SMALL_OUTPUT_BYTES_MAX {
@@ -153,33 +156,29 @@ impl Topic {
                 }
                 events.extend_from_slice(&event);
             }
-            (State::Services(sent), None) => {
+            State::Services(sent) => {
                 let version = reader.views.last_version();
                 if sent.replace(version) != Some(version) {
                     let event = ServerEvent::new("services", &ServicesVersion { version });
                     events.extend_from_slice(&event.encode());
                 }
             }
-            (State::Status(sent), Some(edge::Reply::Status(status))) => {
+            State::Status(sent) => {
+                let status = ask::Status::answer(reply?).ok()?;
                 let newest = Box::new(Status::of(&status, reader.views));
                 send_change("status", newest, sent, without_times, events);
             }
-            (State::Agreement(sent), Some(edge::Reply::Responses { responses, silent })) => {
-                if let Ok(newest) = all_nodes::merge(reader.views, reader.node, responses, silent) {
-                    send_change("agreement", newest, sent, without_period, events);
-                }
+            State::Agreement(sent) => {
+                send_change("agreement", merge(reader, reply?)?, sent, without_period, events)
             }
-            (State::Perspectives(sent), Some(edge::Reply::Responses { responses, silent })) => {
-                if let Ok(newest) = all_nodes::merge(reader.views, reader.node, responses, silent) {
-                    // Unlike for `status`, a changed lag or round-trip time causes an event,
-                    // because the web console shows these values.
-                    send_change("perspectives", newest, sent, |newest| newest, events);
-                }
+            // Unlike for `status`, a changed lag or round-trip time causes an event, because the web console shows these values.
+            State::Perspectives(sent) => {
+                send_change("perspectives", merge(reader, reply?)?, sent, |newest| newest, events)
             }
-            (State::Journal(topic), Some(edge::Reply::Journal { events: found, has_gap })) => {
+            State::Journal(topic) => {
+                let (found, has_gap) = ask::Journal::answer(reply?).ok()?;
                 topic.update(reader, &found, has_gap, events);
             }
-            (_, other) => unexpected_reply(&other),
         }
         None
     }
@@ -232,4 +231,8 @@ fn unknown_topic(name: &str) -> Problem {
          `service:NAMESPACE/GROUP/NAME` and `config:NAMESPACE/GROUP/DATA_ID`",
         "correct it",
     )
+}
+
+fn merge<T: all_nodes::Merge>(reader: &Reader<'_>, reply: edge::Reply) -> Option<T> {
+    all_nodes::merge(reader.views, reader.node, ask::Read::answer(reply).ok()?).ok()
 }

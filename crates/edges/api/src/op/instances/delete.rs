@@ -2,59 +2,36 @@
 //! beats.
 
 use super::get::InstanceKey;
-use crate::op::{naming_reply, service_right};
 use crate::{
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    op::service_right,
+    operation::{Context, HttpRequest, Next, Plan, Step, written},
     problem::Problem,
 };
 use access::Action;
-use api_types::WriteResult;
+use edge::ask;
 use naming::ClientId;
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let instance = InstanceKey::parse(request)?;
-    Ok(Plan::new(service_right(Action::Write, &instance.service), InstanceDelete { instance }))
+    Ok(Plan::new(service_right(Action::Write, &instance.service), |cx| remove(cx, instance)))
 }
 
-#[derive(Debug)]
-struct InstanceDelete {
-    instance: InstanceKey,
-}
-
-impl Operation for InstanceDelete {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_none() {
-            let found = self.instance.find(cx.views).ok_or_else(|| self.instance.not_found())?;
-            let instance = self.instance.clone();
-            let (ip, port) = (Arc::clone(&instance.ip), instance.port);
-            if !found.ephemeral {
-                let service = instance.service;
-                return Ok(Next::Request(edge::Request::Naming(
-                    naming::Request::DeregisterPersistent { service, ip, port },
-                )));
-            }
-            return Ok(Next::Request(edge::Request::Naming(naming::Request::Deregister {
-                client: ClientId::Address { ip: Arc::clone(&ip), port },
-                service: instance.service,
-                ip,
-                port,
-                cluster_name: instance.cluster,
-            })));
-        }
-        match naming_reply(reply)? {
-            naming::Reply::Done => {}
-            other => unexpected_reply(&Some(edge::Reply::Naming(other))),
-        }
-        // Checks that the instance is gone. If another client owns the registration, the registry
-        // reports success without removing it.
-        if self.instance.find(cx.views).is_some() {
-            return Err(Problem::conflict(
-                "the instance was not removed",
-                "it belongs to another client, which is still connected",
-                "stop this client; its instances are removed when its connection closes",
-            ));
-        }
-        Ok(HttpResponse::json(&WriteResult { revision: None, changed: true }))
+fn remove(cx: &Context<'_>, instance: InstanceKey) -> Next {
+    let found = instance.find(cx.views).ok_or_else(|| instance.not_found())?;
+    let InstanceKey { service, ip, port, cluster: cluster_name } = instance.clone();
+    // If another client owns the registration, the registry reports success without removing it.
+    let check = move |cx: &mut Context<'_>, ()| match instance.find(cx.views) {
+        None => written(true),
+        Some(_) => Err(Problem::conflict(
+            "the instance was not removed",
+            "it belongs to another client, which is still connected",
+            "stop this client; its instances are removed when its connection closes",
+        )),
+    };
+    if !found.ephemeral {
+        return Step::ask(ask::naming::DeregisterPersistent { service, ip, port }, check);
     }
+    let client = ClientId::Address { ip: Arc::clone(&ip), port };
+    Step::ask(ask::naming::Deregister { client, service, ip, port, cluster_name }, check)
 }

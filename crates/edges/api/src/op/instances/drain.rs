@@ -8,21 +8,24 @@
 //! DELETE on the same path ends a drain, even if the instance is gone.
 
 use super::get::InstanceKey;
-use crate::op::{naming_reply, service_right, services::subscribers::subscribers_uri};
 use crate::{
     all_nodes, auth,
     drain::Progress,
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    op::{service_right, services::subscribers::subscribers_uri},
+    operation::{Context, HttpRequest, Next, Plan, Step, stream, written},
     problem::Problem,
     stream::{ServerEvent, Watch},
     task::{Await, RunningTask, Task},
 };
 use access::{Action, Principal};
-use api_types::{Drain, DrainEvent, Settling, Subscribers, WriteResult, rfc3339};
+use api_types::{Drain, DrainEvent, Settling, Subscribers, rfc3339};
 use base::{Duration, Instant, NodeId, Now};
 use bytes::BytesMut;
-use edge::{QuotaOwner, Views};
-use naming::{Edit, FieldEdit, Outcome};
+use edge::{
+    QuotaOwner, Views,
+    ask::{self, Ask},
+};
+use naming::{Edit, FieldEdit};
 use std::sync::Arc;
 
 /// Default for the time to wait for confirmations.
@@ -42,33 +45,18 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let timeout = duration("timeout_ms", timeout_ms, TIMEOUT_DEFAULT)?;
     let uri = subscribers_uri(request, &instance);
     let right = service_right(Action::Write, &instance.service);
-    Ok(Plan::new(right, DrainInstance { instance, uri, settle, timeout, last, keep }))
-}
-
-pub(crate) fn parse_end(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    let instance = InstanceKey::parse(request)?;
-    Ok(Plan::new(service_right(Action::Write, &instance.service), EndDrain(instance)))
+    let drain = DrainInstance { instance, uri, settle, timeout, last, keep };
+    Ok(Plan::new(right, |cx| drain.run(cx)))
 }
 
 /// Removes the operator's choice whether the instance is enabled.
-#[derive(Debug)]
-struct EndDrain(InstanceKey);
-
-impl Operation for EndDrain {
-    fn resume(&mut self, _cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let changed = match reply {
-            None => {
-                let (enabled, weight) = (FieldEdit::Clear, FieldEdit::Keep);
-                let edit = Edit::Fields { enabled, weight, metadata: None };
-                return Ok(Next::Request(self.0.edit(edit)));
-            }
-            Some(edge::Reply::Naming(naming::Reply::Outcome(Outcome::Edited(addresses)))) => {
-                !addresses.is_empty()
-            }
-            reply => naming_reply(reply).map(|_| true)?,
-        };
-        Ok(HttpResponse::json(&WriteResult { revision: None, changed }))
-    }
+pub(crate) fn parse_end(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let instance = InstanceKey::parse(request)?;
+    Ok(Plan::new(service_right(Action::Write, &instance.service), move |_| {
+        let edit =
+            Edit::Fields { enabled: FieldEdit::Clear, weight: FieldEdit::Keep, metadata: None };
+        Step::ask(instance.edit(edit), |_, edited| written(!edited.is_empty()))
+    }))
 }
 
 fn duration(name: &str, ms: Option<u64>, default: Duration) -> Result<Duration, Problem> {
@@ -96,6 +84,31 @@ struct DrainInstance {
 }
 
 impl DrainInstance {
+    fn run(self, cx: &Context<'_>) -> Next {
+        // Listing the subscribers later requires the right to read the service. It is checked now, so that a drain
+        // without it fails before the instance is disabled.
+        let read = service_right(Action::Read, &self.instance.service);
+        auth::authorize(cx.views, cx.principal, &read)?;
+        self.check(cx.views)?;
+        let edit = if self.keep {
+            Edit::DisableUntilEnabled
+        } else {
+            Edit::Patch { enabled: Some(false), weight: None, metadata: None }
+        };
+        Step::ask(self.instance.edit(edit), move |cx, _| {
+            stream(Watch::Task(RunningTask::new(DrainTask {
+                node: cx.facts.connection.node,
+                uri: self.uri,
+                principal: cx.principal.clone(),
+                quota_owner: cx.quota_owner(),
+                settle: self.settle,
+                deadline: cx.now.instant.after(self.timeout),
+                settled_at: None,
+                delay: FIRST_DELAY,
+                progress: Progress::new(!self.settle.is_zero()),
+            })))
+        })
+    }
     /// # Errors
     /// If the instance does not exist, or if it is the last one that takes traffic and `last` is not set.
     fn check(&self, views: &dyn Views) -> Result<(), Problem> {
@@ -114,39 +127,6 @@ impl DrainInstance {
             "clients with a Nacos SDK ignore an empty list, so they would continue to call this instance",
             "start another instance first; `trine drain --last`, or `\"last\": true`, drains it anyway",
         ))
-    }
-}
-
-impl Operation for DrainInstance {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_none() {
-            // Listing the subscribers later requires the right to read the service. It is checked now, so that a drain
-            // without it fails before the instance is disabled.
-            let read = service_right(Action::Read, &self.instance.service);
-            auth::authorize(cx.views, cx.principal, &read)?;
-            self.check(cx.views)?;
-            let edit = if self.keep {
-                Edit::DisableUntilEnabled
-            } else {
-                Edit::Patch { enabled: Some(false), weight: None, metadata: None }
-            };
-            return Ok(Next::Request(self.instance.edit(edit)));
-        }
-        match naming_reply(reply)? {
-            naming::Reply::Done => {}
-            other => unexpected_reply(&Some(edge::Reply::Naming(other))),
-        }
-        Ok(Next::Watch(Watch::Task(RunningTask::new(DrainTask {
-            node: cx.facts.connection.node,
-            uri: Arc::clone(&self.uri),
-            principal: cx.principal.clone(),
-            quota_owner: cx.quota_owner(),
-            settle: self.settle,
-            deadline: cx.now.instant.after(self.timeout),
-            settled_at: None,
-            delay: FIRST_DELAY,
-            progress: Progress::new(!self.settle.is_zero()),
-        }))))
     }
 }
 
@@ -176,18 +156,13 @@ impl Task for DrainTask {
         reply: Option<edge::Reply>,
         events: &mut BytesMut,
     ) -> Await {
-        let newest = match reply {
-            None => {
-                let uri = Arc::clone(&self.uri);
-                let by = self.quota_owner.clone();
-                return Await::Reply(Box::new(all_nodes::request(&self.principal, by, uri)));
-            }
-            Some(edge::Reply::Responses { responses, silent }) => {
-                all_nodes::merge::<Subscribers>(views, self.node, responses, silent).ok()
-            }
-            Some(edge::Reply::Unavailable(_)) => None,
-            other => unexpected_reply(&other),
+        let Some(reply) = reply else {
+            let (by, uri) = (self.quota_owner.clone(), Arc::clone(&self.uri));
+            return Await::reply(all_nodes::request(&self.principal, by, uri));
         };
+        let responses = ask::Read::answer(reply).ok();
+        let newest =
+            responses.and_then(|all| all_nodes::merge::<Subscribers>(views, self.node, all).ok());
         let mut send = |event: DrainEvent| {
             events.extend_from_slice(&ServerEvent::new(event.name(), &event).encode())
         };

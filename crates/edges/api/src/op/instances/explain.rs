@@ -2,15 +2,15 @@
 //! returns the state of the instance on each node. With `at=`, explains the state at this time.
 
 use super::get::InstanceKey;
-use crate::op::{
-    explain::{Events, respond},
-    service_resource, service_right,
-    services::subscribers::subscribers_uri,
-};
 use crate::{
     all_nodes,
     explanation::{Arguments, Explanation, InstanceFacts, Timeline, explain_instance},
-    operation::{Context, HttpRequest, Next, Operation, Plan, unexpected_reply},
+    op::{
+        explain::{Events, respond},
+        service_resource, service_right,
+        services::subscribers::subscribers_uri,
+    },
+    operation::{Context, HttpRequest, Next, Plan, Step},
     past,
     problem::Problem,
 };
@@ -19,8 +19,10 @@ use api_types::{
     CallerCause, Instance, ListedCause, MissingCause, NodeState, Subscriber, Subscribers, Time,
 };
 use base::{Consistency, NodeId};
-use edge::{Disagreement, NodeResponse};
-use journal::Subject;
+use edge::{
+    Disagreement, NodeResponse,
+    ask::{self, Gathered},
+};
 use naming::{ServiceKey, ServiceView};
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -37,17 +39,17 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let at_ms = request.params.time("at")?;
     let right = service_right(Action::Read, &instance.service);
     let state_uri = request.all_nodes().and_then(|uri| state_uri(&uri));
-    let explain = ExplainInstance {
-        subject: instance.subject(),
-        subscribers_uri: subscribers_uri(request, &instance),
-        instance,
-        at_ms,
-        state_uri,
-        events: None,
-        states: None,
-        cut_off_from: Vec::new(),
-    };
-    Ok(Plan::new(right, explain).with_consistency(consistency))
+    let subscribers_uri = subscribers_uri(request, &instance);
+    Ok(Plan::new(right, move |cx| {
+        Events::read(cx, instance.subject(), at_ms, move |cx, events| {
+            let (states, cut_off_from) = Default::default();
+            let explain = ExplainInstance { instance, at_ms, events, states, cut_off_from };
+            // Without the URI, the client wants the state of this node only.
+            let Some(uri) = state_uri else { return explain.explain(cx, None) };
+            all_nodes::read(cx, uri, |cx, states| explain.with_states(cx, &states, subscribers_uri))
+        })
+    })
+    .with_consistency(consistency))
 }
 
 /// Converts the URI of this request to the URI of the instance, by removing `/explain` from the
@@ -60,59 +62,16 @@ fn state_uri(uri: &str) -> Option<Arc<str>> {
 #[derive(Debug)]
 struct ExplainInstance {
     instance: InstanceKey,
-    subject: Subject,
+
     /// Time whose state is explained; `None` for the current state.
     at_ms: Option<u64>,
-    /// Path and query of the instance, to read it from all nodes. `None` if the client wants the state of this node
-    /// only.
-    state_uri: Option<Arc<str>>,
-    /// Path and query of the subscribers of the service.
-    subscribers_uri: Arc<str>,
+
     /// Events from the journals of all nodes.
-    events: Option<Events>,
+    events: Events,
     /// The instance as each other node lists it.
-    states: Option<BTreeMap<NodeId, Option<Instance>>>,
+    states: BTreeMap<NodeId, Option<Instance>>,
     /// Nodes that this node cannot reach. Empty unless they are a majority of the other nodes.
     cut_off_from: Vec<NodeId>,
-}
-
-impl Operation for ExplainInstance {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let this = cx.facts.connection.node;
-        match reply {
-            None => Events::request(cx, &self.subject, self.at_ms),
-            Some(edge::Reply::Events { events, dropped, silent }) => {
-                self.events = Some(Events::new(cx, self.at_ms, (events, dropped, silent)));
-                match self.state_uri.clone() {
-                    Some(uri) => {
-                        Ok(Next::Request(all_nodes::request(cx.principal, cx.quota_owner(), uri)))
-                    }
-                    None => self.explain(cx, None),
-                }
-            }
-            Some(edge::Reply::Responses { responses, silent }) if self.states.is_none() => {
-                self.add_states(this, &responses, &silent);
-                Ok(Next::Request(match self.at_ms {
-                    Some(_) => edge::Request::Agreement,
-                    None => all_nodes::request(
-                        cx.principal,
-                        cx.quota_owner(),
-                        Arc::clone(&self.subscribers_uri),
-                    ),
-                }))
-            }
-            Some(edge::Reply::Responses { responses, silent }) => {
-                let found = all_nodes::merge::<Subscribers>(cx.views, this, responses, silent);
-                let stale = found.ok().and_then(|found| stale_subscribers(cx.now.unix_ms, &found));
-                self.explain(cx, stale)
-            }
-            Some(edge::Reply::Agreement(peers)) => {
-                self.cut_off_from = cut_off_from(&peers, self.at_ms.unwrap_or(cx.now.unix_ms));
-                self.explain(cx, None)
-            }
-            other => unexpected_reply(&other),
-        }
-    }
 }
 
 /// Finds the subscribers that have not confirmed their node's newest list within
@@ -144,13 +103,14 @@ fn cut_off_from(peers: &BTreeMap<NodeId, Vec<Disagreement>>, at_ms: u64) -> Vec<
 }
 
 impl ExplainInstance {
-    /// Adds the instance as each other node lists it. The `silent` nodes did not answer.
-    fn add_states(
-        &mut self,
-        this: NodeId,
-        responses: &[(NodeId, NodeResponse)],
-        silent: &[NodeId],
-    ) {
+    /// Adds the instance as each other node lists it. Then asks about the callers, or about the cuts of the past.
+    fn with_states(
+        mut self,
+        cx: &Context<'_>,
+        Gathered { found: responses, silent }: &all_nodes::Responses,
+        subscribers_uri: Arc<str>,
+    ) -> Next {
+        let this = cx.facts.connection.node;
         let others = listed_by_others(this, responses);
         if silent.len() > others.len() {
             self.cut_off_from = silent.to_vec();
@@ -159,17 +119,25 @@ impl ExplainInstance {
         // unknown.
         let answered = responses.iter().map(|(node, _)| *node);
         let unknown = answered.filter(|node| *node != this && !others.contains_key(node));
-        let events = self.events.as_mut().expect("the journals are read first");
-        events.add_silent(unknown.chain(silent.iter().copied()));
-        self.states = Some(others);
+        self.events.add_silent(unknown.chain(silent.iter().copied()));
+        self.states = others;
+        match self.at_ms {
+            Some(at_ms) => Step::ask(ask::Agreement {}, move |cx, peers| {
+                self.cut_off_from = cut_off_from(&peers, at_ms);
+                self.explain(cx, None)
+            }),
+            None => all_nodes::read(cx, subscribers_uri, move |cx, responses| {
+                let found = all_nodes::merge::<Subscribers>(cx.views, this, responses).ok();
+                self.explain(cx, found.and_then(|found| stale_subscribers(cx.now.unix_ms, &found)))
+            }),
+        }
     }
 
-    fn explain(&self, cx: &Context<'_>, callers: Option<CallerCause>) -> Result<Next, Problem> {
+    fn explain(&self, cx: &Context<'_>, callers: Option<CallerCause>) -> Next {
         let this = cx.facts.connection.node;
-        let events = self.events.as_ref().expect("the journals are read first");
-        let timeline = events.timeline(cx, &self.subject, self.at_ms);
+        let timeline = self.events.timeline(cx);
         // With `node=`, the other nodes were not asked for the instance.
-        let others = self.states.iter().flatten();
+        let others = self.states.iter();
         let view = past::service(cx, &self.instance.service, self.at_ms)?;
         let listed = view.as_ref().and_then(|view| self.instance.find_in(view));
         let facts = InstanceFacts {
@@ -199,7 +167,7 @@ impl ExplainInstance {
             );
         }
         let arguments = Arguments::of_instance(&self.instance.service, &self.instance.address());
-        Ok(respond(cx, &timeline, &explanation, &arguments, nodes.into_values().collect()))
+        respond(cx, &timeline, &explanation, &arguments, nodes.into_values().collect())
     }
 
     /// Looks for the instance's address under another cluster name, group or namespace, with the service name

@@ -1,17 +1,17 @@
 //! GET /v1/services/{name}/instances/{ip:port}: returns one instance. With `at=`, returns it as this node listed it at
 //! this time.
 
-use crate::op::service_right;
 use crate::{
     names,
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan},
+    op::service_right,
+    operation::{HttpRequest, Plan, json},
     past,
     problem::Problem,
 };
 use access::Action;
 use base::Consistency;
-use edge::Views;
-use naming::{Edit, Instance, InstanceAddress, Request, ServiceKey, ServiceView};
+use edge::{Views, ask::naming::EditInstances};
+use naming::{Edit, Instance, InstanceAddress, ServiceKey, ServiceView};
 use std::sync::Arc;
 
 #[derive(Clone, Debug)]
@@ -58,14 +58,10 @@ impl InstanceKey {
     }
 
     /// Request to override properties of the instance.
-    pub(crate) fn edit(&self, edit: Edit) -> edge::Request {
+    pub(crate) fn edit(&self, edit: Edit) -> EditInstances {
         let (ip, port) = (Arc::clone(&self.ip), self.port);
         let address = InstanceAddress { ip, port, cluster_name: Arc::clone(&self.cluster) };
-        edge::Request::Naming(Request::EditInstances {
-            service: self.service.clone(),
-            addresses: vec![address],
-            edit,
-        })
+        EditInstances { service: self.service.clone(), addresses: vec![address], edit }
     }
 
     pub(crate) fn not_found(&self) -> Problem {
@@ -88,20 +84,10 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let consistency = request.params.consistency(Consistency::Stale)?;
     let at_ms = request.params.time("at")?;
     let right = service_right(Action::Read, &key.service);
-    Ok(Plan::new(right, InstanceGet { key, at_ms }).with_consistency(consistency))
-}
-
-#[derive(Debug)]
-struct InstanceGet {
-    key: InstanceKey,
-    at_ms: Option<u64>,
-}
-
-impl Operation for InstanceGet {
-    fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let view = past::service(cx, &self.key.service, self.at_ms)?;
-        let instance = view.as_ref().and_then(|view| self.key.find_in(view));
-        let instance = instance.ok_or_else(|| self.key.not_found())?;
-        Ok(HttpResponse::json(&api_types::Instance::from(&**instance)))
-    }
+    let plan = Plan::new(right, move |cx| {
+        let view = past::service(cx, &key.service, at_ms)?;
+        let instance = view.as_ref().and_then(|view| key.find_in(view));
+        json(&api_types::Instance::from(&**instance.ok_or_else(|| key.not_found())?))
+    });
+    Ok(plan.with_consistency(consistency))
 }

@@ -1,10 +1,10 @@
 //! GET /v1/services/{name}/instances: returns the instances of a service with their clients, from all nodes. With
 //! `at=`, returns them as the nodes listed them at this time, without clients.
 
-use crate::op::{naming_reply, no_service, service_right};
 use crate::{
-    all_nodes::{AllNodes, Merge},
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    all_nodes::{self, Merge},
+    op::{no_service, service_right},
+    operation::{Context, HttpRequest, Next, Plan, Step, json},
     past,
     problem::Problem,
     stream::empty_service,
@@ -12,7 +12,7 @@ use crate::{
 use access::Action;
 use api_types::{Instance, ProvidedInstance, ProvidedInstances, Provider, rfc3339};
 use base::ConnectionId;
-use edge::{ConnectedClient, HostReply, HostRequest};
+use edge::{ConnectedClient, ask};
 use naming::{ClientName, InstanceAddress, ServiceKey};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -24,10 +24,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let service = request.params.service(&name)?;
     let at_ms = request.params.time("at")?;
     let right = service_right(Action::Read, &service);
-    Ok(match request.all_nodes() {
-        Some(uri) => Plan::new(right, AllNodes::<ProvidedInstances>::new(uri)),
-        None => Plan::new(right, OwnInstances { service, at_ms, providers: Vec::new() }),
-    })
+    let own = OwnInstances { service, at_ms, providers: Vec::new() };
+    Ok(all_nodes::plan::<ProvidedInstances>(request, right, |cx| own.run(cx)))
 }
 
 /// Instances that this node lists.
@@ -38,36 +36,24 @@ struct OwnInstances {
     providers: Vec<naming::Provider>,
 }
 
-impl Operation for OwnInstances {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        match reply {
-            // A past state is returned without clients, because past clients are not stored.
-            None if self.at_ms.is_some() => self.respond(cx, &[]),
-            None => {
-                let service = self.service.clone();
-                let request = naming::Request::Providers { service };
-                Ok(Next::Request(edge::Request::Naming(request)))
-            }
-            Some(edge::Reply::Host(HostReply::Clients(clients))) => self.respond(cx, &clients),
-            Some(reply) => {
-                match naming_reply(Some(reply))? {
-                    naming::Reply::Providers(providers) => self.providers = providers,
-                    other => unexpected_reply(&Some(edge::Reply::Naming(other))),
-                }
-                let node = cx.facts.connection.node;
-                let connections = self.providers.iter().filter_map(connection_of);
-                let own: BTreeSet<_> = connections.filter(|id| id.node == node).collect();
-                if own.is_empty() {
-                    return self.respond(cx, &[]);
-                }
-                Ok(Next::Request(HostRequest::FindClients(own).into()))
-            }
-        }
-    }
-}
-
 impl OwnInstances {
-    fn respond(&self, cx: &Context<'_>, clients: &[ConnectedClient]) -> Result<Next, Problem> {
+    fn run(mut self, cx: &Context<'_>) -> Next {
+        // A past state is returned without clients, because past clients are not stored.
+        if self.at_ms.is_some() {
+            return self.respond(cx, &[]);
+        }
+        Step::ask(ask::naming::Providers { service: self.service.clone() }, move |cx, providers| {
+            let connections = providers.iter().filter_map(connection_of);
+            let ids: BTreeSet<_> =
+                connections.filter(|id| id.node == cx.facts.connection.node).collect();
+            self.providers = providers;
+            if ids.is_empty() {
+                return self.respond(cx, &[]);
+            }
+            Step::ask(ask::host::FindClients { ids }, move |cx, clients| self.respond(cx, &clients))
+        })
+    }
+    fn respond(&self, cx: &Context<'_>, clients: &[ConnectedClient]) -> Next {
         let view = past::service(cx, &self.service, self.at_ms)?;
         // For a past time, an unknown service yields an empty list instead of an error, because
         // another node may have listed the service then.
@@ -86,7 +72,7 @@ impl OwnInstances {
                 provider: provider.map(|provider| describe(cx, provider, &clients)),
             }
         });
-        Ok(HttpResponse::json(&ProvidedInstances { items: items.collect(), silent: Vec::new() }))
+        json(&ProvidedInstances { items: items.collect(), silent: Vec::new() })
     }
 }
 

@@ -4,10 +4,10 @@
 //! restarts.
 
 use super::get::InstanceKey;
-use crate::op::{naming_reply, service_right};
 use crate::{
     names,
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    op::service_right,
+    operation::{HttpRequest, Plan, Step, json},
     problem::Problem,
 };
 use access::Action;
@@ -23,24 +23,11 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let weight = weight.map(names::weight).transpose()?;
     let edit = Edit::Patch { enabled, weight, metadata };
     let right = service_right(Action::Write, &instance.service);
-    Ok(Plan::new(right, InstancePatch { instance, edit }))
-}
-
-#[derive(Debug)]
-struct InstancePatch {
-    instance: InstanceKey,
-    edit: Edit,
-}
-
-impl Operation for InstancePatch {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let found = self.instance.find(cx.views).ok_or_else(|| self.instance.not_found())?;
-        if reply.is_none() {
-            return Ok(Next::Request(self.instance.edit(self.edit.clone())));
-        }
-        match naming_reply(reply)? {
-            naming::Reply::Done => Ok(HttpResponse::json(&Instance::from(&*found))),
-            other => unexpected_reply(&Some(edge::Reply::Naming(other))),
-        }
-    }
+    Ok(Plan::new(right, move |cx| {
+        instance.find(cx.views).ok_or_else(|| instance.not_found())?;
+        Step::ask(instance.edit(edit), move |cx, _| {
+            let edited = instance.find(cx.views).ok_or_else(|| instance.not_found())?;
+            json(&Instance::from(&*edited))
+        })
+    }))
 }

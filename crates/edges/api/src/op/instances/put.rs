@@ -1,13 +1,14 @@
 //! POST /v1/services/{name}/instances: registers an instance. An ephemeral one must be kept alive by beats.
 
-use crate::op::{naming_reply, service_right};
 use crate::{
     names,
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    op::service_right,
+    operation::{HttpRequest, Next, Plan, Step, json},
     problem::Problem,
 };
 use access::Action;
 use api_types::{Registration, RegistrationResult};
+use edge::ask;
 use naming::{ClientId, Instance, ServiceKey};
 use std::sync::Arc;
 
@@ -35,36 +36,19 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         metadata: registration.metadata,
         instance_id: None,
     };
-    Ok(Plan::new(service_right(Action::Write, &service), InstancePut { service, instance }))
+    Ok(Plan::new(service_right(Action::Write, &service), |_| register(service, instance)))
 }
 
-#[derive(Debug)]
-struct InstancePut {
-    service: ServiceKey,
-    instance: Instance,
-}
-
-impl Operation for InstancePut {
-    fn resume(&mut self, _cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_none() {
-            let (service, instance) = (self.service.clone(), self.instance.clone());
-            let (ip, port) = (Arc::clone(&instance.ip), instance.port);
-            return Ok(Next::Request(edge::Request::Naming(if instance.ephemeral {
-                let client = ClientId::Address { ip, port };
-                naming::Request::Register { client, service, instance }
-            } else {
-                naming::Request::RegisterPersistent { service, instance }
-            })));
-        }
-        match naming_reply(reply)? {
-            naming::Reply::Done => {}
-            other => unexpected_reply(&Some(edge::Reply::Naming(other))),
-        }
-        let custom = self.instance.metadata.get(EXPIRES_AFTER_KEY);
-        let expires_after_ms = self
-            .instance
-            .ephemeral
-            .then(|| custom.and_then(|text| text.parse().ok()).unwrap_or(EXPIRES_AFTER_MS));
-        Ok(HttpResponse::json(&RegistrationResult { expires_after_ms }))
+fn register(service: ServiceKey, instance: Instance) -> Next {
+    if !instance.ephemeral {
+        return Step::ask(ask::naming::RegisterPersistent { service, instance }, |_, ()| {
+            json(&RegistrationResult { expires_after_ms: None })
+        });
     }
+    let custom = instance.metadata.get(EXPIRES_AFTER_KEY).and_then(|text| text.parse().ok());
+    let expires_after_ms = Some(custom.unwrap_or(EXPIRES_AFTER_MS));
+    let client = ClientId::Address { ip: Arc::clone(&instance.ip), port: instance.port };
+    Step::ask(ask::naming::Register { client, service, instance }, move |_, ()| {
+        json(&RegistrationResult { expires_after_ms })
+    })
 }

@@ -1,13 +1,13 @@
 //! DELETE /v1/locks/{key}: releases a lock. With `force=true`, even if another client holds the lock.
 
-use crate::op::{lock_outcome, lock_right, not_held};
 use crate::{
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    op::{lock_right, not_held},
+    operation::{HttpRequest, Plan, Step, written},
     problem::Problem,
 };
 use access::Action;
-use api_types::WriteResult;
-use lock::{Outcome, Request, Token};
+use edge::ask;
+use lock::Token;
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -21,35 +21,10 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
             "send the token of your grant; `force=true` takes the lock from its holder",
         ));
     }
-    Ok(Plan::new(lock_right(Action::Write, &key), LockDelete { key, token }))
-}
-
-#[derive(Debug)]
-struct LockDelete {
-    key: Arc<str>,
-    token: Option<Token>,
-}
-
-impl Operation for LockDelete {
-    fn resume(&mut self, _: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_none() {
-            let (key, token) = (Arc::clone(&self.key), self.token);
-            return Ok(Next::Request(edge::Request::Lock(Request::Release { key, token })));
-        }
-        match lock_outcome(reply)? {
-            Outcome::Released => {
-                Ok(HttpResponse::json(&WriteResult { revision: None, changed: true }))
-            }
-            Outcome::NotHeld { current } => Err(not_held(&self.key, current)),
-            other @ (Outcome::Granted { .. }
-            | Outcome::Held { .. }
-            | Outcome::Holds { .. }
-            | Outcome::TimedOut
-            | Outcome::Renewed { .. }
-            | Outcome::Full { .. }
-            | Outcome::Ended) => {
-                unexpected_reply(&Some(edge::Reply::Lock(lock::Reply::Outcome(other))))
-            }
-        }
-    }
+    Ok(Plan::new(lock_right(Action::Write, &key), move |_| {
+        Step::ask(ask::lock::Release { key: Arc::clone(&key), token }, move |_, released| {
+            released.map_err(|why| not_held(&key, why))?;
+            written(true)
+        })
+    }))
 }

@@ -1,8 +1,8 @@
 //! GET /v1/locks/{key}: returns a held lock.
 
-use crate::op::lock_right;
 use crate::{
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan},
+    op::lock_right,
+    operation::{HttpRequest, Plan, json},
     problem::Problem,
 };
 use access::Action;
@@ -12,22 +12,12 @@ use base::Consistency;
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let key = request.segment(0).to_owned();
     let consistency = request.params.consistency(Consistency::Linearizable)?;
-    Ok(Plan::new(lock_right(Action::Read, &key), LockGet { key }).with_consistency(consistency))
-}
-
-#[derive(Debug)]
-struct LockGet {
-    key: String,
-}
-
-impl Operation for LockGet {
-    fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        match cx.views.lock(&self.key) {
-            Some(view) => Ok(HttpResponse::json(&Lock::from(&*view))),
-            None => Err(Problem::not_found(
-                format!("nobody holds the lock {}", self.key),
-                "`trine lock list` lists all held locks",
-            )),
-        }
-    }
+    let plan = Plan::new(lock_right(Action::Read, &key), move |cx| match cx.views.lock(&key) {
+        Some(view) => json(&Lock::from(&*view)),
+        None => Err(Problem::not_found(
+            format!("nobody holds the lock {key}"),
+            "`trine lock list` lists all held locks",
+        )),
+    });
+    Ok(plan.with_consistency(consistency))
 }

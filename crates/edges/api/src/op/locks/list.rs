@@ -1,8 +1,8 @@
 //! GET /v1/locks: returns all held locks.
 
-use crate::op::lock_right;
 use crate::{
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan},
+    op::lock_right,
+    operation::{HttpRequest, Plan, json},
     problem::Problem,
 };
 use access::Action;
@@ -12,23 +12,12 @@ use base::Consistency;
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let params = &mut request.params;
     let contains = params.take("contains").unwrap_or_default();
-    let page = params.page()?;
+    let (offset, limit) = params.page()?;
     let consistency = params.consistency(Consistency::Linearizable)?;
-    Ok(Plan::new(lock_right(Action::Read, "*"), LockList { contains, page })
-        .with_consistency(consistency))
-}
-
-#[derive(Debug)]
-struct LockList {
-    contains: String,
-    page: (usize, usize),
-}
-
-impl Operation for LockList {
-    fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let (offset, limit) = self.page;
-        let page = cx.views.locks(&self.contains, offset, limit);
+    let plan = Plan::new(lock_right(Action::Read, "*"), move |cx| {
+        let page = cx.views.locks(&contains, offset, limit);
         let items = page.items.iter().map(|view| Lock::from(&**view)).collect();
-        Ok(HttpResponse::json(&List { count: page.count, offset, items }))
-    }
+        json(&List { count: page.count, offset, items })
+    });
+    Ok(plan.with_consistency(consistency))
 }

@@ -1,16 +1,19 @@
 //! PUT /v1/locks/{key}: acquires a lock, and waits for it if requested. If the same owner already holds the lock,
 //! renews it.
 
-use crate::op::{lock_outcome, lock_right};
 use crate::{
     names,
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    op::lock_right,
+    operation::{HttpRequest, Plan, Step, json},
     problem::Problem,
 };
 use access::Action;
 use api_types::{Acquisition, Grant};
 use base::Duration;
-use lock::{Outcome, Request};
+use edge::ask::{
+    self,
+    lock::{Granted, NotGranted},
+};
 use std::sync::Arc;
 
 /// Default duration of a lease.
@@ -23,54 +26,20 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     names::visible("owner", &owner)?;
     let ttl = ttl_ms.map_or(TTL_DEFAULT, Duration::from_millis);
     let wait = Duration::from_millis(wait_ms.unwrap_or(0));
-    Ok(Plan::new(lock_right(Action::Write, &key), LockPut { key, owner, ttl, wait }))
-}
-
-#[derive(Debug)]
-struct LockPut {
-    key: Arc<str>,
-    owner: Arc<str>,
-    ttl: Duration,
-    wait: Duration,
-}
-
-impl Operation for LockPut {
-    fn resume(&mut self, _: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let (key, owner) = (Arc::clone(&self.key), Arc::clone(&self.owner));
-        if reply.is_none() {
-            let (ttl, wait) = (self.ttl, self.wait);
-            return Ok(Next::Request(edge::Request::Lock(Request::Acquire {
-                key,
-                owner,
-                ttl,
-                wait,
-            })));
-        }
-        let held = |why: String| {
-            Problem::new(
-                409,
-                "held",
-                format!("the lock {} was not granted", self.key),
-                why,
-                "wait longer for it, or try again later",
-            )
-        };
-        match lock_outcome(reply)? {
-            Outcome::Granted { token, ttl_ms } => {
-                Ok(HttpResponse::json(&Grant { key, token: token.0, ttl_ms }))
-            }
-            Outcome::Held { owner, token } => {
-                Err(held(format!("{owner} holds it with token {token}")))
-            }
-            Outcome::TimedOut => Err(held(format!("it was not released within {:?}", self.wait))),
-            other @ (Outcome::Renewed { .. }
-            | Outcome::Released
-            | Outcome::Holds { .. }
-            | Outcome::NotHeld { .. }
-            | Outcome::Full { .. }
-            | Outcome::Ended) => {
-                unexpected_reply(&Some(edge::Reply::Lock(lock::Reply::Outcome(other))))
-            }
-        }
-    }
+    Ok(Plan::new(lock_right(Action::Write, &key), move |_| {
+        let acquire = ask::lock::Acquire { key: Arc::clone(&key), owner, ttl, wait };
+        Step::ask(acquire, move |_, acquired| {
+            let why = match acquired {
+                Ok(Granted { token, ttl_ms }) => {
+                    return json(&Grant { key, token: token.0, ttl_ms });
+                }
+                Err(NotGranted::Held(owner, token)) => {
+                    format!("{owner} holds it with token {token}")
+                }
+                Err(NotGranted::TimedOut) => format!("it was not released within {wait:?}"),
+            };
+            let what = format!("the lock {key} was not granted");
+            Err(Problem::new(409, "held", what, why, "wait longer for it, or try again later"))
+        })
+    }))
 }

@@ -1,39 +1,33 @@
 //! GET /v1/namespaces: returns the namespaces in pages. With `watch=true`, sends all of them after each change.
 
 use crate::{
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right},
+    operation::{HttpRequest, Plan, json, stream},
     problem::Problem,
     stream::Watch,
 };
 use access::{Action, PUBLIC_NAMESPACE, Resource};
 use api_types::{List, Namespace};
 use base::Consistency;
-use edge::Views;
+use edge::{Right, Views};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    let page = request.params.page()?;
+    let (offset, limit) = request.params.page()?;
     let watch = request.params.take_as("watch", "`true` or `false`")?.unwrap_or(false);
     let consistency = request.params.consistency(Consistency::Linearizable)?;
     let right = Right::To(Action::Read, Resource::Namespaces);
-    if watch {
-        return Ok(Plan::new(right, NamespaceWatch).with_consistency(consistency));
-    }
-    Ok(Plan::new(right, NamespaceList { page }).with_consistency(consistency))
-}
-
-#[derive(Debug)]
-struct NamespaceList {
-    page: (usize, usize),
-}
-
-#[derive(Debug)]
-struct NamespaceWatch;
-
-impl Operation for NamespaceWatch {
-    fn resume(&mut self, _cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        Ok(Next::Watch(Watch::Namespaces { changed: true, sent: None }))
-    }
+    let plan = Plan::new(right, move |cx| {
+        if watch {
+            return stream(Watch::Namespaces { changed: true, sent: None });
+        }
+        let all = all(cx.views);
+        json(&List {
+            count: all.len(),
+            offset,
+            items: all.into_iter().skip(offset).take(limit).collect(),
+        })
+    });
+    Ok(plan.with_consistency(consistency))
 }
 
 /// All namespaces. The default one comes first.
@@ -57,13 +51,4 @@ fn describe(id: Arc<str>, known: Option<access::Namespace>) -> Namespace {
     let (name, description) =
         known.map_or_else(|| (id.clone(), Arc::default()), |it| (it.name, it.description));
     Namespace { id, name, description, implicit }
-}
-
-impl Operation for NamespaceList {
-    fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let (all, (offset, limit)) = (all(cx.views), self.page);
-        let count = all.len();
-        let items = all.into_iter().skip(offset).take(limit).collect();
-        Ok(HttpResponse::json(&List { count, offset, items }))
-    }
 }

@@ -1,17 +1,17 @@
 //! GET /livez, GET /readyz: probes for load balancers and orchestrators. They need no login, and wait for no mutex.
 
 use crate::{
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right},
+    operation::{Context, HttpRequest, HttpResponse, Next, Plan, json, respond},
     problem::Problem,
 };
 use api_types::state_name;
-use edge::{NodePhase, ReadinessCheck};
+use edge::{NodePhase, ReadinessCheck, Right};
 #[cfg(test)]
 use schemars::JsonSchema;
 use serde::Serialize;
 
 pub(crate) fn live(_request: &mut HttpRequest) -> Result<Plan, Problem> {
-    Ok(Plan::new(Right::Everyone, Live))
+    Ok(Plan::new(Right::Everyone, |_| json(&Health { state: "alive", reason: None, checks: None })))
 }
 
 pub(crate) fn ready(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -26,15 +26,7 @@ pub(crate) fn ready(request: &mut HttpRequest) -> Result<Plan, Problem> {
             ));
         }
     };
-    Ok(Plan::new(Right::Everyone, Ready { verbose }))
-}
-
-#[derive(Debug)]
-struct Live;
-
-#[derive(Debug)]
-struct Ready {
-    verbose: bool,
+    Ok(Plan::new(Right::Everyone, move |cx| readiness(cx, verbose)))
 }
 
 /// Health of the node. It contains neither the version nor any names, because it is readable without a login.
@@ -63,30 +55,22 @@ struct CheckLine {
     detail: String,
 }
 
-impl Operation for Live {
-    fn resume(&mut self, _cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        Ok(HttpResponse::json(&Health { state: "alive", reason: None, checks: None }))
-    }
-}
-
-impl Operation for Ready {
-    fn resume(&mut self, cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let checks: Vec<CheckLine> = cx
-            .views
-            .readiness()
-            .into_iter()
-            .map(|ReadinessCheck { name, passed, detail }| CheckLine { name, passed, detail })
-            .collect();
-        let failed = checks.iter().find(|check| !check.passed);
-        let reason = failed.map(|check| check.detail.clone());
-        let (status, state) = match (cx.views.state(), &reason) {
-            (NodePhase::Ready, None) => (200, NodePhase::Ready),
-            (NodePhase::Draining, _) => (503, NodePhase::Draining),
-            // The node may already serve clients while some checks still fail. Then it is not reported as ready.
-            (NodePhase::Ready | NodePhase::Starting, _) => (503, NodePhase::Starting),
-        };
-        let checks = self.verbose.then_some(checks);
-        let health = Health { state: state_name(state), reason, checks };
-        Ok(Next::Respond(HttpResponse::of(status, "application/json", &health)))
-    }
+fn readiness(cx: &Context<'_>, verbose: bool) -> Next {
+    let checks: Vec<CheckLine> = cx
+        .views
+        .readiness()
+        .into_iter()
+        .map(|ReadinessCheck { name, passed, detail }| CheckLine { name, passed, detail })
+        .collect();
+    let failed = checks.iter().find(|check| !check.passed);
+    let reason = failed.map(|check| check.detail.clone());
+    let (status, state) = match (cx.views.state(), &reason) {
+        (NodePhase::Ready, None) => (200, NodePhase::Ready),
+        (NodePhase::Draining, _) => (503, NodePhase::Draining),
+        // The node may already serve clients while some checks still fail. Then it is not reported as ready.
+        (NodePhase::Ready | NodePhase::Starting, _) => (503, NodePhase::Starting),
+    };
+    let checks = verbose.then_some(checks);
+    let health = Health { state: state_name(state), reason, checks };
+    respond(HttpResponse::of(status, "application/json", &health))
 }

@@ -2,44 +2,31 @@
 
 use crate::{
     names,
-    operation::{Context, Next, Operation, unexpected_reply},
+    operation::{Api, Context, Next, Step},
     problem::Problem,
 };
 use base::NodeId;
-use edge::NodeRead;
+use edge::{NodeRead, NodeResponse, Then, ask};
 
-/// Passes a read to one node and returns its response unchanged.
-#[derive(Debug)]
-pub(crate) struct ReadElsewhere {
-    pub(crate) node: NodeId,
-    pub(crate) read: NodeRead,
-}
-
-impl Operation for ReadElsewhere {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let node = self.node;
-        match reply {
-            None => {
-                let cluster = cx.views.cluster();
-                let is_member =
-                    |view: &membership::View| view.members.iter().any(|member| member.node == node);
-                if !cluster.as_deref().is_some_and(is_member) {
-                    return Err(names::no_member(&cx.names().of(node)));
-                }
-                let (by, from, read) = (cx.quota_owner(), Some(node), self.read.clone());
-                Ok(Next::Request(edge::Request::Read { by, from, read }))
-            }
-            Some(edge::Reply::Responses { mut responses, silent: _ }) => match responses.pop() {
-                Some((_, response)) => Ok(Next::Relay(response)),
-                None => Err(Problem::new(
-                    503,
-                    "unreachable",
-                    format!("{} did not answer", cx.names().of(node)),
-                    "there is no link to it, or it did not answer in time",
-                    "leave out `node`, or ask this node at its own address",
-                )),
-            },
-            other => unexpected_reply(&other),
-        }
+/// Passes a read to one node.
+pub(crate) fn ask(
+    cx: &Context<'_>,
+    node: NodeId,
+    read: NodeRead,
+    then: impl Then<Api, NodeResponse>,
+) -> Next {
+    if !cx.views.cluster().is_some_and(|view| view.members.iter().any(|it| it.node == node)) {
+        return Err(names::no_member(&cx.names().of(node)));
     }
+    let request = ask::Read { by: cx.quota_owner(), from: Some(node), read };
+    Step::ask(request, move |cx, mut responses| match responses.found.pop() {
+        Some((_, response)) => then(cx, response),
+        None => Err(Problem::new(
+            503,
+            "unreachable",
+            format!("{} did not answer", cx.names().of(node)),
+            "there is no link to it, or it did not answer in time",
+            "leave out `node`, or ask this node at its own address",
+        )),
+    })
 }

@@ -1,10 +1,11 @@
 //! GET /v1, GET /v1/openapi.json: returns the OpenAPI document. Needs no login, because it contains no data.
 
 use crate::{
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right},
+    operation::{HttpRequest, HttpResponse, JSON, Plan, respond},
     problem::Problem,
 };
 use bytes::Bytes;
+use edge::Right;
 use serde_json::Value;
 use std::sync::LazyLock;
 
@@ -18,20 +19,5 @@ static DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| {
 });
 
 pub(crate) fn parse(_request: &mut HttpRequest) -> Result<Plan, Problem> {
-    Ok(Plan::new(Right::Everyone, GetDocument))
-}
-
-#[derive(Debug)]
-struct GetDocument;
-
-impl Operation for GetDocument {
-    fn resume(&mut self, _cx: &Context<'_>, _reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        Ok(Next::Respond(HttpResponse {
-            status: 200,
-            content_type: "application/json",
-            body: DOCUMENT.clone(),
-            etag: None,
-            allow: None,
-        }))
-    }
+    Ok(Plan::new(Right::Everyone, |_| respond(HttpResponse::ok(JSON, DOCUMENT.clone()))))
 }

@@ -3,10 +3,13 @@
 //! Comparing all lists costs more than reading one. So the lists are compared only while the nodes themselves report
 //! that their registries differ (`GET /v1/cluster/agreement`).
 
-use crate::op::{cluster::verify::with_all_members, naming_reply};
-use crate::{operation::unexpected_reply, problem::Problem};
+use crate::{
+    op::cluster::verify::with_all_members,
+    operation::{Api, Next, Step},
+};
 use base::NodeId;
-use naming::{Request, ServiceKey, VerifyReport};
+use edge::{Then, ask};
+use naming::{ServiceKey, VerifyReport};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -45,32 +48,24 @@ impl DifferingServices {
         names.of_all(self.found.get(service).into_iter().flatten())
     }
 
-    /// Continues with the reply to the last request. In the first step, `reply` is `None`. Returns
-    /// the next request, or `None` at the end.
-    pub(crate) fn resume(
-        &mut self,
-        views: &dyn edge::Views,
-        reply: Option<edge::Reply>,
-    ) -> Result<Option<edge::Request>, Problem> {
-        match reply {
-            None => Ok(Some(edge::Request::Agreement)),
-            Some(edge::Reply::Agreement(peers)) => {
-                let differs = peers.values().flatten().any(|one| one.to_ms.is_none());
-                let empty = || Arc::from("");
-                let first = ServiceKey {
-                    namespace: Arc::clone(&self.namespace),
-                    group: empty(),
-                    name: empty(),
-                };
-                Ok(differs.then(|| compare(first)))
+    /// Compares the services, unless all nodes agree.
+    pub(crate) fn find(self, then: impl Then<Api, Self>) -> Next {
+        Step::ask(ask::Agreement {}, |cx, peers| {
+            if peers.values().flatten().all(|one| one.to_ms.is_some()) {
+                return then(cx, self);
             }
-            Some(reply) => match naming_reply(Some(reply))? {
-                naming::Reply::VerifyReport(report) => {
-                    Ok(self.add(with_all_members(*report, views)).map(compare))
-                }
-                other => unexpected_reply(&Some(edge::Reply::Naming(other))),
-            },
-        }
+            let (namespace, empty) = (Arc::clone(&self.namespace), Arc::<str>::from(""));
+            self.compare(ServiceKey { namespace, group: empty.clone(), name: empty }, then)
+        })
+    }
+
+    fn compare(mut self, after: ServiceKey, then: impl Then<Api, Self>) -> Next {
+        Step::ask(ask::naming::Verify { after: Some(after) }, move |cx, report| {
+            match self.add(with_all_members(*report, cx.views)) {
+                Some(last) => self.compare(last, then),
+                None => then(cx, self),
+            }
+        })
     }
 
     /// Adds the differences of a page. Returns the last service of the page if the next page must be compared, too.
@@ -86,8 +81,4 @@ impl DifferingServices {
         self.is_truncated |= report.more_differences || is_over_limit;
         last.filter(|_| !is_over_limit)
     }
-}
-
-fn compare(after: ServiceKey) -> edge::Request {
-    edge::Request::Naming(Request::Verify { after: Some(after) })
 }

@@ -1,20 +1,17 @@
 //! GET /v1/services: returns the services of a namespace.
 
 use super::{differing::DifferingServices, subscriber_counts};
-use crate::op::naming_reply;
 use crate::{
     all_nodes,
     filter::Filter,
-    operation::{
-        Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
-    },
+    operation::{Context, HttpRequest, Next, Plan, Step, json},
     problem::Problem,
     stream::service_or_empty,
 };
 use access::{Action, Resource};
 use api_types::{List, ServiceList, ServiceStates, ServiceSummary, SubscriberCounts};
 use base::Consistency;
-use edge::Views;
+use edge::{Right, Views, ask};
 use naming::{ServiceKey, ServiceView};
 use std::{cell::Cell, cmp::Reverse, str::FromStr, sync::Arc};
 
@@ -38,8 +35,17 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let differing =
         (state == Some(State::Differs)).then(|| DifferingServices::new(Arc::clone(&namespace)));
     let selection = Selection { namespace, filter, state, order, page };
-    let list = ListServices { selection, differing, on_all_nodes, found: None };
-    Ok(Plan::new(Right::To(Action::Read, resource), list).with_consistency(consistency))
+    let plan = Plan::new(Right::To(Action::Read, resource), move |cx| {
+        let list = move |cx: &Context<'_>, differing: Option<&DifferingServices>| {
+            CountedList { list: selection.list(cx.views, differing), counted: 0, on_all_nodes }
+                .count(cx)
+        };
+        match differing {
+            Some(differing) => differing.find(move |cx, differing| list(cx, Some(&differing))),
+            None => list(cx, None),
+        }
+    });
+    Ok(plan.with_consistency(consistency))
 }
 
 /// State of a service.
@@ -165,69 +171,39 @@ impl Selection {
     }
 }
 
-/// Lists services, and then counts their subscribers.
-#[derive(Debug)]
-struct ListServices {
-    selection: Selection,
-    /// Comparison of the nodes, for `State::Differs`.
-    differing: Option<DifferingServices>,
-    /// Whether to count the subscribers of all nodes, or only those of this node.
-    on_all_nodes: bool,
-    found: Option<CountedList>,
-}
-
 /// List whose subscribers are being counted.
 #[derive(Debug)]
 struct CountedList {
     list: ServiceList,
     /// Number of services whose subscribers were counted.
     counted: usize,
-}
-
-impl Operation for ListServices {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        let reply = match &mut self.differing {
-            Some(differing) if self.found.is_none() => match differing.resume(cx.views, reply)? {
-                Some(request) => return Ok(Next::Request(request)),
-                None => None,
-            },
-            _ => reply,
-        };
-        let found = self.found.get_or_insert_with(|| {
-            let list = self.selection.list(cx.views, self.differing.as_ref());
-            CountedList { list, counted: 0 }
-        });
-        match reply {
-            None => {}
-            Some(edge::Reply::Responses { responses, silent }) => {
-                let node = cx.facts.connection.node;
-                let merged =
-                    all_nodes::merge::<SubscriberCounts>(cx.views, node, responses, silent);
-                // The merge only fails if this node answered with a problem. Then no subscribers are counted.
-                let own = SubscriberCounts { counts: Vec::new(), silent: vec![cx.node_name()] };
-                let SubscriberCounts { counts, silent } = merged.unwrap_or(own);
-                found.add(&counts);
-                found.list.silent.extend(silent);
-            }
-            Some(reply) => match naming_reply(Some(reply))? {
-                naming::Reply::SubscriberCounts(counts) => found.add(&counts),
-                other => unexpected_reply(&Some(edge::Reply::Naming(other))),
-            },
-        }
-        let services = found.next();
-        if services.is_empty() {
-            return Ok(HttpResponse::json(&found.list));
-        }
-        if !self.on_all_nodes {
-            let request = naming::Request::CountSubscribers { services };
-            return Ok(Next::Request(edge::Request::Naming(request)));
-        }
-        let uri = subscriber_counts::uri(&services).into();
-        Ok(Next::Request(all_nodes::request(cx.principal, cx.quota_owner(), uri)))
-    }
+    /// Whether to count the subscribers of all nodes, or only those of this node.
+    on_all_nodes: bool,
 }
 
 impl CountedList {
+    /// Counts the subscribers of the remaining services, and responds.
+    fn count(mut self, cx: &Context<'_>) -> Next {
+        let services = self.next();
+        if services.is_empty() {
+            return json(&self.list);
+        }
+        if !self.on_all_nodes {
+            return Step::ask(ask::naming::CountSubscribers { services }, move |cx, counts| {
+                self.add(&counts);
+                self.count(cx)
+            });
+        }
+        all_nodes::read(cx, subscriber_counts::uri(&services).into(), move |cx, responses| {
+            let merged = all_nodes::merge(cx.views, cx.facts.connection.node, responses);
+            // The merge only fails if this node answered with a problem. Then no subscribers are counted.
+            let own = SubscriberCounts { counts: Vec::new(), silent: vec![cx.node_name()] };
+            let SubscriberCounts { counts, silent } = merged.unwrap_or(own);
+            self.add(&counts);
+            self.list.silent.extend(silent);
+            self.count(cx)
+        })
+    }
     /// Next services whose subscribers are to be counted, as many as fit into one request.
     fn next(&self) -> Vec<ServiceKey> {
         let mut bytes = 0;

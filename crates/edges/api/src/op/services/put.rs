@@ -1,15 +1,15 @@
 //! PUT /v1/services/{name}: creates an empty service, or changes the settings of a service.
 
-use crate::op::{naming_reply, service_right};
 use crate::{
     names,
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    op::service_right,
+    operation::{HttpRequest, Next, Plan, Step, written},
     problem::Problem,
 };
 use access::Action;
-use api_types::{ServiceUpdate, WriteResult};
-use edge::Reply;
-use naming::{Outcome, Refusal, Request, ServiceKey, ServiceMetadata};
+use api_types::ServiceUpdate;
+use edge::ask::{self, Failure};
+use naming::{Refusal, ServiceKey, ServiceMetadata};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let name = request.segment(0).to_owned();
@@ -28,41 +28,19 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         }
         metadata.as_ref().map_or(Ok(()), names::metadata)?;
     }
-    Ok(Plan::new(service_right(Action::Write, &key), ServicePut { key, update }))
+    Ok(Plan::new(service_right(Action::Write, &key), |_| put(key, update)))
 }
 
-#[derive(Debug)]
-struct ServicePut {
-    key: ServiceKey,
-    /// New settings. `None` leaves an existing service unchanged.
-    update: Option<ServiceUpdate>,
-}
-
-impl Operation for ServicePut {
-    fn resume(&mut self, _cx: &Context<'_>, reply: Option<Reply>) -> Result<Next, Problem> {
-        let service = self.key.clone();
-        let changed = match reply {
-            None => {
-                return Ok(Next::Request(edge::Request::Naming(match self.update.take() {
-                    None => {
-                        Request::CreateService { service, metadata: ServiceMetadata::default() }
-                    }
-                    Some(ServiceUpdate { protect_threshold, metadata }) => {
-                        Request::PatchService { service, protect_threshold, metadata }
-                    }
-                })));
-            }
-            Some(Reply::Naming(
-                naming::Reply::Refused(Refusal::ServiceExists(_))
-                | naming::Reply::Outcome(
-                    Outcome::Refused(Refusal::ServiceExists(_)) | Outcome::Unchanged,
-                ),
-            )) => false,
-            reply => match naming_reply(reply)? {
-                naming::Reply::Done => true,
-                other => unexpected_reply(&Some(Reply::Naming(other))),
-            },
-        };
-        Ok(HttpResponse::json(&WriteResult { revision: None, changed }))
+/// Without an update, an existing service stays unchanged.
+fn put(service: ServiceKey, update: Option<ServiceUpdate>) -> Next {
+    if let Some(ServiceUpdate { protect_threshold, metadata }) = update {
+        let patch = ask::naming::PatchService { service, protect_threshold, metadata };
+        return Step::ask(patch, |_, changed| written(changed));
     }
+    let create = ask::naming::CreateService { service, metadata: ServiceMetadata::default() };
+    Step::try_ask(create, |cx, created| match created {
+        Ok(()) => written(true),
+        Err(Failure::Naming(Refusal::ServiceExists(_))) => written(false),
+        Err(failure) => Err(crate::op::problem(cx, failure)),
+    })
 }

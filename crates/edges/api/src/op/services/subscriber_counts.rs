@@ -1,16 +1,15 @@
 //! GET /v1/subscriber-counts: returns the number of subscribers of several services, from all nodes.
 
-use crate::op::{naming_reply, service_resource};
 use crate::{
-    all_nodes::{AllNodes, Merge},
+    all_nodes::{self, Merge},
     names,
-    operation::{
-        Context, HttpRequest, HttpResponse, Next, Operation, Plan, Right, unexpected_reply,
-    },
+    op::service_resource,
+    operation::{HttpRequest, Plan, Step, json},
     problem::Problem,
 };
 use access::Action;
 use api_types::SubscriberCounts;
+use edge::{Right, ask};
 use naming::ServiceKey;
 use std::sync::Arc;
 
@@ -25,10 +24,11 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let names = names.split(' ').filter(|name| !name.is_empty());
     let services: Vec<ServiceKey> = names.map(service).collect::<Result<_, Problem>>()?;
     let right = Right::ToAll(Action::Read, services.iter().map(service_resource).collect());
-    Ok(match request.all_nodes() {
-        Some(uri) => Plan::new(right, AllNodes::<SubscriberCounts>::new(uri)),
-        None => Plan::new(right, OwnCounts { services }),
-    })
+    Ok(all_nodes::plan::<SubscriberCounts>(request, right, |_| {
+        Step::ask(ask::naming::CountSubscribers { services }, |_, counts| {
+            json(&SubscriberCounts { counts, silent: Vec::new() })
+        })
+    }))
 }
 
 /// Path and query of a request for these services of one namespace.
@@ -40,28 +40,6 @@ pub(crate) fn uri(services: &[ServiceKey]) -> String {
         .append_pair("services", &names.join(" "))
         .finish();
     format!("/v1/subscriber-counts?{query}")
-}
-
-/// Subscribers that are connected to this node.
-#[derive(Debug)]
-struct OwnCounts {
-    services: Vec<ServiceKey>,
-}
-
-impl Operation for OwnCounts {
-    fn resume(&mut self, _cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_none() {
-            let services = self.services.clone();
-            let request = naming::Request::CountSubscribers { services };
-            return Ok(Next::Request(edge::Request::Naming(request)));
-        }
-        match naming_reply(reply)? {
-            naming::Reply::SubscriberCounts(counts) => {
-                Ok(HttpResponse::json(&SubscriberCounts { counts, silent: Vec::new() }))
-            }
-            other => unexpected_reply(&Some(edge::Reply::Naming(other))),
-        }
-    }
 }
 
 impl Merge for SubscriberCounts {

@@ -2,17 +2,18 @@
 //!
 //! With `instance=ip:port`, the response also shows on which nodes callers see this instance.
 
-use crate::op::{instances::get::InstanceKey, naming_reply, service_right};
 use crate::{
-    all_nodes::{AllNodes, Merge},
-    operation::{Context, HttpRequest, HttpResponse, Next, Operation, Plan, unexpected_reply},
+    all_nodes::{self, Merge},
+    op::{instances::get::InstanceKey, service_right},
+    operation::{Context, HttpRequest, Plan, Step, json},
     past,
     problem::Problem,
 };
 use access::Action;
 use api_types::{NodeList, Subscriber, Subscribers};
+use edge::ask;
 use membership::Formation;
-use naming::{ServiceKey, SubscribingClients};
+use naming::SubscribingClients;
 use std::sync::Arc;
 
 /// Time within which clients reconnect after their node has restarted. Nacos 1.x clients poll at
@@ -28,10 +29,11 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         .map(|address| InstanceKey::of(service.clone(), &address, cluster.as_deref()))
         .transpose()?;
     let right = service_right(Action::Read, &service);
-    Ok(match request.all_nodes() {
-        Some(uri) => Plan::new(right, AllNodes::<Subscribers>::new(uri)),
-        None => Plan::new(right, OwnSubscribers { service, instance }),
-    })
+    Ok(all_nodes::plan::<Subscribers>(request, right, |_| {
+        Step::ask(ask::naming::SubscribingClients { service }, move |cx, found| {
+            json(&of_node(cx, instance.as_ref(), &found))
+        })
+    }))
 }
 
 /// Builds the URI that lists the subscribers of a service, from a request about one of the
@@ -49,37 +51,29 @@ pub(crate) fn subscribers_uri(request: &HttpRequest, instance: &InstanceKey) -> 
     format!("{service}/subscribers?{query}").into()
 }
 
-/// Subscribers that are connected to this node.
-#[derive(Debug)]
-struct OwnSubscribers {
-    service: ServiceKey,
-    /// Instance that the client asks about.
-    instance: Option<InstanceKey>,
-}
-
-impl OwnSubscribers {
-    fn response(&self, cx: &Context<'_>, found: &SubscribingClients) -> Subscribers {
-        let node = cx.node_name();
-        let SubscribingClients { view, changed_at, count, clients } = found;
-        let contains = |instance: &InstanceKey| {
-            let listed = view.as_deref().and_then(|view| instance.find_in(view));
-            listed.is_some_and(|instance| instance.enabled)
-        };
-        let list = NodeList {
-            node: node.clone(),
-            version: *changed_at,
-            contains: self.instance.as_ref().map(contains),
-            restarted: has_restarted(cx),
-        };
-        Subscribers {
-            count: *count,
-            items: clients
-                .iter()
-                .map(|client| Subscriber::of(&node, *changed_at, client))
-                .collect(),
-            lists: vec![list],
-            silent: Vec::new(),
-        }
+/// Subscribers that are connected to this node. `instance` is the one that the client asks about.
+fn of_node(
+    cx: &Context<'_>,
+    instance: Option<&InstanceKey>,
+    found: &SubscribingClients,
+) -> Subscribers {
+    let node = cx.node_name();
+    let SubscribingClients { view, changed_at, count, clients } = found;
+    let contains = |instance: &InstanceKey| {
+        let listed = view.as_deref().and_then(|view| instance.find_in(view));
+        listed.is_some_and(|instance| instance.enabled)
+    };
+    let list = NodeList {
+        node: node.clone(),
+        version: *changed_at,
+        contains: instance.map(contains),
+        restarted: has_restarted(cx),
+    };
+    Subscribers {
+        count: *count,
+        items: clients.iter().map(|client| Subscriber::of(&node, *changed_at, client)).collect(),
+        lists: vec![list],
+        silent: Vec::new(),
     }
 }
 
@@ -91,22 +85,6 @@ fn has_restarted(cx: &Context<'_>) -> bool {
     // after a restart.
     let formation = cx.views.cluster().map(|cluster| cluster.formation.clone());
     is_new && (cx.views.server().restarted || matches!(formation, Some(Formation::Joining { .. })))
-}
-
-impl Operation for OwnSubscribers {
-    fn resume(&mut self, cx: &Context<'_>, reply: Option<edge::Reply>) -> Result<Next, Problem> {
-        if reply.is_none() {
-            let service = self.service.clone();
-            let request = naming::Request::SubscribingClients { service };
-            return Ok(Next::Request(edge::Request::Naming(request)));
-        }
-        match naming_reply(reply)? {
-            naming::Reply::SubscribingClients(found) => {
-                Ok(HttpResponse::json(&self.response(cx, &found)))
-            }
-            other => unexpected_reply(&Some(edge::Reply::Naming(other))),
-        }
-    }
 }
 
 impl Merge for Subscribers {

@@ -122,7 +122,7 @@ groups:
           summary: The cache of {{ $labels.instance }} has restarted
           description: The reason is a bug in Trine, which the log names. Keys that were not on disk are gone.
           command: journalctl -u trine --grep 'cache restarted'
-          runbook: docs/cache.md
+          runbook: docs/cache/operation.md
 
       - alert: TrineCacheDiskFailing
         expr: trine_cache_disk_failing > 0

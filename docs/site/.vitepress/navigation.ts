@@ -14,7 +14,6 @@ const english: Locale = {
           { text: "Moving from Nacos", link: "/migration" },
           { text: "Compatibility", link: "/compatibility" },
           { text: "DNS", link: "/dns" },
-          { text: "Cache for Redis clients", link: "/cache" },
         ],
       },
       {
@@ -24,6 +23,15 @@ const english: Locale = {
           { text: "Operations", link: "/operations" },
           { text: "Upgrade", link: "/upgrade" },
           { text: "Web pages that use the server", link: "/web-pages" },
+        ],
+      },
+      {
+        text: "Cache for Redis clients",
+        items: [
+          { text: "Overview", link: "/cache/" },
+          { text: "First steps", link: "/cache/first-steps" },
+          { text: "Operation", link: "/cache/operation" },
+          { text: "Reference", link: "/cache/reference" },
         ],
       },
       {
@@ -73,7 +81,6 @@ const chinese: Locale = {
           { text: "从 Nacos 迁移（英文）", link: "/migration" },
           { text: "客户端兼容性（英文）", link: "/compatibility" },
           { text: "DNS", link: "/zh/dns" },
-          { text: "Redis 协议缓存", link: "/zh/cache" },
         ],
       },
       {
@@ -82,6 +89,15 @@ const chinese: Locale = {
           { text: "上线检查清单", link: "/zh/production" },
           { text: "版本升级", link: "/zh/upgrade" },
           { text: "运维手册（英文）", link: "/operations" },
+        ],
+      },
+      {
+        text: "Redis 协议缓存",
+        items: [
+          { text: "概览", link: "/zh/cache/" },
+          { text: "快速上手", link: "/zh/cache/first-steps" },
+          { text: "运维", link: "/zh/cache/operation" },
+          { text: "参考", link: "/zh/cache/reference" },
         ],
       },
       {

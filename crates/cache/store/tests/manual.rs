@@ -9,7 +9,7 @@ const END: &str = "<!-- /commands -->";
 /// With `UPDATE_GOLDENFILES=1`, the test writes the current tables into the manual.
 #[test]
 fn manual_lists_all_commands() {
-    for page in ["docs/cache.md", "docs/zh/cache.md"] {
+    for page in ["docs/cache/reference.md", "docs/zh/cache/reference.md"] {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(page);
         let text = fs::read_to_string(&path).expect("the page exists");
         let (before, rest) = text.split_once(START).expect("the page has a table");

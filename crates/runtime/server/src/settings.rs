@@ -1,47 +1,92 @@
-//! Settings of a server. Most can be given as a flag, an environment variable, or a key of the settings file.
-//! `bus_port`, `bus_allow`, `endpoint` and the `announce_*` keys of `[cache]` exist only in the file.
+//! Settings of a server. `table.rs` and `limit_table.rs` define them, one row each. The other modules check their values.
 //!
-//! The names follow one pattern: the key `cache.max_memory` has the flag `--cache-max-memory` and the variable
-//! `TRINE_CACHE_MAX_MEMORY`. The exception is `--token-file`: its variable is `TRINE_JOIN_TOKEN_FILE`, because CLI commands read
-//! their login token from `TRINE_TOKEN_FILE`.
-//! Flags override variables, which override the file, which overrides the defaults. Unknown keys in the file are errors.
+//! Flags override environment variables, which override the file, which overrides the defaults. Unknown keys in the
+//! file are errors.
 
 pub(crate) mod bus;
 pub(crate) mod cache;
 pub(crate) mod cluster;
 mod dns;
 mod file;
-mod flags;
 pub(crate) mod limit_table;
 pub(crate) mod limits;
 pub(crate) mod live;
 mod nacos;
+mod row;
 pub(crate) mod stores;
+mod table;
 
-use self::{
-    cache::{CacheMemory, CacheSettings},
-    cluster::PEER_PORT,
-    file::{File, FileTls, read_file},
-};
+use self::cache::{CacheMemory, CacheSettings};
 use crate::{ClusterSettings, Limits, Origin, Plaintext, Proxies, TlsSettings};
-use base::Network;
-pub use flags::{Auth, Flags, LogFormat, LogLevel};
+use edge::Login;
+use serde::Deserialize;
 use std::{
     collections::BTreeMap,
     net::{SocketAddr, ToSocketAddrs},
     path::{Path, PathBuf},
+    str::FromStr,
     time::Duration,
 };
+pub use table::Flags;
 
 /// Offset from the API port to the gRPC port. SDKs compute the gRPC port this way.
 const GRPC_PORT_OFFSET: u16 = 1000;
-/// Default timeout for a stop. Container platforms kill a process after 30 s.
-const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Minimum length of a metrics token. Shorter ones could be guessed.
 const METRICS_TOKEN_BYTES_MIN: usize = 16;
 /// Highest allowed value of `min_password_length`. bcrypt ignores everything after the first 72 bytes of a password.
 const PASSWORD_CHARS_MIN_MAX: usize = 72;
+
+/// Whether clients need a login.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, clap::ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum Auth {
+    /// Every request needs a token or a password.
+    On,
+    /// Every client can do everything.
+    Off,
+    /// Like `on`, but clients without a login can use services, configs and locks. `trine user anonymous` lists them.
+    Warn,
+}
+
+impl Auth {
+    pub(crate) fn login(self) -> Login {
+        match self {
+            Self::On => Login::Required,
+            Self::Off => Login::Open,
+            Self::Warn => Login::Warn,
+        }
+    }
+}
+
+/// Format of log lines.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, clap::ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum LogFormat {
+    /// `pretty` on a terminal, `json` otherwise.
+    #[default]
+    Auto,
+    /// One JSON object per line.
+    Json,
+    /// One readable line per event.
+    Pretty,
+}
+
+/// Minimum severity of log lines.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, clap::ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum LogLevel {
+    /// Failures that need an operator.
+    Error,
+    /// Problems that somebody should look at.
+    Warn,
+    /// Events for a timeline, such as a new leader.
+    Info,
+    /// Details of connections.
+    Debug,
+    /// Everything.
+    Trace,
+}
 
 /// Listen addresses of a server. `None` means closed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,20 +107,19 @@ pub struct Listen {
 }
 
 impl Listen {
-    fn resolve(flags: &Flags, file: &File) -> Result<Self, SettingsError> {
-        let api = either(&flags.listen_api, &file.listen.api);
-        let api = address("listen-api", api.as_deref().unwrap_or("0.0.0.0:8848"))?;
-        let grpc = match either(&flags.listen_grpc, &file.listen.grpc) {
-            Some(text) => address("listen-grpc", &text)?,
-            None => default_grpc_address(api)?,
-        };
-        let peer = either(&flags.listen_peer, &file.listen.peer);
-        let peer = address("listen-peer", &peer.unwrap_or_else(|| format!("0.0.0.0:{PEER_PORT}")))?;
-        let metrics = either(&flags.listen_metrics, &file.listen.metrics).unwrap_or_default();
-        let metrics = address("listen-metrics", &metrics)?;
-        let console = either(&flags.listen_console, &file.listen.console).unwrap_or_default();
-        let console = address("listen-console", &console)?;
-        Ok(Self { api, grpc, peer, metrics, console, dns: dns::listen_address(flags, file)? })
+    fn resolve(flags: &Flags) -> Result<Self, SettingsError> {
+        let api = address("listen-api", &flags.listen_api())?;
+        Ok(Self {
+            api,
+            grpc: match &flags.listen_grpc {
+                Some(text) => address("listen-grpc", text)?,
+                None => default_grpc_address(api)?,
+            },
+            peer: address("listen-peer", &flags.listen_peer())?,
+            metrics: address("listen-metrics", &flags.listen_metrics())?,
+            console: address("listen-console", &flags.listen_console())?,
+            dns: dns::listen_address(flags)?,
+        })
     }
 }
 
@@ -159,33 +203,28 @@ impl Settings {
     ///
     /// # Errors
     /// Returns the first error, with the name of the setting.
-    pub fn resolve(flags: Flags, file: Option<&Path>) -> Result<Self, SettingsError> {
-        let file = file.map_or_else(|| Ok(File::default()), read_file)?;
-        let (listen, zone) = (Listen::resolve(&flags, &file)?, dns::zone(&flags, &file.dns)?);
-        let memory = flags.memory.or(file.memory).unwrap_or(false);
-        let input = cluster_input(&flags, &file);
-        let (tls, tls_plaintext) = tls_settings(&flags, &file.tls)?;
-        let data = flags.data.clone().or(file.data).unwrap_or_else(|| PathBuf::from("trine-data"));
-        let data = (!memory).then_some(data);
+    pub fn resolve(mut flags: Flags, file: Option<&Path>) -> Result<Self, SettingsError> {
+        if let Some(path) = file {
+            file::fill(&mut flags, path)?;
+        }
+        let (listen, zone) = (Listen::resolve(&flags)?, dns::zone(&flags)?);
+        let (tls, tls_plaintext) = tls_settings(&flags)?;
+        let data = (flags.memory != Some(true)).then(|| flags.data());
         let is_restart = data.as_deref().is_some_and(is_used);
-        let cluster = cluster::resolve(input, is_restart)?;
-        let redis = flags.listen_redis.as_deref().or(file.listen.redis.as_deref());
-        let cache = CacheSettings::resolve(&flags, &file.cache, redis, data.as_deref(), &cluster)?;
-        let cache_memory = CacheMemory::resolve(&flags, &file.cache, cache.stores)?;
-        let cache_scripts = cache::resolve_scripts(&flags, &file.cache)?;
-        let password_file = flags.admin_password_file.or(file.admin_password_file);
-        let password_chars_min = flags.min_password_length.or(file.min_password_length);
-        let password_chars_min = check_password_chars(password_chars_min)?;
+        let cluster = cluster::resolve(&flags, is_restart)?;
+        let cache = CacheSettings::resolve(&flags, data.as_deref(), &cluster)?;
+        let cache_memory = CacheMemory::resolve(&flags, cache.stores)?;
+        let cache_scripts = cache::resolve_scripts(&flags)?;
+        let password_chars_min = check_password_chars(flags.min_password_length())?;
         if listen.peer.is_none() && cluster.is_configured() {
             let problem = "other nodes must be able to connect: set an address, or remove --join, --token and the secret";
             return Err(SettingsError::Value { name: "listen-peer", problem: problem.to_owned() });
         }
         let proxies = Proxies {
-            trusted: networks(flags.trusted_proxies, file.trusted_proxies)?,
-            header: flags.forwarded_header.or(file.forwarded_header).unwrap_or_default(),
+            trusted: parse_all("trusted-proxies", flags.trusted_proxies.iter().flatten())?,
+            header: flags.forwarded_header(),
             reject_forwarded: false,
         };
-        let token_file = flags.metrics_token_file.or(file.metrics_token_file);
         Ok(Self {
             data,
             listen,
@@ -196,21 +235,18 @@ impl Settings {
             cluster,
             tls,
             tls_plaintext,
-            auth: flags.auth.or(file.auth).unwrap_or(Auth::On),
-            allowed_origins: read_origins(flags.allowed_origins, file.allowed_origins)?,
-            nacos_console: flags.nacos_console.or(file.nacos_console),
-            admin_password: password_file
-                .map(|path| read_password(&path, password_chars_min))
+            auth: flags.auth(),
+            allowed_origins: parse_all("allowed-origins", flags.allowed_origins.iter().flatten())?,
+            nacos_console: flags.nacos_console.clone(),
+            admin_password: (flags.admin_password_file.as_deref())
+                .map(|path| read_password(path, password_chars_min))
                 .transpose()?,
-            metrics_token: token_file.map(|path| read_token(&path)).transpose()?,
+            metrics_token: flags.metrics_token_file.as_deref().map(read_token).transpose()?,
             proxies,
-            limits: Limits {
-                password_chars_min,
-                ..limit_table::resolve(flags.limits, file.limits)?
-            },
-            stop_timeout: read_stop_timeout(flags.stop_timeout.or(file.stop_timeout))?,
-            log_format: flags.log_format.or(file.log.format).unwrap_or_default(),
-            log_level: flags.log_level.or(file.log.level),
+            limits: Limits { password_chars_min, ..limit_table::resolve(&flags.limits)? },
+            stop_timeout: time("stop-timeout", &flags.stop_timeout())?,
+            log_format: flags.log_format(),
+            log_level: flags.log_level,
         })
     }
 
@@ -259,7 +295,7 @@ impl Settings {
             metrics_token: None,
             proxies: Proxies::default(),
             limits,
-            stop_timeout: STOP_TIMEOUT,
+            stop_timeout: time("stop-timeout", &Flags::default().stop_timeout()).expect("valid"),
             log_format: LogFormat::default(),
             log_level: None,
         }
@@ -292,25 +328,20 @@ fn address(name: &'static str, text: &str) -> Result<Option<SocketAddr>, Setting
     })
 }
 
-fn networks(flags: Vec<String>, file: Option<Vec<String>>) -> Result<Vec<Network>, SettingsError> {
-    let given = if flags.is_empty() { file.unwrap_or_default() } else { flags };
-    let invalid = |problem| SettingsError::Value { name: "trusted-proxies", problem };
-    given.iter().map(|text| text.parse().map_err(invalid)).collect()
+/// Parses the values of a setting that can be repeated.
+fn parse_all<T: FromStr<Err = String>>(
+    name: &'static str,
+    texts: impl IntoIterator<Item = impl AsRef<str>>,
+) -> Result<Vec<T>, SettingsError> {
+    let invalid = |problem| SettingsError::Value { name, problem };
+    texts.into_iter().map(|text| text.as_ref().parse().map_err(invalid)).collect()
 }
 
-fn read_origins(flags: Vec<String>, file: Vec<String>) -> Result<Vec<Origin>, SettingsError> {
-    let given = if flags.is_empty() { file } else { flags };
-    let invalid = |problem| SettingsError::Value { name: "allowed-origins", problem };
-    given.iter().map(|text| text.parse().map_err(invalid)).collect()
+fn time(name: &'static str, text: &str) -> Result<Duration, SettingsError> {
+    limit_table::parse_time(text).map_err(|problem| SettingsError::Value { name, problem })
 }
 
-fn read_stop_timeout(given: Option<String>) -> Result<Duration, SettingsError> {
-    let timeout = given.map_or(Ok(STOP_TIMEOUT), |text| limit_table::parse_time(&text));
-    timeout.map_err(|problem| SettingsError::Value { name: "stop-timeout", problem })
-}
-
-fn check_password_chars(given: Option<usize>) -> Result<usize, SettingsError> {
-    let chars = given.unwrap_or(access::PASSWORD_CHARS_MIN);
+fn check_password_chars(chars: usize) -> Result<usize, SettingsError> {
     if (1..=PASSWORD_CHARS_MIN_MAX).contains(&chars) {
         return Ok(chars);
     }
@@ -355,20 +386,11 @@ fn is_used(directory: &Path) -> bool {
     std::fs::read_dir(directory).is_ok_and(|mut entries| entries.any(has_data))
 }
 
-/// The value of the flag if it is set, otherwise the value from the file.
-fn either<T: Clone>(flag: &Option<T>, file: &Option<T>) -> Option<T> {
-    flag.clone().or_else(|| file.clone())
-}
-
-fn tls_settings(
-    flags: &Flags,
-    file: &FileTls,
-) -> Result<(Option<TlsSettings>, Plaintext), SettingsError> {
+fn tls_settings(flags: &Flags) -> Result<(Option<TlsSettings>, Plaintext), SettingsError> {
     let invalid =
         |name, problem: &str| Err(SettingsError::Value { name, problem: problem.to_owned() });
-    let client_authority = either(&flags.tls_client_ca, &file.client_ca);
-    let plaintext = either(&flags.tls_plaintext, &file.plaintext);
-    match (either(&flags.tls_cert, &file.cert), either(&flags.tls_key, &file.key)) {
+    let (client_authority, plaintext) = (flags.tls_client_ca.clone(), flags.tls_plaintext);
+    match (flags.tls_cert.clone(), flags.tls_key.clone()) {
         (Some(certificate), Some(key)) => {
             // If client certificates are required, remote clients must use TLS by default. Otherwise they could skip the check.
             let default =
@@ -388,27 +410,6 @@ fn tls_settings(
     }
 }
 
-fn cluster_input(flags: &Flags, file: &File) -> cluster::ClusterInput {
-    let join = if flags.join.is_empty() {
-        file.join.clone().unwrap_or_default()
-    } else {
-        flags.join.clone()
-    };
-    cluster::ClusterInput {
-        name: either(&flags.name, &file.name),
-        advertise: either(&flags.advertise, &file.advertise),
-        join,
-        expect: either(&flags.expect, &file.expect),
-        secret_file: either(&flags.cluster_secret_file, &file.cluster_secret_file),
-        secret: flags.cluster_secret.clone(),
-        token: either(&flags.token, &file.token),
-        token_file: either(&flags.token_file, &file.token_file),
-        certificate: either(&flags.peer_tls_cert, &file.peer_tls_cert),
-        key: either(&flags.peer_tls_key, &file.peer_tls_key),
-        authority: either(&flags.peer_tls_ca, &file.peer_tls_ca),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -420,6 +421,25 @@ mod tests {
         assert_eq!(settings.listen.grpc.map(|a| a.port()), Some(10_000));
         assert_eq!(settings.data.as_deref(), Some(Path::new("trine-data")));
         assert_eq!(settings.auth, Auth::On);
+    }
+
+    /// Other crates have defaults of their own, for their tests and for the simulator.
+    #[test]
+    fn defaults_of_table_match_those_of_other_crates() {
+        let flags = Flags { cache_cluster: Some(crate::CacheCluster::Manual), ..Flags::default() };
+        let settings = Settings::resolve(flags, None).expect("all defaults are valid");
+        assert_eq!(settings.dns, ::dns::Zone::default());
+        assert_eq!(settings.cache_scripts, store::ScriptSettings::default());
+        assert_eq!(settings.limits.password_chars_min, access::PASSWORD_CHARS_MIN);
+        assert_eq!(Flags::default().cache_primary_user(), store::DEFAULT_USER);
+        assert_eq!(settings.listen.peer.map(|peer| peer.port()), Some(cluster::PEER_PORT));
+    }
+
+    /// A row with neither `flag` nor `#[arg(skip)]` would become a positional argument.
+    #[test]
+    fn settings_are_never_positional() {
+        let command = <Flags as clap::Args>::augment_args(clap::Command::new("server"));
+        assert_eq!(command.get_positionals().next(), None);
     }
 
     #[test]
@@ -435,13 +455,14 @@ mod tests {
     fn invalid_settings_are_explained() {
         let error = |flags| Settings::resolve(flags, None).expect_err("refused").to_string();
         let closed = Flags {
-            join: vec!["a:1".to_owned()],
+            join: Some(vec!["a:1".to_owned()]),
             token: Some("trine-0000000000000abc-".to_owned() + &"07".repeat(32)),
             listen_peer: Some(String::new()),
             ..Flags::default()
         };
         assert!(error(closed).starts_with("--listen-peer: other nodes must be able"));
-        let proxies = Flags { trusted_proxies: vec!["10.0.0.0/40".to_owned()], ..Flags::default() };
+        let proxies =
+            Flags { trusted_proxies: Some(vec!["10.0.0.0/40".to_owned()]), ..Flags::default() };
         assert!(error(proxies).starts_with("--trusted-proxies: `10.0.0.0/40` is not a network"));
         let port = Flags { listen_api: Some("127.0.0.1:65000".to_owned()), ..Flags::default() };
         assert!(error(port).contains("over 65535"));

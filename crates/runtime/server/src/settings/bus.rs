@@ -1,12 +1,12 @@
 //! Settings for the cache as a member of a Redis Cluster.
 
 use super::{
-    SettingsError,
+    Flags, SettingsError,
     cache::{CacheCluster, CacheSettings},
     cluster::ClusterSettings,
-    file::FileCache,
-    limit_table::parse_time,
+    parse_all,
     stores::StoreNumber,
+    time,
 };
 use base::Network;
 use serde::Deserialize;
@@ -19,17 +19,17 @@ use store::PreferredEndpoint;
 
 /// Default offset from the client port to the cluster bus port, as in Redis.
 const PORT_OFFSET: u16 = 10_000;
-const NODE_TIMEOUT: Duration = Duration::from_secs(15);
 const NODE_TIMEOUTS: RangeInclusive<Duration> =
     Duration::from_millis(100)..=Duration::from_secs(3600);
 
 /// Kind of address by which redirects name other stores. The values are the same as in Redis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum FileEndpoint {
+pub enum Endpoint {
     Ip,
     Hostname,
-    UnknownEndpoint,
+    #[serde(rename = "unknown-endpoint")]
+    Unknown,
 }
 
 /// Settings of the cluster bus, which connects the members of a Redis Cluster.
@@ -71,42 +71,37 @@ impl BusSettings {
     /// If a value is malformed, or the port is out of range.
     pub(super) fn resolve(
         cache: &CacheSettings,
-        node_timeout: Option<String>,
-        file: &FileCache,
+        flags: &Flags,
         cluster: &ClusterSettings,
     ) -> Result<Self, SettingsError> {
         if cache.cluster != CacheCluster::Manual {
             return Ok(Self::default());
         }
-        let invalid = |name, problem| SettingsError::Value { name, problem };
-        let node_timeout = node_timeout.or_else(|| file.node_timeout.clone());
-        let node_timeout = node_timeout.map_or(Ok(NODE_TIMEOUT), |text| parse_time(&text));
-        let node_timeout =
-            node_timeout.map_err(|problem| invalid("cache-node-timeout", problem))?;
+        let node_timeout = time("cache-node-timeout", &flags.cache_node_timeout())?;
         if !NODE_TIMEOUTS.contains(&node_timeout) {
             let problem = "it is out of range: choose 100ms to 1h".to_owned();
-            return Err(invalid("cache-node-timeout", problem));
+            return Err(SettingsError::Value { name: "cache-node-timeout", problem });
         }
-        let loopback = || vec!["127.0.0.0/8".to_owned(), "::1".to_owned()];
-        let allow = file.bus_allow.clone().unwrap_or_else(loopback);
-        let allow: Result<_, _> = allow.iter().map(|text| text.parse()).collect();
         // By default, the store has the same address as its node.
         let advertised = cluster.advertise.as_ref().map_or("", |advertise| &advertise.host);
         let advertised_ip = advertised.parse().ok();
         let advertised_name = if advertised_ip.is_none() { advertised } else { "" };
-        let hostname = file.announce_hostname.clone();
+        let hostname = flags.cache_announce_hostname.clone();
         Ok(Self {
             node_timeout,
-            port: port(file.bus_port, cache.listen)?,
-            allow: allow.map_err(|problem| invalid("cache.bus_allow", problem))?,
-            announced_ip: file.announce_ip.or(advertised_ip).or_else(|| listen_ip(cache.listen?)),
+            port: port(flags.cache_bus_port, cache.listen)?,
+            allow: parse_all("cache.bus_allow", flags.cache_bus_allow())?,
+            announced_ip: flags
+                .cache_announce_ip
+                .or(advertised_ip)
+                .or_else(|| listen_ip(cache.listen?)),
             announced_hostname: hostname.unwrap_or_else(|| advertised_name.to_owned()),
-            announced_port: file.announce_port,
-            announced_bus_port: file.announce_bus_port,
-            endpoint: match file.endpoint {
-                None | Some(FileEndpoint::Ip) => PreferredEndpoint::Ip,
-                Some(FileEndpoint::Hostname) => PreferredEndpoint::Hostname,
-                Some(FileEndpoint::UnknownEndpoint) => PreferredEndpoint::Unknown,
+            announced_port: flags.cache_announce_port,
+            announced_bus_port: flags.cache_announce_bus_port,
+            endpoint: match flags.cache_endpoint() {
+                Endpoint::Ip => PreferredEndpoint::Ip,
+                Endpoint::Hostname => PreferredEndpoint::Hostname,
+                Endpoint::Unknown => PreferredEndpoint::Unknown,
             },
         })
     }

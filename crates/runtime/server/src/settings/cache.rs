@@ -1,15 +1,12 @@
 //! Settings of the cache.
 
 use super::{
-    SettingsError, bus::BusSettings, cluster::ClusterSettings, file::FileCache, flags::Flags,
-    limit_table::parse_size, stores,
+    Flags, SettingsError, bus::BusSettings, cluster::ClusterSettings, limit_table::parse_size,
+    row::Needs, stores, table::ROWS, time,
 };
 use keyspace::EvictionPolicy;
 use serde::Deserialize;
 use std::{net::SocketAddr, path::Path};
-
-/// Default listen address for Redis clients, with the standard Redis port.
-const REDIS_ADDRESS: &str = "0.0.0.0:6379";
 
 /// Lowest allowed memory limit per store. An empty store already needs half a megabyte.
 const MEMORY_BYTES_MIN: u64 = 1 << 20;
@@ -53,28 +50,18 @@ pub struct CacheMemory {
 
 impl Default for CacheMemory {
     fn default() -> Self {
-        Self { bytes_max: 512 << 20, eviction: EvictionPolicy::VolatileLru }
+        Self::resolve(&Flags::default(), 1).expect("the defaults are valid")
     }
 }
 
 impl CacheMemory {
     /// # Errors
     /// If a value is unknown or out of range.
-    pub(super) fn resolve(
-        flags: &Flags,
-        file: &FileCache,
-        stores: u16,
-    ) -> Result<Self, SettingsError> {
-        let bytes_max = flags.cache_max_memory.as_ref().or(file.max_memory.as_ref());
-        let eviction = flags.cache_eviction.as_ref().or(file.eviction.as_ref());
-        let default = Self::default();
-        let bytes_max = bytes_max.map_or(Ok(default.bytes_max), |text| {
-            let size = parse_size(text, MEMORY_BYTES_MIN * u64::from(stores)..=MEMORY_BYTES_MAX);
-            size.map(|bytes| bytes as usize)
-        });
-        let bytes_max = bytes_max
+    pub(super) fn resolve(flags: &Flags, stores: u16) -> Result<Self, SettingsError> {
+        let range = MEMORY_BYTES_MIN * u64::from(stores)..=MEMORY_BYTES_MAX;
+        let bytes_max = parse_size(&flags.cache_max_memory(), range)
             .map_err(|problem| SettingsError::Value { name: "cache-max-memory", problem })?;
-        let eviction = eviction.map_or(Some(default.eviction), |name| EvictionPolicy::parse(name));
+        let eviction = EvictionPolicy::parse(&flags.cache_eviction());
         let eviction = eviction.ok_or_else(|| SettingsError::Value {
             name: "cache-eviction",
             problem: format!(
@@ -82,7 +69,7 @@ impl CacheMemory {
                 EvictionPolicy::names().collect::<Vec<_>>().join(", ")
             ),
         })?;
-        Ok(Self { bytes_max, eviction })
+        Ok(Self { bytes_max: bytes_max as usize, eviction })
     }
 
     /// Memory settings for one of `stores` stores, which get equal shares. The shares are fixed,
@@ -94,20 +81,9 @@ impl CacheMemory {
 
 /// # Errors
 /// If the time limit is not a time.
-pub(super) fn resolve_scripts(
-    flags: &Flags,
-    file: &FileCache,
-) -> Result<store::ScriptSettings, SettingsError> {
-    let default = store::ScriptSettings::default();
-    let time_limit = flags.cache_script_time_limit.as_ref().or(file.script_time_limit.as_ref());
-    let time_limit = match time_limit.map(String::as_str) {
-        None => default.time_limit,
-        Some("0" | "0s") => std::time::Duration::ZERO,
-        Some(text) => super::limit_table::parse_time(text)
-            .map_err(|problem| SettingsError::Value { name: "cache-script-time-limit", problem })?,
-    };
-    let are_enabled = flags.cache_scripts.or(file.scripts).unwrap_or(default.are_enabled);
-    Ok(store::ScriptSettings { are_enabled, time_limit })
+pub(super) fn resolve_scripts(flags: &Flags) -> Result<store::ScriptSettings, SettingsError> {
+    let time_limit = time("cache-script-time-limit", &flags.cache_script_time_limit())?;
+    Ok(store::ScriptSettings { are_enabled: flags.cache_scripts(), time_limit })
 }
 
 /// Checked settings of the cache.
@@ -159,16 +135,11 @@ impl CachePersist {
 ///
 /// # Errors
 /// If the password file cannot be read or is empty, or if a user is set without a password file.
-fn read_primary_login(
-    flags: &Flags,
-    file: &FileCache,
-) -> Result<Option<(String, String)>, SettingsError> {
+fn read_primary_login(flags: &Flags) -> Result<Option<(String, String)>, SettingsError> {
     let invalid = |problem| SettingsError::Value { name: "cache-primary-password-file", problem };
-    let user = flags.cache_primary_user.as_ref().or(file.primary_user.as_ref());
-    let path = flags.cache_primary_password_file.as_ref().or(file.primary_password_file.as_ref());
-    let Some(path) = path else {
+    let Some(path) = &flags.cache_primary_password_file else {
         let problem = || invalid("the user of cache-primary-user needs a password".to_owned());
-        return user.map_or(Ok(None), |_| Err(problem()));
+        return flags.cache_primary_user.as_ref().map_or(Ok(None), |_| Err(problem()));
     };
     let text =
         files::read_to_string(path).map_err(|e| invalid(format!("{}: {e}", path.display())))?;
@@ -176,42 +147,19 @@ fn read_primary_login(
     if password.is_empty() {
         return Err(invalid(format!("{}: the file is empty", path.display())));
     }
-    let user = user.map_or(store::DEFAULT_USER, String::as_str);
-    Ok(Some((user.to_owned(), password.to_owned())))
+    Ok(Some((flags.cache_primary_user(), password.to_owned())))
 }
 
 /// Refuses a setting that has no effect in the chosen mode, because the operator probably expects another mode.
-fn check_effect(mode: CacheCluster, flags: &Flags, file: &FileCache) -> Result<(), SettingsError> {
-    let of_every_cache = [
-        ("cache.stores", flags.cache_stores.or(file.stores).is_some()),
-        ("cache.persist", flags.cache_persist.or(file.persist).is_some()),
-        ("cache.max_memory", flags.cache_max_memory.is_some() || file.max_memory.is_some()),
-        ("cache.eviction", flags.cache_eviction.is_some() || file.eviction.is_some()),
-        ("cache.scripts", flags.cache_scripts.or(file.scripts).is_some()),
-        (
-            "cache.script_time_limit",
-            flags.cache_script_time_limit.is_some() || file.script_time_limit.is_some(),
-        ),
-        ("cache.primary_user", flags.cache_primary_user.is_some() || file.primary_user.is_some()),
-        (
-            "cache.primary_password_file",
-            flags.cache_primary_password_file.is_some() || file.primary_password_file.is_some(),
-        ),
-    ];
-    let of_bus = [
-        ("cache.node_timeout", flags.cache_node_timeout.is_some() || file.node_timeout.is_some()),
-        ("cache.bus_port", file.bus_port.is_some()),
-        ("cache.bus_allow", file.bus_allow.is_some()),
-        ("cache.announce_ip", file.announce_ip.is_some()),
-        ("cache.announce_hostname", file.announce_hostname.is_some()),
-        ("cache.announce_port", file.announce_port.is_some()),
-        ("cache.announce_bus_port", file.announce_bus_port.is_some()),
-        ("cache.endpoint", file.endpoint.is_some()),
-    ];
-    let given = |keys: &[(&'static str, bool)]| keys.iter().find(|key| key.1).map(|key| key.0);
-    match (given(&of_bus), given(&of_every_cache)) {
-        (Some(key), _) if mode != CacheCluster::Manual => Err(no_effect(key, "manual")),
-        (_, Some(key)) if mode == CacheCluster::Off => Err(no_effect(key, "single or manual")),
+fn check_effect(mode: CacheCluster, flags: &Flags) -> Result<(), SettingsError> {
+    let given = |needs| {
+        let row = ROWS.iter().find(|row| row.needs == Some(needs) && (row.is_given)(flags))?;
+        let (section, key) = row.key();
+        Some(format!("{section}.{key}"))
+    };
+    match (given(Needs::RedisCluster), given(Needs::Cache)) {
+        (Some(key), _) if mode != CacheCluster::Manual => Err(no_effect(&key, "manual")),
+        (_, Some(key)) if mode == CacheCluster::Off => Err(no_effect(&key, "single or manual")),
         _ => Ok(()),
     }
 }
@@ -229,19 +177,19 @@ impl CacheSettings {
     /// is invalid.
     pub(super) fn resolve(
         flags: &Flags,
-        file: &FileCache,
-        listen: Option<&str>,
         data: Option<&Path>,
         node: &ClusterSettings,
     ) -> Result<Self, SettingsError> {
-        let cluster = flags.cache_cluster.or(file.cluster).unwrap_or_default();
-        check_effect(cluster, flags, file)?;
-        if cluster == CacheCluster::Off && listen.is_some_and(|text| !text.is_empty()) {
+        let cluster = flags.cache_cluster();
+        check_effect(cluster, flags)?;
+        if cluster == CacheCluster::Off
+            && flags.listen_redis.as_ref().is_some_and(|text| !text.is_empty())
+        {
             return Err(no_effect("listen.redis", "single or manual"));
         }
-        let listen = super::address("listen-redis", listen.unwrap_or(REDIS_ADDRESS))?;
+        let listen = super::address("listen-redis", &flags.listen_redis())?;
         let has_data = data.is_some();
-        let persist = match flags.cache_persist.or(file.persist) {
+        let persist = match flags.cache_persist {
             Some(CachePersist::Everysec | CachePersist::Always) if !has_data => {
                 return Err(SettingsError::Value {
                     name: "cache-persist",
@@ -254,14 +202,13 @@ impl CacheSettings {
         };
         let mut settings = Self {
             cluster,
-            stores: flags.cache_stores.or(file.stores).unwrap_or(1),
+            stores: flags.cache_stores(),
             persist,
             listen,
-            primary_login: read_primary_login(flags, file)?,
+            primary_login: read_primary_login(flags)?,
             ..Self::default()
         };
-        settings.bus =
-            BusSettings::resolve(&settings, flags.cache_node_timeout.clone(), file, node)?;
+        settings.bus = BusSettings::resolve(&settings, flags, node)?;
         stores::check(&settings, data)?;
         Ok(settings)
     }

@@ -1,13 +1,8 @@
 //! Settings for the connection to other nodes: their addresses, the credentials, and the advertised address.
 
-use crate::{PeerCertificates, SettingsError};
+use crate::{Flags, PeerCertificates, SettingsError};
 use membership::{Address, JoinToken, Secret};
-use std::{
-    collections::BTreeSet,
-    net::SocketAddr,
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::{collections::BTreeSet, net::SocketAddr, path::Path, sync::Arc};
 
 /// Default port for connections between nodes.
 pub(crate) const PEER_PORT: u16 = 7848;
@@ -42,22 +37,6 @@ pub struct Advertise {
     pub port: Option<u16>,
 }
 
-/// Unchecked cluster settings from flags, environment variables and the settings file.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct ClusterInput {
-    pub(crate) name: Option<String>,
-    pub(crate) advertise: Option<String>,
-    pub(crate) join: Vec<String>,
-    pub(crate) expect: Option<u32>,
-    pub(crate) secret_file: Option<PathBuf>,
-    pub(crate) secret: Option<Secret>,
-    pub(crate) token: Option<String>,
-    pub(crate) token_file: Option<PathBuf>,
-    pub(crate) certificate: Option<PathBuf>,
-    pub(crate) key: Option<PathBuf>,
-    pub(crate) authority: Option<PathBuf>,
-}
-
 impl ClusterSettings {
     /// Whether the settings mention a cluster. The peer listener then opens at the start.
     #[must_use]
@@ -70,29 +49,27 @@ impl ClusterSettings {
 }
 
 /// Checks the given values. `restarted` means that the data directory is not empty, so it may contain the secret.
-pub(crate) fn resolve(
-    input: ClusterInput,
-    restarted: bool,
-) -> Result<ClusterSettings, SettingsError> {
-    let certificates = certificates(&input)?;
-    let secret = match &input.secret_file {
-        Some(path) => Some(read_secret(path)?),
-        None => input.secret.or_else(|| certificates.as_ref().map(|_| placeholder_secret())),
+pub(crate) fn resolve(flags: &Flags, restarted: bool) -> Result<ClusterSettings, SettingsError> {
+    let certificates = certificates(flags)?;
+    let secret = match (&flags.cluster_secret_file, &flags.cluster_secret) {
+        (Some(path), _) => Some(read_secret(path)?),
+        (None, Some(secret)) => Some(secret.clone()),
+        (None, None) => certificates.as_ref().map(|_| placeholder_secret()),
     };
-    let token_setting = if input.token.is_some() { "token" } else { "token-file" };
-    let token = match (input.token, input.token_file) {
+    let token_setting = if flags.token.is_some() { "token" } else { "token-file" };
+    let token = match (&flags.token, &flags.token_file) {
         (Some(token), _) => Some(token.parse::<JoinToken>()),
         // The token file may be missing after a restart, because a node that has joined needs no
         // token.
         (None, Some(path)) if restarted && !path.exists() => None,
-        (None, Some(path)) => Some(read_token(&path)),
+        (None, Some(path)) => Some(read_token(path)),
         (None, None) => None,
     };
     let settings = ClusterSettings {
-        name: name(input.name)?,
-        advertise: input.advertise.map(|text| advertise(&text)).transpose()?,
-        join: input.join.iter().map(|text| join(text)).collect::<Result<_, _>>()?,
-        expect: input.expect,
+        name: name(flags.name.as_deref())?,
+        advertise: flags.advertise.as_deref().map(advertise).transpose()?,
+        join: flags.join.iter().flatten().map(|text| join(text)).collect::<Result<_, _>>()?,
+        expect: flags.expect,
         secret,
         token: token.transpose().map_err(|problem| invalid(token_setting, problem))?,
         certificates,
@@ -102,9 +79,9 @@ pub(crate) fn resolve(
 }
 
 /// The given name, or else the first label of the host name, if that is a valid name.
-fn name(given: Option<String>) -> Result<Option<Arc<str>>, SettingsError> {
+fn name(given: Option<&str>) -> Result<Option<Arc<str>>, SettingsError> {
     if let Some(name) = given {
-        membership::check_name(&name)
+        membership::check_name(name)
             .map_err(|rule| invalid("name", format!("`{name}`: {rule}")))?;
         return Ok(Some(name.into()));
     }
@@ -175,8 +152,8 @@ pub(crate) fn placeholder_secret() -> Secret {
     Secret::new(b"certificates of both sides, checked by TLS").expect("long enough")
 }
 
-fn certificates(input: &ClusterInput) -> Result<Option<PeerCertificates>, SettingsError> {
-    match (&input.certificate, &input.key, &input.authority) {
+fn certificates(flags: &Flags) -> Result<Option<PeerCertificates>, SettingsError> {
+    match (&flags.peer_tls_cert, &flags.peer_tls_key, &flags.peer_tls_ca) {
         (None, None, None) => Ok(None),
         (Some(certificate), Some(key), Some(authority)) => Ok(Some(PeerCertificates {
             certificate: certificate.clone(),
@@ -267,11 +244,11 @@ mod tests {
 
     const SECRET: &str = "a secret of more than 32 bytes, all of it printable";
 
-    fn input(join: &[&str], secret: Option<&Path>) -> ClusterInput {
-        ClusterInput {
-            join: join.iter().map(|text| (*text).to_owned()).collect(),
-            secret_file: secret.map(Path::to_owned),
-            ..ClusterInput::default()
+    fn input(join: &[&str], secret: Option<&Path>) -> Flags {
+        Flags {
+            join: Some(join.iter().map(|text| (*text).to_owned()).collect()),
+            cluster_secret_file: secret.map(Path::to_owned),
+            ..Flags::default()
         }
     }
 
@@ -326,43 +303,34 @@ mod tests {
         let five = ["a", "b", "c", "d", "e"];
         let token = "trine-0000000000000abc-".to_owned() + &"07".repeat(32);
         for (input, expected) in [
-            (
-                ClusterInput { name: Some("a/b".into()), ..input(&[], None) },
-                "--name: `a/b`: a name",
-            ),
+            (Flags { name: Some("a/b".into()), ..input(&[], None) }, "--name: `a/b`: a name"),
             (input(&["a"], None), "--join: other nodes cannot authenticate"),
+            (Flags { expect: Some(3), ..input(&[], secret) }, "--expect: the nodes cannot find"),
+            (Flags { expect: Some(2), ..input(&five, secret) }, "2 of 5 addresses"),
+            (Flags { expect: Some(7), ..input(&five, secret) }, "7 nodes need"),
+            (Flags { expect: Some(0), ..input(&["a"], secret) }, "--expect: 0 of 1"),
+            (Flags { expect: Some(2), ..input(&["a", "a"], secret) }, ""),
             (
-                ClusterInput { expect: Some(3), ..input(&[], secret) },
-                "--expect: the nodes cannot find",
-            ),
-            (ClusterInput { expect: Some(2), ..input(&five, secret) }, "2 of 5 addresses"),
-            (ClusterInput { expect: Some(7), ..input(&five, secret) }, "7 nodes need"),
-            (ClusterInput { expect: Some(0), ..input(&["a"], secret) }, "--expect: 0 of 1"),
-            (ClusterInput { expect: Some(2), ..input(&["a", "a"], secret) }, ""),
-            (
-                ClusterInput { token: Some(token.clone()), ..input(&[], None) },
+                Flags { token: Some(token.clone()), ..input(&[], None) },
                 "--token: a join token needs",
             ),
+            (Flags { token: Some("x".to_owned()), ..input(&["a"], None) }, "--token: this is no"),
             (
-                ClusterInput { token: Some("x".to_owned()), ..input(&["a"], None) },
-                "--token: this is no",
-            ),
-            (
-                ClusterInput { token_file: Some(file.path().into()), ..input(&["a"], None) },
+                Flags { token_file: Some(file.path().into()), ..input(&["a"], None) },
                 "--token-file: /",
             ),
             (
-                ClusterInput { token: Some(token.clone()), expect: Some(1), ..input(&["a"], None) },
+                Flags { token: Some(token.clone()), expect: Some(1), ..input(&["a"], None) },
                 "--expect: a join token is for",
             ),
-            (ClusterInput { token: Some(token.clone()), ..input(&["a"], None) }, ""),
-            (ClusterInput { expect: Some(3), ..input(&["a", "b", "c"], secret) }, ""),
-            (ClusterInput { expect: Some(3), ..input(&["a", "b"], secret) }, ""),
-            (ClusterInput { expect: Some(1), ..input(&[], None) }, ""),
-            (ClusterInput { key: Some("k".into()), ..input(&[], None) }, "set together"),
+            (Flags { token: Some(token.clone()), ..input(&["a"], None) }, ""),
+            (Flags { expect: Some(3), ..input(&["a", "b", "c"], secret) }, ""),
+            (Flags { expect: Some(3), ..input(&["a", "b"], secret) }, ""),
+            (Flags { expect: Some(1), ..input(&[], None) }, ""),
+            (Flags { peer_tls_key: Some("k".into()), ..input(&[], None) }, "set together"),
         ] {
             let shown = format!("{input:?}");
-            match resolve(input, false) {
+            match resolve(&input, false) {
                 Ok(_) => assert_eq!(expected, "", "{shown}"),
                 Err(error) => {
                     let error = error.to_string();
@@ -371,15 +339,14 @@ mod tests {
             }
         }
         // After a restart, no secret is required, because the data directory may contain it.
-        resolve(input(&["a"], None), true).expect("taken");
-        resolve(ClusterInput { expect: Some(3), ..input(&["a", "b", "c"], None) }, true)
-            .expect("taken");
+        resolve(&input(&["a"], None), true).expect("taken");
+        resolve(&Flags { expect: Some(3), ..input(&["a", "b", "c"], None) }, true).expect("taken");
     }
 
     #[test]
     fn cluster_settings_open_peer_listener() {
         let file = secret_file(SECRET);
-        let is_configured = |input| resolve(input, true).expect("valid").is_configured();
+        let is_configured = |input| resolve(&input, true).expect("valid").is_configured();
         assert!(!is_configured(input(&[], None)));
         assert!(is_configured(input(&[], Some(file.path()))));
         assert!(is_configured(input(&["a"], None)));

@@ -1,8 +1,7 @@
 //! Settings of the DNS server.
 
-use super::{Flags, SettingsError, address, either, file::File, limit_table::parse_time};
+use super::{Flags, SettingsError, address, limit_table::parse_time};
 use dns::Zone;
-use serde::Deserialize;
 use std::{
     net::{IpAddr, SocketAddr},
     sync::Arc,
@@ -12,30 +11,16 @@ use std::{
 pub(super) const DNS_PORT: u16 = 5353;
 const TTL_S_MAX: u32 = 86_400;
 
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub(super) struct FileDns {
-    domain: Option<String>,
-    namespace: Option<String>,
-    group: Option<String>,
-    ttl: Option<String>,
-}
-
-pub(super) fn listen_address(
-    flags: &Flags,
-    file: &File,
-) -> Result<Option<SocketAddr>, SettingsError> {
-    let text = either(&flags.listen_dns, &file.listen.dns).unwrap_or_default();
+pub(super) fn listen_address(flags: &Flags) -> Result<Option<SocketAddr>, SettingsError> {
+    let text = flags.listen_dns();
     match text.parse::<IpAddr>() {
         Ok(ip) => Ok(Some(SocketAddr::new(ip, DNS_PORT))),
         Err(_) => address("listen-dns", &text),
     }
 }
 
-pub(super) fn zone(flags: &Flags, file: &FileDns) -> Result<Zone, SettingsError> {
-    let default = Zone::default();
-    let domain = either(&flags.dns_domain, &file.domain).unwrap_or(default.domain);
-    let domain = domain.trim_matches('.').to_owned();
+pub(super) fn zone(flags: &Flags) -> Result<Zone, SettingsError> {
+    let domain = flags.dns_domain().trim_matches('.').to_owned();
     if !Zone::is_valid_domain(&domain) {
         let problem = format!(
             "`{domain}` is not a domain: use at most {} letters, digits, `-` and dots",
@@ -43,12 +28,16 @@ pub(super) fn zone(flags: &Flags, file: &FileDns) -> Result<Zone, SettingsError>
         );
         return Err(SettingsError::Value { name: "dns-domain", problem });
     }
-    let name = |text: Option<String>| text.filter(|text| !text.is_empty()).map(Arc::from);
-    let ttl_s = either(&flags.dns_ttl, &file.ttl).map_or(Ok(default.ttl_s), |text| ttl_s(&text));
+    // An empty name means the default.
+    let name = |get: fn(&Flags) -> String| match get(flags) {
+        name if name.is_empty() => Arc::from(get(&Flags::default())),
+        name => Arc::from(name),
+    };
+    let ttl_s = ttl_s(&flags.dns_ttl());
     Ok(Zone {
         domain,
-        namespace: name(either(&flags.dns_namespace, &file.namespace)).unwrap_or(default.namespace),
-        default_group: name(either(&flags.dns_group, &file.group)).unwrap_or(default.default_group),
+        namespace: name(Flags::dns_namespace),
+        default_group: name(Flags::dns_group),
         ttl_s: ttl_s.map_err(|problem| SettingsError::Value { name: "dns-ttl", problem })?,
     })
 }

@@ -1,177 +1,29 @@
 //! The settings file, and suggestions for unknown keys.
 
 use super::{
-    Auth, LogFormat, LogLevel, SettingsError,
-    bus::FileEndpoint,
-    cache::{CacheCluster, CachePersist},
-    limit_table::{self, FileLimits},
+    Flags, SettingsError, limit_table,
+    row::{Row, SECTIONS},
+    table::ROWS,
 };
-use crate::{ForwardedHeader, Plaintext};
-use serde::{Deserialize, Deserializer, de::IntoDeserializer};
-use std::{
-    net::IpAddr,
-    path::{Path, PathBuf},
-};
+use serde::de::{self, Deserialize, DeserializeSeed, Deserializer, IntoDeserializer, Visitor};
+use std::{collections::BTreeMap, fmt, path::Path, sync::LazyLock};
 
-/// The settings file.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub(super) struct File {
-    pub(super) data: Option<PathBuf>,
-    pub(super) memory: Option<bool>,
-    pub(super) name: Option<String>,
-    pub(super) advertise: Option<String>,
-    pub(super) listen: FileListen,
-    pub(super) join: Option<Vec<String>>,
-    pub(super) token: Option<String>,
-    pub(super) token_file: Option<PathBuf>,
-    pub(super) expect: Option<u32>,
-    pub(super) cluster_secret_file: Option<PathBuf>,
-    pub(super) peer_tls_cert: Option<PathBuf>,
-    pub(super) peer_tls_key: Option<PathBuf>,
-    pub(super) peer_tls_ca: Option<PathBuf>,
-    pub(super) cache: FileCache,
-    pub(super) dns: super::dns::FileDns,
-    pub(super) tls: FileTls,
-    #[serde(deserialize_with = "word")]
-    pub(super) auth: Option<Auth>,
-    pub(super) allowed_origins: Vec<String>,
-    pub(super) nacos_console: Option<PathBuf>,
-    pub(super) admin_password_file: Option<PathBuf>,
-    pub(super) metrics_token_file: Option<PathBuf>,
-    pub(super) trusted_proxies: Option<Vec<String>>,
-    #[serde(deserialize_with = "word")]
-    pub(super) forwarded_header: Option<ForwardedHeader>,
-    pub(super) min_password_length: Option<usize>,
-    pub(super) stop_timeout: Option<String>,
-    pub(super) log: FileLog,
-    pub(super) limits: FileLimits,
-}
+/// Valid keys by section. The keys at the top include the names of the sections.
+static KEYS: LazyLock<BTreeMap<&str, Vec<&str>>> = LazyLock::new(|| {
+    let sections = SECTIONS.map(|section| ("", section));
+    let limits = limit_table::keys().map(|key| ("limits", key));
+    let mut keys = BTreeMap::<_, Vec<_>>::new();
+    for (section, key) in ROWS.iter().map(Row::key).chain(sections).chain(limits) {
+        keys.entry(section).or_default().push(key);
+    }
+    keys
+});
 
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub(super) struct FileLog {
-    #[serde(deserialize_with = "word")]
-    pub(super) format: Option<LogFormat>,
-    #[serde(deserialize_with = "word")]
-    pub(super) level: Option<LogLevel>,
-}
-
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub(super) struct FileListen {
-    pub(super) api: Option<String>,
-    pub(super) grpc: Option<String>,
-    pub(super) peer: Option<String>,
-    pub(super) metrics: Option<String>,
-    pub(super) console: Option<String>,
-    pub(super) redis: Option<String>,
-    pub(super) dns: Option<String>,
-}
-
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub(super) struct FileCache {
-    #[serde(deserialize_with = "word")]
-    pub(super) cluster: Option<CacheCluster>,
-    #[serde(deserialize_with = "word")]
-    pub(super) persist: Option<CachePersist>,
-    pub(super) stores: Option<u16>,
-    pub(super) max_memory: Option<String>,
-    pub(super) eviction: Option<String>,
-    pub(super) scripts: Option<bool>,
-    pub(super) script_time_limit: Option<String>,
-    pub(super) node_timeout: Option<String>,
-    pub(super) bus_port: Option<u16>,
-    pub(super) bus_allow: Option<Vec<String>>,
-    pub(super) announce_ip: Option<IpAddr>,
-    pub(super) announce_hostname: Option<String>,
-    pub(super) announce_port: Option<u16>,
-    pub(super) announce_bus_port: Option<u16>,
-    #[serde(deserialize_with = "word")]
-    pub(super) endpoint: Option<FileEndpoint>,
-    pub(super) primary_user: Option<String>,
-    pub(super) primary_password_file: Option<PathBuf>,
-}
-
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub(super) struct FileTls {
-    pub(super) cert: Option<PathBuf>,
-    pub(super) key: Option<PathBuf>,
-    pub(super) client_ca: Option<PathBuf>,
-    #[serde(deserialize_with = "word")]
-    pub(super) plaintext: Option<Plaintext>,
-}
-
-/// Valid keys of the file by section, used to suggest corrections. The keys of `[limits]` are in
-/// `limit_table`.
-const KEYS: &[(&str, &[&str])] = &[
-    (
-        "",
-        &[
-            "data",
-            "memory",
-            "name",
-            "advertise",
-            "listen",
-            "join",
-            "token",
-            "token_file",
-            "expect",
-            "cluster_secret_file",
-            "peer_tls_cert",
-            "peer_tls_key",
-            "peer_tls_ca",
-            "cache",
-            "dns",
-            "tls",
-            "auth",
-            "allowed_origins",
-            "nacos_console",
-            "admin_password_file",
-            "metrics_token_file",
-            "trusted_proxies",
-            "forwarded_header",
-            "min_password_length",
-            "stop_timeout",
-            "log",
-            "limits",
-        ],
-    ),
-    ("listen", &["api", "grpc", "peer", "metrics", "console", "redis", "dns"]),
-    (
-        "cache",
-        &[
-            "cluster",
-            "stores",
-            "persist",
-            "max_memory",
-            "eviction",
-            "scripts",
-            "script_time_limit",
-            "primary_user",
-            "primary_password_file",
-            "node_timeout",
-            "bus_port",
-            "bus_allow",
-            "announce_ip",
-            "announce_hostname",
-            "announce_port",
-            "announce_bus_port",
-            "endpoint",
-        ],
-    ),
-    ("dns", &["domain", "namespace", "group", "ttl"]),
-    ("tls", &["cert", "key", "client_ca", "plaintext"]),
-    ("log", &["format", "level"]),
-];
-
-/// Reads a settings file.
+/// Reads a settings file into the settings that `flags` lacks.
 ///
 /// # Errors
 /// If it cannot be read, or contains an invalid value or an unknown key.
-pub(super) fn read_file(path: &Path) -> Result<File, SettingsError> {
+pub(super) fn fill(flags: &mut Flags, path: &Path) -> Result<(), SettingsError> {
     let failed = |problem: String, suggestion: String| SettingsError::File {
         path: path.to_owned(),
         problem,
@@ -187,7 +39,8 @@ pub(super) fn read_file(path: &Path) -> Result<File, SettingsError> {
             "rename the file: its name must end with `.properties`".into(),
         ));
     }
-    toml::from_str(&text).map_err(|error: toml::de::Error| {
+    let read = |file| Section { name: "", flags }.deserialize(file);
+    toml::Deserializer::parse(&text).and_then(read).map_err(|error| {
         let suggestion = unknown_key(error.message()).and_then(suggest).unwrap_or_default();
         failed(error.to_string(), suggestion)
     })
@@ -199,13 +52,94 @@ fn is_of_nacos(line: &str) -> bool {
     prefixes.iter().any(|prefix| line.trim_start().starts_with(prefix))
 }
 
-/// Deserializes an enum from its name. Other types, as in `auth = true`, are read as text, so the error lists the valid names.
-fn word<'de, D: Deserializer<'de>, T: Deserialize<'de>>(value: D) -> Result<Option<T>, D::Error> {
-    let text = match toml::Value::deserialize(value)? {
-        toml::Value::String(text) => text,
-        other => other.to_string(),
-    };
-    T::deserialize(text.into_deserializer()).map(Some)
+/// Reads a section, or the whole file if `name` is empty.
+struct Section<'a> {
+    name: &'static str,
+    flags: &'a mut Flags,
+}
+
+impl<'de> DeserializeSeed<'de> for Section<'_> {
+    type Value = ();
+
+    fn deserialize<D: Deserializer<'de>>(self, source: D) -> Result<(), D::Error> {
+        source.deserialize_map(self)
+    }
+}
+
+impl<'de> Visitor<'de> for Section<'_> {
+    type Value = ();
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the section [{}]", self.name)
+    }
+
+    fn visit_map<A: de::MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
+        while let Some(key) = map.next_key_seed(KeyOf(self.name))? {
+            match ROWS.iter().find(|row| row.key() == (self.name, key)) {
+                Some(row) => self.flags.fill(row, &mut map)?,
+                None if self.name == "limits" => self.flags.limits.fill(key, map.next_value()?),
+                None => map.next_value_seed(Section { name: key, flags: self.flags })?,
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Reads a key of this section. An unknown key fails here, so that the error has its line and column.
+struct KeyOf(&'static str);
+
+impl<'de> DeserializeSeed<'de> for KeyOf {
+    type Value = &'static str;
+
+    fn deserialize<D: Deserializer<'de>>(self, source: D) -> Result<&'static str, D::Error> {
+        let (key, known) = (String::deserialize(source)?, &KEYS[self.0]);
+        let found = known.iter().copied().find(|known| *known == key);
+        found.ok_or_else(|| match self.0 {
+            // The message begins like that of serde, because `unknown_key` extracts the key from it.
+            "limits" => {
+                de::Error::custom(format!("unknown field `{key}`: docs/limits.md lists all limits"))
+            }
+            _ => de::Error::unknown_field(&key, known),
+        })
+    }
+}
+
+/// Value of a setting. Where an enum is expected, other types are read as text, so the error for `auth = true` lists the
+/// valid names.
+pub(super) struct FileValue<T>(pub(super) T);
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for FileValue<T> {
+    fn deserialize<D: Deserializer<'de>>(source: D) -> Result<Self, D::Error> {
+        T::deserialize(EnumsAsText(source)).map(Self)
+    }
+}
+
+struct EnumsAsText<D>(D);
+
+impl<'de, D: Deserializer<'de>> Deserializer<'de> for EnumsAsText<D> {
+    type Error = D::Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
+        self.0.deserialize_any(visitor)
+    }
+
+    fn deserialize_enum<V: Visitor<'de>>(
+        self,
+        _name: &str,
+        _variants: &[&str],
+        visitor: V,
+    ) -> Result<V::Value, D::Error> {
+        let text = match toml::Value::deserialize(self.0)? {
+            toml::Value::String(text) => text,
+            other => other.to_string(),
+        };
+        visitor.visit_enum(text.into_deserializer())
+    }
+
+    serde::forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit
+        unit_struct newtype_struct seq tuple tuple_struct map struct identifier ignored_any
+    }
 }
 
 /// Extracts the unknown key from an error message of serde.
@@ -216,7 +150,6 @@ fn unknown_key(message: &str) -> Option<&str> {
 /// Advice for an unknown or misplaced key: names the right section, or the most similar key.
 fn suggest(key: &str) -> Option<String> {
     let keys = KEYS.iter().flat_map(|(section, keys)| keys.iter().map(move |key| (*section, *key)));
-    let keys = keys.chain(limit_table::keys().map(|key| ("limits", key)));
     let score = |known: &str| strsim::jaro_winkler(key, known);
     let (section, best) = keys.max_by(|(_, a), (_, b)| score(a).total_cmp(&score(b)))?;
     match (section, best) {
@@ -235,11 +168,25 @@ fn suggest(key: &str) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn file(text: &str) -> Result<File, String> {
-        toml::from_str(text).map_err(|error: toml::de::Error| {
-            let suggestion = unknown_key(error.message()).and_then(suggest);
-            format!("{error}{}", suggestion.unwrap_or_default())
-        })
+    fn file(text: &str) -> Result<Flags, String> {
+        fill_from(Flags::default(), text)
+    }
+
+    fn fill_from(mut flags: Flags, text: &str) -> Result<Flags, String> {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        std::fs::write(file.path(), text).expect("written");
+        fill(&mut flags, file.path()).map(|()| flags).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn flags_override_the_file() {
+        let flags = Flags { cache_stores: Some(2), ..Flags::default() };
+        let filled = fill_from(flags.clone(), "expect = 5\n[cache]\nstores = 3").expect("valid");
+        assert_eq!((filled.cache_stores, filled.expect), (Some(2), Some(5)));
+        let limits = fill_from(file("[limits]\ncalls = 7").expect("valid"), "[limits]\ncalls = 9");
+        let limits = limit_table::resolve(&limits.expect("valid").limits).expect("valid");
+        assert_eq!(limits.calls_max, 7);
+        assert!(fill_from(flags, "[cache]\nstores = 'x'").is_err(), "the file is still checked");
     }
 
     #[test]
@@ -267,9 +214,7 @@ mod tests {
 
     #[test]
     fn properties_of_nacos_in_other_file_are_recognized() {
-        let named = tempfile::Builder::new().suffix(".props").tempfile().expect("a file");
-        std::fs::write(named.path(), "# a\nnacos.core.auth.enabled=true\n").expect("written");
-        let error = read_file(named.path()).expect_err("no TOML").to_string();
+        let error = file("# a\nnacos.core.auth.enabled=true\n").expect_err("no TOML");
         assert!(error.contains("must end with `.properties`"), "{error}");
     }
 
@@ -280,18 +225,5 @@ mod tests {
         assert!(error.ends_with("move it above the first line with `[`"), "{error}");
         let error = file("plaintext = \"refuse\"\n").expect_err("unknown key");
         assert!(error.ends_with("move it below `[tls]`"), "{error}");
-    }
-
-    /// The parser accepts every key in `KEYS`, so no suggestion leads to another error.
-    #[test]
-    fn suggested_keys_exist() {
-        for (section, keys) in KEYS {
-            for key in *keys {
-                let line = format!("{key} = 0\n");
-                let text = if section.is_empty() { line } else { format!("[{section}]\n{line}") };
-                let error = file(&text).err().unwrap_or_default();
-                assert!(!error.contains("unknown field"), "{error}");
-            }
-        }
     }
 }

@@ -4,8 +4,7 @@
 use super::limits::DESCRIPTORS_RESERVED;
 use crate::{Limits, SettingsError};
 use base::Limit;
-use serde::de::{self, Deserialize, Deserializer};
-use std::{collections::BTreeMap, fmt, ops::RangeInclusive, sync::LazyLock, time::Duration};
+use std::{collections::BTreeMap, ops::RangeInclusive, sync::LazyLock, time::Duration};
 
 /// Type of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -235,21 +234,27 @@ pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
     NAMES.iter().map(|names| names.key.as_str())
 }
 
-/// Unparsed limits from flags and environment variables, keyed by their row in the table of limits.
+/// Unparsed limits, keyed by their row in the table of limits.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LimitFlags(BTreeMap<usize, String>);
 
 impl LimitFlags {
-    /// Adds a limit, as if its flag had been given.
-    ///
-    /// # Panics
-    /// If no limit has this flag.
-    #[must_use]
-    pub fn with(mut self, flag: &str, value: &str) -> Self {
-        let row = NAMES.iter().position(|names| names.flag == flag).expect("the name of a limit");
-        self.0.insert(row, value.to_owned());
-        self
+    /// Sets the limit with this key of the file, unless it is given already.
+    pub(super) fn fill(&mut self, key: &str, input: Input) {
+        let row = keys().position(|known| known == key).expect("the key of a limit");
+        self.0.entry(row).or_insert(match input {
+            Input::Number(number) => number.to_string(),
+            Input::Text(text) => text,
+        });
     }
+}
+
+/// Value of a limit in the file.
+#[derive(serde::Deserialize)]
+#[serde(untagged)]
+pub(super) enum Input {
+    Number(u64),
+    Text(String),
 }
 
 impl clap::Args for LimitFlags {
@@ -296,78 +301,15 @@ impl clap::FromArgMatches for LimitFlags {
     }
 }
 
-/// Section `[limits]` of the settings file.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct FileLimits(BTreeMap<usize, String>);
-
-impl<'de> Deserialize<'de> for FileLimits {
-    fn deserialize<D: Deserializer<'de>>(source: D) -> Result<Self, D::Error> {
-        struct Section;
-
-        impl<'de> de::Visitor<'de> for Section {
-            type Value = FileLimits;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("limits, each as a number or a string with a unit")
-            }
-
-            fn visit_map<A: de::MapAccess<'de>>(self, mut map: A) -> Result<FileLimits, A::Error> {
-                let mut given = BTreeMap::new();
-                while let Some(Key(row)) = map.next_key()? {
-                    given.insert(row, map.next_value::<Value>()?.0);
-                }
-                Ok(FileLimits(given))
-            }
-        }
-
-        source.deserialize_map(Section)
-    }
-}
-
-/// A key of the section, as the index of its row.
-struct Key(usize);
-
-impl<'de> Deserialize<'de> for Key {
-    fn deserialize<D: Deserializer<'de>>(source: D) -> Result<Self, D::Error> {
-        let name = String::deserialize(source)?;
-        let row = NAMES.iter().position(|names| names.key == name);
-        // The message must begin like serde's own message for an unknown field, because
-        // `unknown_key` extracts the key from it.
-        row.map(Key).ok_or_else(|| {
-            de::Error::custom(format!("unknown field `{name}`: docs/limits.md lists all limits"))
-        })
-    }
-}
-
-/// A value, as it would be written on the command line.
-struct Value(String);
-
-impl<'de> Deserialize<'de> for Value {
-    fn deserialize<D: Deserializer<'de>>(source: D) -> Result<Self, D::Error> {
-        #[derive(serde::Deserialize)]
-        #[serde(untagged)]
-        enum Input {
-            Number(u64),
-            Text(String),
-        }
-        Ok(Self(match Input::deserialize(source)? {
-            Input::Number(number) => number.to_string(),
-            Input::Text(text) => text,
-        }))
-    }
-}
-
-/// Combines the given limits. Flags and variables override the file, which overrides the defaults.
+/// Replaces the defaults by the given limits.
 ///
 /// # Errors
 /// If a value is invalid, out of range, or contradicts another one.
-pub(crate) fn resolve(flags: LimitFlags, file: FileLimits) -> Result<Limits, SettingsError> {
+pub(crate) fn resolve(given: &LimitFlags) -> Result<Limits, SettingsError> {
     let mut limits = Limits::default();
-    let mut given = file.0;
-    given.extend(flags.0);
-    for (row, text) in given {
+    for (&row, text) in &given.0 {
         let (row, name) = (&LIMIT_SETTINGS[row], NAMES[row].flag);
-        let value = row.parse(&text).map_err(|problem| SettingsError::Value { name, problem })?;
+        let value = row.parse(text).map_err(|problem| SettingsError::Value { name, problem })?;
         (row.set)(&mut limits, value);
     }
     check(&limits)?;

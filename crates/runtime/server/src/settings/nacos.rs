@@ -112,11 +112,11 @@ impl NacosSettings {
             flags.listen_peer.get_or_insert_with(|| format!("0.0.0.0:{peer_port}"));
         }
         flags.advertise = flags.advertise.take().or(self.address);
-        if self.is_standalone || self.members.len() < 2 || !flags.join.is_empty() {
+        if self.is_standalone || self.members.len() < 2 || flags.join.is_some() {
             return Ok(());
         }
         flags.expect = flags.expect.or(u32::try_from(self.members.len()).ok());
-        flags.join = self.members;
+        flags.join = Some(self.members);
         if flags.cluster_secret_file.is_none() {
             flags.cluster_secret = self.token_key.as_deref().map(cluster_secret).transpose()?;
         }

@@ -6,8 +6,8 @@ use std::{collections::BTreeSet, fs, path::Path};
 const MARKS: (&str, &str) = ("<!-- limits -->\n", "<!-- /limits -->");
 
 fn with(flag: &str, value: &str) -> Result<Limits, String> {
-    resolve(LimitFlags::default().with(flag, value), FileLimits::default())
-        .map_err(|error| error.to_string())
+    let row = NAMES.iter().position(|names| names.flag == flag).expect("the name of a limit");
+    resolve(&LimitFlags([(row, value.to_owned())].into())).map_err(|error| error.to_string())
 }
 
 #[test]
@@ -22,8 +22,8 @@ fn limit_setting_changes_only_its_own_field() {
         assert_eq!((row.get)(&changed), other, "{}", row.name);
         let alike = LIMIT_SETTINGS.iter().filter(|row| (row.get)(&changed) != (row.get)(&defaults));
         assert_eq!(alike.map(|row| row.name).collect::<Vec<_>>(), [row.name]);
-        let text = format!("{} = \"{}\"", names.key, row.kind.format(other));
-        let file: FileLimits = toml::from_str(&text).expect("a known key");
+        let mut file = LimitFlags::default();
+        file.fill(&names.key, Input::Text(row.kind.format(other)));
         assert_eq!(file.0, BTreeMap::from([(at, row.kind.format(other))]));
         assert_eq!(row.parse(&row.kind.format(other)), Ok(other), "{}", row.name);
     }

@@ -1,0 +1,162 @@
+//! All settings except the limits, one row each. The rows become the fields of [`Flags`].
+//!
+//! ```text
+//! /// Help text
+//! name: Type = default, flag "VALUE", shown "text", needs Mode;
+//! ```
+//!
+//! | part | meaning |
+//! |---|---|
+//! | `name` | `cache_max_memory` is the flag `--cache-max-memory`, the variable `TRINE_CACHE_MAX_MEMORY`, and `max_memory` in `[cache]` |
+//! | `= default` | written as in the file. The method `flags.name()` returns the given value, or else this one |
+//! | `flag` | name of the value in the help. A setting that exists only in the file has `#[arg(skip)]` instead |
+//! | `shown` | description of the default for the help, if it is computed or reads better in words |
+//! | `needs` | mode of the cache without which the setting has no effect, and is refused |
+
+use super::{
+    Auth, LogFormat, LogLevel,
+    bus::Endpoint,
+    cache::{CacheCluster, CachePersist},
+    row::settings,
+};
+use crate::{ForwardedHeader, Plaintext};
+use clap::builder::PossibleValuesParser;
+use keyspace::EvictionPolicy;
+use std::{net::IpAddr, path::PathBuf};
+
+settings! {
+    /// Store all data in this directory
+    data: PathBuf = "trine-data", flag "DIR", shown "./trine-data";
+    /// Keep nothing on disk
+    #[arg(num_args = 0..=1, default_missing_value = "true", require_equals = true)]
+    memory: bool, flag "MEMORY";
+    /// Show this node under this name; it gets a suffix if another node has it
+    name: String, flag "NAME", shown "the host name";
+    /// Tell clients and other nodes to connect to this address
+    advertise: String, flag "HOST[:PORT]", shown "the address of --listen-peer";
+
+    /// Serve HTTP and gRPC clients on this address; "" disables it
+    listen_api: String = "0.0.0.0:8848", flag "ADDR";
+    /// Serve gRPC for SDKs on this address; "" disables it
+    listen_grpc: String, flag "ADDR", shown "the port of --listen-api + 1000";
+    /// Accept other nodes on this address; "" disables it
+    listen_peer: String = "0.0.0.0:7848", flag "ADDR";
+    /// Serve only metrics on this address, without a login unless --metrics-token-file is set
+    listen_metrics: String = "", flag "ADDR", shown "disabled";
+    /// Serve only the console of Nacos 3 on this address, without /nacos in its paths
+    listen_console: String = "", flag "ADDR", shown "disabled";
+    /// Answer DNS queries for services on this address, without a login; the port is 5353 unless given
+    listen_dns: String = "", flag "ADDR", shown "disabled";
+
+    /// List services in the DNS below this domain
+    dns_domain: String = "nacos", flag "DOMAIN";
+    /// List the services of this namespace in the DNS
+    dns_namespace: String = "public", flag "ID";
+    /// Use this group for DNS names that specify none
+    dns_group: String = "DEFAULT_GROUP", flag "GROUP";
+    /// Let resolvers keep DNS answers for this time
+    dns_ttl: String = "5s", flag "TIME";
+
+    /// Serve Redis clients on this address; needs --cache-cluster; "" disables it
+    listen_redis: String = "0.0.0.0:6379", flag "ADDR";
+    /// Run a cache for Redis clients on this node
+    cache_cluster: CacheCluster = "off", flag "CACHE_CLUSTER";
+    /// Run this many stores, each with a thread and a port; several need Redis Cluster
+    cache_stores: u16 = 1, flag "COUNT", needs Cache;
+    /// Suspect another store of a Redis Cluster after this time without an answer
+    cache_node_timeout: String = "15s", flag "TIME", needs RedisCluster;
+    /// Choose when writes to the cache become durable
+    cache_persist: CachePersist, flag "WHEN", shown "everysec; with --memory: never", needs Cache;
+    /// Limit the memory for cache keys and values, split equally among the stores
+    cache_max_memory: String = "512MiB", flag "SIZE", needs Cache;
+    /// Evict keys by this policy when the cache is full
+    #[arg(value_parser = PossibleValuesParser::new(EvictionPolicy::names()))]
+    cache_eviction: String = "volatile-lru", flag "POLICY", needs Cache;
+    /// Let clients of the cache run Lua scripts
+    cache_scripts: bool = true, flag "BOOL", needs Cache;
+    /// End a script of the cache with an error after this time; 0 means never
+    cache_script_time_limit: String = "10s", flag "TIME", needs Cache;
+    /// Log in to the primary of the cache as this user, if the cache is a replica
+    cache_primary_user: String = "default", flag "NAME", needs Cache;
+    /// Read the password for the primary of the cache from this file
+    cache_primary_password_file: PathBuf, flag "FILE", needs Cache;
+
+    /// Accept other stores of a Redis Cluster on this port, instead of the client port + 10000
+    #[arg(skip)]
+    cache_bus_port: u16, needs RedisCluster;
+    /// Exchange messages of the cluster bus only with these networks
+    #[arg(skip)]
+    cache_bus_allow: Vec<String> = ["127.0.0.0/8", "::1"], needs RedisCluster;
+    /// Announce this IP address to other stores and to clients
+    #[arg(skip)]
+    cache_announce_ip: IpAddr, needs RedisCluster;
+    /// Announce this host name to clients
+    #[arg(skip)]
+    cache_announce_hostname: String, needs RedisCluster;
+    /// Announce this client port instead of that of the listener
+    #[arg(skip)]
+    cache_announce_port: u16, needs RedisCluster;
+    /// Announce this bus port instead of that of the listener
+    #[arg(skip)]
+    cache_announce_bus_port: u16, needs RedisCluster;
+    /// Name other stores in redirects by this kind of address
+    #[arg(skip)]
+    cache_endpoint: Endpoint = "ip", needs RedisCluster;
+
+    /// Join the cluster of the node at this address; can be repeated
+    #[arg(value_delimiter = ',')]
+    join: Vec<String>, flag "ADDR";
+    /// Join with a token from `trine cluster join-token`; --token-file hides it from local users
+    token: String, flag "TOKEN";
+    // The usual name, `TRINE_TOKEN_FILE`, is the login token of the client commands.
+    /// Read the join token from this file
+    #[arg(env = "TRINE_JOIN_TOKEN_FILE")]
+    token_file: PathBuf, flag "FILE";
+    /// Form a new cluster of this many nodes
+    expect: u32, flag "N";
+    /// Read the shared cluster secret from this file; it must have at least 32 bytes
+    cluster_secret_file: PathBuf, flag "FILE";
+    /// Authenticate to other nodes with this certificate, in PEM
+    peer_tls_cert: PathBuf, flag "FILE";
+    /// Read the private key of the certificate from this file, in PEM
+    peer_tls_key: PathBuf, flag "FILE";
+    /// Trust nodes with a certificate of this authority, in PEM. This authority must sign no other certificates
+    peer_tls_ca: PathBuf, flag "FILE";
+
+    /// Offer TLS to clients with this certificate, in PEM. Changes of the file take effect without a restart
+    tls_cert: PathBuf, flag "FILE";
+    /// Read the private key of the certificate from this file, in PEM
+    tls_key: PathBuf, flag "FILE";
+    /// Require a certificate of this authority from clients, in PEM
+    tls_client_ca: PathBuf, flag "FILE";
+    /// Accept clients without TLS
+    tls_plaintext: Plaintext, flag "TLS_PLAINTEXT", shown "allow; with --tls-client-ca: local";
+
+    /// Require a login from clients
+    auth: Auth = "on", flag "AUTH";
+    /// Allow web pages of this origin, as SCHEME://HOST:PORT; can be repeated
+    #[arg(value_delimiter = ',')]
+    allowed_origins: Vec<String>, flag "ORIGIN";
+    /// Serve the official console of Nacos 2 or 3 from the files in this directory, under /nacos/
+    nacos_console: PathBuf, flag "DIR";
+    /// Read the password of the first administrator from this file
+    admin_password_file: PathBuf, flag "FILE";
+    /// Allow other machines to read /metrics with the token in this file
+    metrics_token_file: PathBuf, flag "FILE";
+    /// Trust client addresses from proxies in this network, such as 10.0.0.0/8; can be repeated
+    #[arg(value_delimiter = ',')]
+    trusted_proxies: Vec<String>, flag "CIDR";
+    /// Read the client address from this header of the proxies
+    #[arg(ignore_case = true)]
+    forwarded_header: ForwardedHeader = "X-Forwarded-For", flag "FORWARDED_HEADER";
+    /// Require at least this many characters in new passwords
+    min_password_length: usize = 8, flag "N";
+
+    // Container platforms kill a process after 30 s.
+    /// Stop within this time, even if clients are still connected
+    stop_timeout: String = "20s", flag "DURATION";
+    /// Write log lines in this format
+    log_format: LogFormat = "auto", flag "LOG_FORMAT";
+    /// Write log lines of this level and above
+    log_level: LogLevel, flag "LOG_LEVEL", shown "info";
+}

@@ -70,7 +70,6 @@ mod commit;
 mod disk_job;
 mod disk_latency;
 mod explain;
-mod forward_age;
 mod notice;
 mod peers;
 mod planes;
@@ -160,7 +159,7 @@ pub struct Node {
     /// Newest hybrid time received from each linked node.
     received_times: BTreeMap<NodeId, HybridTime>,
     /// Hybrid times of sent messages, and when they were sent.
-    sent_times: forward_age::SentTimes,
+    sent_times: proposals::forward_age::SentTimes,
     proposals: Proposals,
     /// Forwarded writes that this node has proposed as leader. Maps the local proposal id to the sending node and that
     /// node's proposal id.

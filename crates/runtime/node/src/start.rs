@@ -117,7 +117,7 @@ impl Node {
             clocks_ahead: BTreeSet::new(),
             clocks: crate::clock_watch::ClockWatch::default(),
             received_times: BTreeMap::new(),
-            sent_times: crate::forward_age::SentTimes::default(),
+            sent_times: crate::proposals::forward_age::SentTimes::default(),
             proposals: Proposals::new(settings.proposals_max, generation),
             forwarded: BTreeMap::new(),
             reloading: None,

@@ -1,5 +1,6 @@
-//! One node: connects the planes and the Raft log. This crate decides nothing itself; it passes values from the part
-//! that produces them to the part that needs them:
+//! One node: connects the planes, the replicated log and the other nodes. The rules of the data are in the planes, and
+//! those of the log in `consensus`. Most of this crate passes values from the part that produces them to the part that
+//! needs them:
 //!
 //! ```text
 //!  Request ──┬─ Naming ──► naming ─┐
@@ -14,14 +15,20 @@
 //!
 //! `planes.rs` handles all planes with the same code.
 //!
+//! # Protocols
+//!
+//! Two protocols between clients and the log belong to the node. Each is a state machine that owns its state. Its file
+//! begins with its invariants, and with the promises of `consensus` that it relies on.
+//!
+//! | part | file | promise |
+//! |---|---|---|
+//! | `Proposals` | `proposals.rs` | Any node accepts a write. The write is applied at most once, and exactly once if the client receives its result |
+//! | `Reads` | `reads.rs` | Any node serves a linearizable read, or reports how stale its views are |
+//!
 //! # Peers
 //!
 //! Nodes exchange [`PeerMessage`]s over *links*, the connections between two nodes. The messages concern consensus,
 //! registry and cluster, forwarded writes, and queries to all nodes.
-//!
-//! A client can send a write to any node. This node forwards it to the leader, and replies when it
-//! has applied the entry itself, so the client reads its own write. If no leader is known, a write
-//! waits up to 2 s for one and then fails, before the SDK gives up after 3 s.
 //!
 //! After a snapshot was installed, the planes drop their state and read all rows again
 //! (`DiskJob::Restore`). While they read, outputs of consensus that concern the replicated state
@@ -54,10 +61,7 @@
 //! # Invariants
 //!
 //! * Every `Input::Request` gets exactly one `Output::Reply`, unless its connection closes first.
-//! * At most [`Settings::proposals_max`] writes wait for their outcome, and at most as many wait for a leader. Every
-//!   proposal is answered within 5 s. Without a leader it is answered after 2 s, or 1.5 s after it was last sent to a
-//!   leader, whichever is later.
-//! * After its client was answered, a write no longer enters the log (`forward_age.rs`).
+//! * At most [`Settings::proposals_max`] writes wait for their outcome, and at most as many wait for a leader.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
@@ -76,6 +80,7 @@ mod planes;
 mod proposals;
 mod protocol;
 mod queries;
+mod reads;
 mod requests;
 mod rollouts;
 mod start;
@@ -86,22 +91,24 @@ pub use command::removals;
 pub use consensus;
 pub use disk_job::DiskJob;
 pub use notice::{MemberNotice, Notice};
-pub use peers::{PeerMessage, PeerPayload, ProposalMessage, ProposalRefusal};
+pub use peers::{PeerMessage, PeerPayload};
 pub use planes::{RESTORED_TABLES, ViewUpdate};
-pub use proposals::PROPOSALS_MAX;
+pub use proposals::{PROPOSALS_MAX, ProposalMessage, ProposalRefusal};
 pub use queries::{
     ClientsQuery, NodeQuery, QUERIES_MAX, QueryId, QueryMessage, QueryReply, REPLY_TIMEOUT,
 };
 pub use start::{NO_CLIENT, Recovered, Settings};
 pub use surface::{Halt, InitialSecrets, Input, Output, ReadStatus};
 
-use base::{ConnectionId, HybridTime, Instant, LogIndex, NodeId, Now, ProposalId, RequestId, Row};
+use base::{ConnectionId, Freshness, Instant, LogIndex, NodeId, Now, RequestId, Row};
 use edge::{Notification, Reply, Unavailable};
 use journal::{Cause, Journal, Kind, Subject};
 use planes::{ListedPlane, NodeEvent, Planes, each_plane};
-use proposals::{ExpiredProposal, Proposals};
+use proposals::Proposals;
+use reads::Reads;
+use requests::Waiter;
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeSet, VecDeque},
     sync::Arc,
 };
 
@@ -133,8 +140,6 @@ enum LeaveStep {
 /// One node, as a state machine with `step`, `poll` and `deadline`.
 pub struct Node {
     id: NodeId,
-    /// Generation of this run. Distinguishes its proposals from those of earlier runs.
-    generation: HybridTime,
     phase: Phase,
     /// Whether the registry is served. Once true, it stays true.
     serves: bool,
@@ -156,39 +161,24 @@ pub struct Node {
     /// Linked nodes whose hybrid time was ignored, because it was too far ahead. Each one is reported once.
     clocks_ahead: BTreeSet<NodeId>,
     clocks: clock_watch::ClockWatch,
-    /// Newest hybrid time received from each linked node.
-    received_times: BTreeMap<NodeId, HybridTime>,
-    /// Hybrid times of sent messages, and when they were sent.
-    sent_times: proposals::forward_age::SentTimes,
     proposals: Proposals,
-    /// Forwarded writes that this node has proposed as leader. Maps the local proposal id to the sending node and that
-    /// node's proposal id.
-    forwarded: BTreeMap<ProposalId, (NodeId, ProposalId)>,
+    reads: Reads,
     /// Delayed outputs of consensus that concern the replicated state, while the tables are read again after a
     /// snapshot.
     reloading: Option<VecDeque<consensus::Output>>,
-    /// Reads that wait for an entry to be applied.
-    reads: commit::Reads,
     /// Requests that wait for replies of other nodes.
     queries: queries::Queries,
     agreements: agreement::Agreements,
     /// Shutdown steps that were completed since `Input::Leave`.
     left: BTreeSet<LeaveStep>,
     read_status: ReadStatus,
-    /// The views contain at least everything that was committed before this time.
-    confirmed: Option<Instant>,
-    join: commit::JoinProgress,
     started: Instant,
     leader: Option<NodeId>,
     /// Last known leader and its term; kept while there is no leader.
     last_leader: Option<(base::Term, NodeId)>,
     counters: edge::Counters,
-    /// Time since which no leader is known.
-    leaderless_since: Option<Instant>,
     term: base::Term,
     applied: LogIndex,
-    /// Term of the last entry applied in this run.
-    applied_term: base::Term,
     /// Last log index whose rows were handed to the disk.
     rows_flushed: LogIndex,
     disk_full: bool,
@@ -298,7 +288,7 @@ impl Node {
         }
         let own = [
             self.consensus.as_ref().and_then(consensus::Consensus::deadline),
-            self.proposals.deadline(self.leader.is_some()),
+            self.proposals.deadline(),
             self.queries.deadline(),
             self.reads.deadline(),
         ];
@@ -370,18 +360,12 @@ impl Node {
         self.cause = Cause::Timer;
         let now = self.now;
         // Proposals expire before the planes wake up, so that the lock plane does not answer a request a second time.
-        while let Some(expired) = self.proposals.expire(now.instant, self.leader.is_some()) {
-            let (waiter, why) = match expired {
-                ExpiredProposal::Held(waiter) => (waiter, Unavailable::NoLeader),
-                ExpiredProposal::Sent(waiter) => (waiter, Unavailable::OutcomeUnknown),
-            };
-            self.reply(waiter.to, waiter.id, Reply::Unavailable(why));
-        }
+        self.step_proposals(proposals::Input::Wake);
         each_plane!(P => P::of_mut(self).step(now, P::WAKE));
         self.report_disk_health();
         self.step_consensus(consensus::Input::Wake);
-        self.catch_up();
-        self.expire_reads();
+        self.initialize();
+        self.step_reads(reads::Input::Wake);
         self.expire_queries();
     }
 
@@ -389,6 +373,42 @@ impl Node {
     fn step_consensus(&mut self, input: consensus::Input) {
         if let Some(consensus) = &mut self.consensus {
             consensus.step(self.now, input);
+        }
+    }
+
+    /// Steps the write protocol, and carries out its outputs.
+    fn step_proposals(&mut self, input: proposals::Input) {
+        self.proposals.step(self.now.instant, input);
+        while let Some(output) = self.proposals.poll() {
+            match output {
+                proposals::Output::Propose(id, data) => {
+                    self.step_consensus(consensus::Input::Propose { id, data });
+                }
+                proposals::Output::Send(to, message) => {
+                    self.send(to, PeerPayload::Proposal(message))
+                }
+                proposals::Output::Reply(Waiter { to, id }, reply) => self.reply(to, id, reply),
+            }
+        }
+    }
+
+    /// Steps the read protocol, and carries out its outputs.
+    fn step_reads(&mut self, input: reads::Input) {
+        self.reads.step(self.now.instant, input);
+        while let Some(output) = self.reads.poll() {
+            match output {
+                reads::Output::ReadIndex(id) => {
+                    self.step_consensus(consensus::Input::ReadIndex { id })
+                }
+                reads::Output::Fresh { waiter: Waiter { to, id }, level, staleness } => {
+                    let (applied, served_by) = (self.applied, self.id);
+                    let freshness = Freshness { level, staleness, applied, served_by };
+                    self.reply(to, id, Reply::Fresh(freshness));
+                }
+                reads::Output::Starting(Waiter { to, id }) => {
+                    self.reply(to, id, Reply::Unavailable(Unavailable::Starting));
+                }
+            }
         }
     }
 

@@ -1,9 +1,4 @@
-//! Messages between nodes, and forwarded writes.
-//!
-//! A client can send a write to any node. The receiving node creates the entry and sends it to the leader. The entry
-//! contains its origin, so the receiving node recognizes the entry when applying it, and replies with the outcome from
-//! its own state. The leader sends no success message, because that message could be lost, or arrive before the
-//! receiving node can serve the written data.
+//! Messages between nodes.
 //!
 //! Every message carries the sender's hybrid time, and the receiver's clock follows it. Two things depend on this, even
 //! if wall clocks differ:
@@ -17,16 +12,14 @@
 //! journal.
 
 use crate::{
-    Node, Output, Phase,
+    Node, Output,
     command::Entry,
-    proposals::{PROPOSALS_MAX, SentProposal, Waiter, may_be_sent},
+    proposals::{self, ForwardedWrite, ProposalMessage},
     queries::QueryMessage,
 };
-use base::{Duration, HybridTime, Instant, Lane, NodeId, ProposalId, Term};
-use edge::{Reply, Unavailable};
+use base::{Duration, HybridTime, Lane, NodeId};
 use journal::{Cause, Kind, Subject};
 use membership::{Address, Introduction};
-use serde::{Deserialize, Serialize};
 
 /// Version of the encoding. It is the first byte of every message.
 const VERSION: u8 = 4;
@@ -52,62 +45,6 @@ pub enum PeerPayload {
     Query(QueryMessage),
     /// Message about a forwarded write. If it is lost, the write times out at its sender.
     Proposal(ProposalMessage),
-}
-
-/// Message about a forwarded write, between the node that received it and the leader.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ProposalMessage {
-    /// Request to append an entry to the log.
-    Propose {
-        /// The sender's id for the proposal.
-        proposal: ProposalId,
-        /// Term in which the sender believes the receiver to be the leader. In any other term, the
-        /// receiver refuses the proposal. So once the sender applies an entry of a later term, it
-        /// knows that a pending proposal has failed, and can send it again without causing a
-        /// duplicate write.
-        term: Term,
-        /// Newest hybrid time that the sender has received from the leader. The leader knows when it sent this
-        /// timestamp, and uses that to refuse writes that were delayed for too long.
-        leader_time: HybridTime,
-        /// The encoded entry.
-        entry: Vec<u8>,
-    },
-    /// The entry is not in the log and will not be.
-    Refused {
-        /// Id from `Propose`.
-        proposal: ProposalId,
-        why: ProposalRefusal,
-    },
-    /// The outcome is unknown: the entry may have been committed, but a snapshot replaced that part of the log.
-    Unknown {
-        /// Id from `Propose`.
-        proposal: ProposalId,
-    },
-}
-
-/// Reason why a write did not enter the log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ProposalRefusal {
-    /// The receiver is not the leader, or not any more.
-    NotLeader,
-    /// The write was delayed for too long, or its sender had received nothing from the leader for a while.
-    Late,
-    /// The leader has reached a limit.
-    Overloaded,
-    /// The disk of the leader is full.
-    DiskFull,
-    /// The leader, or another member, runs a build that cannot read the entry.
-    Unreadable,
-}
-
-impl From<ProposalRefusal> for Unavailable {
-    fn from(why: ProposalRefusal) -> Self {
-        match why {
-            ProposalRefusal::NotLeader | ProposalRefusal::Late => Self::NoLeader,
-            ProposalRefusal::Overloaded | ProposalRefusal::Unreadable => Self::Overloaded,
-            ProposalRefusal::DiskFull => Self::DiskFull,
-        }
-    }
 }
 
 impl PeerPayload {
@@ -216,7 +153,7 @@ impl Node {
         self.peers.insert(node);
         self.planes.membership.step(self.now, membership::Input::PeerUp { address, peer });
         self.planes.naming.step(self.now, naming::Input::PeerUp(node));
-        self.send_held();
+        self.step_proposals(proposals::Input::PeerUp(node));
     }
 
     pub(crate) fn peer_down(&mut self, peer: NodeId) {
@@ -226,7 +163,7 @@ impl Node {
             self.step_consensus(consensus::Input::Unreachable { peer });
             self.give_up_replies(peer);
             self.clocks_ahead.remove(&peer);
-            self.received_times.remove(&peer);
+            self.step_proposals(proposals::Input::PeerDown(peer));
         }
     }
 
@@ -248,7 +185,7 @@ impl Node {
     pub(crate) fn stamp(&mut self, mut output: Output) -> Output {
         if let Output::Peer { message, .. } | Output::SendSnapshot { message, .. } = &mut output {
             message.time = self.planes.naming.stamp(self.now);
-            self.sent_times.note(self.now.instant, message.time);
+            self.step_proposals(proposals::Input::Sent(message.time));
         }
         output
     }
@@ -276,7 +213,7 @@ impl Node {
     ) {
         self.cause = Cause::Peer(from);
         self.follow_clock(from, time);
-        self.record_received_time(from, time);
+        self.step_proposals(proposals::Input::Received(from, time));
         let lane = payload.lane();
         self.planes.membership.step(self.now, membership::Input::Activity { node: from, lane });
         match payload {
@@ -302,176 +239,30 @@ impl Node {
                     self.agreements.update(self.now, from, agreed_at, started_ms);
                 }
             }
-            PeerPayload::Proposal(ProposalMessage::Propose {
-                proposal,
-                term,
-                leader_time,
-                entry,
-            }) => {
-                let result = self
-                    .check_forwarded(term, leader_time)
-                    .and_then(|()| self.propose_forwarded(from, proposal, entry));
-                if let Err(why) = result {
-                    self.send_proposal_message(from, ProposalMessage::Refused { proposal, why });
-                }
+            PeerPayload::Proposal(message) => self.proposal_message(from, message),
+        }
+    }
+
+    fn proposal_message(&mut self, from: NodeId, message: ProposalMessage) {
+        self.step_proposals(match message {
+            ProposalMessage::Propose { proposal, term, leader_time, entry } => {
+                let is_readable = Entry::decode(&entry)
+                    .is_ok_and(|entry| self.refusal_of(&entry.command).is_none());
+                let is_disk_full = self.disk_full;
+                proposals::Input::Forwarded(ForwardedWrite {
+                    from,
+                    proposal,
+                    term,
+                    leader_time,
+                    entry,
+                    is_disk_full,
+                    is_readable,
+                })
             }
-            PeerPayload::Proposal(ProposalMessage::Refused { proposal, why }) => {
-                self.proposal_missing(proposal, why);
+            ProposalMessage::Refused { proposal, why } => {
+                proposals::Input::RefusedByLeader(proposal, why)
             }
-            PeerPayload::Proposal(ProposalMessage::Unknown { proposal }) => {
-                self.settle(proposal, Reply::Unavailable(Unavailable::OutcomeUnknown));
-            }
-        }
-    }
-
-    /// Stores the newest time received from a linked node. Keeps the maximum, because messages on
-    /// different lanes can overtake each other.
-    fn record_received_time(&mut self, from: NodeId, at: HybridTime) {
-        if self.peers.contains(&from) {
-            let newest = self.received_times.entry(from).or_default();
-            *newest = at.max(*newest);
-        }
-    }
-
-    /// Sends an entry to the leader, which may be this node. Without a known leader, the entry waits.
-    pub(crate) fn send_proposal(
-        &mut self,
-        proposal: ProposalId,
-        began: Instant,
-        waiter: Waiter,
-        entry: Vec<u8>,
-    ) {
-        let now = self.now.instant;
-        if !may_be_sent(now, began) {
-            return self.reply(waiter.to, waiter.id, Reply::Unavailable(Unavailable::NoLeader));
-        }
-        let Some(leader) = self.leader.filter(|node| *node == self.id || self.peers.contains(node))
-        else {
-            if let Err(Waiter { to, id }) = self.proposals.hold(proposal, began, waiter, entry) {
-                self.reply(to, id, Reply::Unavailable(Unavailable::Overloaded));
-            }
-            return;
-        };
-        let (term, remote) = (self.term, leader != self.id);
-        // Keeps a copy of the entry, to send it again if the leader changes. A sole voter needs no copy, because it
-        // stays the leader.
-        let copy = (!self.read_status.sole_voter).then(|| entry.clone());
-        let sent = SentProposal { waiter, began, sent_at: now, term, remote, entry: copy };
-        if let Err(Waiter { to, id }) = self.proposals.sent(proposal, sent) {
-            self.reply(to, id, Reply::Unavailable(Unavailable::Overloaded));
-        } else if remote {
-            let leader_time = self.received_times.get(&leader).copied().unwrap_or_default();
-            let propose = ProposalMessage::Propose { proposal, term, leader_time, entry };
-            self.send_proposal_message(leader, propose);
-        } else {
-            self.step_consensus(consensus::Input::Propose { id: proposal, data: entry });
-        }
-    }
-
-    /// Sends the proposals that waited for a leader.
-    pub(crate) fn send_held(&mut self) {
-        if self.leader.is_some() {
-            for ((began, proposal), (waiter, entry)) in self.proposals.take_held() {
-                self.send_proposal(proposal, began, waiter, entry);
-            }
-        }
-    }
-
-    /// Retries forwarded proposals when the first entry of a new term is applied. Proposals that were sent to leaders
-    /// of earlier terms and are not applied by now will never be in the log.
-    pub(crate) fn propose_again(&mut self, term: Term) {
-        if term > self.applied_term {
-            self.applied_term = term;
-            for proposal in self.proposals.sent_before(term) {
-                self.proposal_missing(proposal, ProposalRefusal::NotLeader);
-            }
-        }
-    }
-
-    /// Handles a proposal that has definitely not entered the log. If the reason is `NotLeader` or
-    /// `Late` and a copy of the entry exists, proposes it again. Otherwise the client receives the
-    /// refusal.
-    fn proposal_missing(&mut self, proposal: ProposalId, why: ProposalRefusal) {
-        let Some(SentProposal { waiter, began, term, entry, .. }) =
-            self.proposals.take_sent(proposal)
-        else {
-            return;
-        };
-        let Waiter { to, id } = waiter;
-        let (ProposalRefusal::NotLeader | ProposalRefusal::Late, Some(entry)) = (why, entry) else {
-            return self.reply(to, id, Reply::Unavailable(why.into()));
-        };
-        let Entry { mut origin, command } = Entry::decode(&entry).expect("this node encoded it");
-        origin.proposal = self.proposals.next_id();
-        let entry = Entry { origin, command }.encode();
-        let held = self.proposals.hold(origin.proposal, began, waiter, entry);
-        if held.is_err() {
-            return self.reply(to, id, Reply::Unavailable(Unavailable::Overloaded));
-        }
-        // Retry at once if a new term has begun, or if the write was only late. Otherwise the same
-        // node would refuse it again, so it waits for the next leader.
-        if self.term > term || why == ProposalRefusal::Late {
-            self.send_held();
-        }
-    }
-
-    /// Checks whether this node may append a forwarded write: it must be the leader of `term`, and
-    /// must have sent the timestamp `leader_time` recently (see `forward_age.rs`).
-    fn check_forwarded(&self, term: Term, leader_time: HybridTime) -> Result<(), ProposalRefusal> {
-        if self.leader != Some(self.id) || self.term != term || self.phase == Phase::Restoring {
-            return Err(ProposalRefusal::NotLeader);
-        }
-        if !self.sent_times.is_recent(self.now.instant, leader_time) {
-            return Err(ProposalRefusal::Late);
-        }
-        Ok(())
-    }
-
-    /// Proposes the entry of another node.
-    fn propose_forwarded(
-        &mut self,
-        from: NodeId,
-        proposal: ProposalId,
-        entry: Vec<u8>,
-    ) -> Result<(), ProposalRefusal> {
-        if self.disk_full {
-            return Err(ProposalRefusal::DiskFull);
-        }
-        if self.forwarded.len() >= PROPOSALS_MAX {
-            return Err(ProposalRefusal::Overloaded);
-        }
-        // Refuses an entry that some member cannot read, because that member would halt once the entry is committed.
-        let read = Entry::decode(&entry).ok();
-        if read.is_none_or(|entry| self.refusal_of(&entry.command).is_some()) {
-            return Err(ProposalRefusal::Unreadable);
-        }
-        let id = self.proposals.next_id();
-        self.forwarded.insert(id, (from, proposal));
-        self.step_consensus(consensus::Input::Propose { id, data: entry });
-        Ok(())
-    }
-
-    /// Notifies the origin of a proposal that the entry is not in the log.
-    pub(crate) fn not_proposed(&mut self, id: ProposalId, why: ProposalRefusal) {
-        match self.forwarded.remove(&id) {
-            Some((to, proposal)) => {
-                self.send_proposal_message(to, ProposalMessage::Refused { proposal, why });
-            }
-            None => self.proposal_missing(id, why),
-        }
-    }
-
-    /// Notifies the origin of a proposal that the outcome cannot be known.
-    pub(crate) fn outcome_unknown(&mut self, id: ProposalId) {
-        match self.forwarded.remove(&id) {
-            Some((to, proposal)) => {
-                self.send_proposal_message(to, ProposalMessage::Unknown { proposal });
-            }
-            None => self.settle(id, Reply::Unavailable(Unavailable::OutcomeUnknown)),
-        }
-    }
-
-    fn send_proposal_message(&mut self, to: NodeId, message: ProposalMessage) {
-        self.send(to, PeerPayload::Proposal(message));
+            ProposalMessage::Unknown { proposal } => proposals::Input::UnknownToLeader(proposal),
+        });
     }
 }

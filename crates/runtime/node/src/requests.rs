@@ -3,15 +3,21 @@
 use crate::{
     DiskJob, Node, Phase, ViewUpdate,
     agreement::Member,
-    command::{Entry, Origin},
     planes::Command,
-    proposals::Waiter,
+    proposals, reads,
     surface::{Output, ReadStatus},
 };
 use base::{ConnectionId, RequestId};
 use edge::{Counters, Reply, Request, RequestKind, Status, Unavailable};
 use journal::Cause;
 use membership::State;
+
+/// Request that waits for its reply.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Waiter {
+    pub(crate) to: ConnectionId,
+    pub(crate) id: RequestId,
+}
 
 impl Node {
     pub(crate) fn request(&mut self, from: ConnectionId, id: RequestId, request: Request) {
@@ -36,7 +42,9 @@ impl Node {
             Request::Lock(request) => {
                 self.planes.lock.step(now, lock::Input::Request { from, id, request });
             }
-            Request::Fresh(level) => self.read(from, id, level),
+            Request::Fresh(level) => {
+                self.step_reads(reads::Input::Read(Waiter { to: from, id }, level))
+            }
             Request::Explain { by, subject, limit, until_ms } => {
                 self.query_events((from, id, by), subject, limit, until_ms);
             }
@@ -72,10 +80,7 @@ impl Node {
         if let Some(why) = self.refusal_of(&command) {
             return self.reply(to, id, Reply::Unavailable(why));
         }
-        let proposal = self.proposals.next_id();
-        let origin = Origin { node: self.id, generation: self.generation, proposal };
-        let entry = Entry { origin, command }.encode();
-        self.send_proposal(proposal, self.now.instant, Waiter { to, id }, entry);
+        self.step_proposals(proposals::Input::Write(Waiter { to, id }, command));
     }
 
     /// Status of the node. It is available in every phase.
@@ -157,10 +162,11 @@ impl Node {
             caught_up: self.phase == Phase::Ready,
             sole_voter: self.is_sole_voter(),
             applied: self.applied,
-            confirmed: self.confirmed,
+            confirmed: self.reads.confirmed(),
         };
         if read_status != self.read_status {
             self.read_status = read_status;
+            self.step_proposals(proposals::Input::SoleVoter(read_status.sole_voter));
             self.outputs.push_back(Output::Publish(ViewUpdate::ReadStatus(read_status)));
         }
     }

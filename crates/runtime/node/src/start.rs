@@ -3,17 +3,17 @@
 
 use crate::{
     Halt, InitialSecrets, Node, Output, Phase, ReadStatus,
-    commit::{JoinProgress, Reads},
     disk_latency::DiskLatency,
     planes::{Command, NodeEvent, PlaneStart, Planes},
     proposals::Proposals,
+    reads::Reads,
 };
 use base::{
     ConnectionId, HybridClock, HybridTime, NodeId, Now, RecoveredLog, RequestId, Rng, Row, Term,
 };
 use edge::Counters;
 use journal::{Cause, Journal, Kind, Subject};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 /// Placeholder for the client in proposals that the node makes itself. No real connection has this
 /// id, because connection counters begin at 1.
@@ -101,7 +101,6 @@ impl Node {
         let start = PlaneStart { settings: &settings, now, generation, clock, cluster_rng };
         let mut node = Self {
             id,
-            generation,
             phase: Phase::Restoring,
             serves: false,
             disk_latency: DiskLatency::default(),
@@ -116,26 +115,19 @@ impl Node {
             peers: BTreeSet::new(),
             clocks_ahead: BTreeSet::new(),
             clocks: crate::clock_watch::ClockWatch::default(),
-            received_times: BTreeMap::new(),
-            sent_times: crate::proposals::forward_age::SentTimes::default(),
-            proposals: Proposals::new(settings.proposals_max, generation),
-            forwarded: BTreeMap::new(),
+            proposals: Proposals::new(id, generation, settings.proposals_max),
             reloading: None,
-            reads: Reads::default(),
+            reads: Reads::new(now.instant, applied),
             queries: crate::queries::Queries::default(),
             agreements: crate::agreement::Agreements::new(now),
             left: BTreeSet::new(),
             read_status: ReadStatus::default(),
-            confirmed: None,
-            join: JoinProgress::NotRequested,
             started: now.instant,
             leader: None,
             last_leader: None,
             counters: Counters::default(),
-            leaderless_since: Some(now.instant),
             term: Term(0),
             applied,
-            applied_term: Term(0),
             rows_flushed: applied,
             disk_full: false,
             rows: Vec::new(),
@@ -178,7 +170,7 @@ impl Node {
     }
 
     pub(crate) fn initialization(&mut self) -> Initialization {
-        if !matches!(self.join, JoinProgress::Until(index) if index <= self.applied) {
+        if self.reads.catch_up_index().is_none_or(|index| index > self.applied) {
             return Initialization::Waits;
         }
         if self.planes.access.view().token_key.is_some() {

@@ -16,18 +16,18 @@ use base::{Duration, HybridTime, Instant};
 use std::collections::VecDeque;
 
 /// Time after sending in which a forwarded write may still be appended.
-pub(crate) const FORWARD_TIMEOUT: Duration = Duration::from_millis(1_500);
+pub(super) const FORWARD_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Resolution of the stored times. The measured age of a write can be too great by this much.
 const RESOLUTION: Duration = Duration::from_millis(50);
 
 /// Hybrid times of sent messages and when they were sent, for the last [`FORWARD_TIMEOUT`]. Both values increase from
 /// front to back.
 #[derive(Debug, Default)]
-pub(crate) struct SentTimes(VecDeque<(Instant, HybridTime)>);
+pub(super) struct SentTimes(VecDeque<(Instant, HybridTime)>);
 
 impl SentTimes {
     /// Records that a message with this time is being sent.
-    pub(crate) fn note(&mut self, now: Instant, time: HybridTime) {
+    pub(super) fn note(&mut self, now: Instant, time: HybridTime) {
         if self.0.back().is_some_and(|(at, _)| now.since(*at) < RESOLUTION) {
             return;
         }
@@ -38,7 +38,7 @@ impl SentTimes {
     }
 
     /// Whether this node sent the given hybrid time within the last [`FORWARD_TIMEOUT`].
-    pub(crate) fn is_recent(&self, now: Instant, time: HybridTime) -> bool {
+    pub(super) fn is_recent(&self, now: Instant, time: HybridTime) -> bool {
         let mut recent = self.0.iter().filter(|(at, _)| now.since(*at) <= FORWARD_TIMEOUT);
         recent.next().is_some_and(|(_, oldest)| *oldest <= time)
     }

@@ -1,19 +1,8 @@
 //! Tracks proposals whose outcome is not known yet, and the clients that wait for them.
-//!
-//! A proposal is sent to the leader of one term, and can only enter the log in that term. The proposal has definitely
-//! failed if the leader refuses it, or if this node applies an entry of a later term first. After a leader change or a
-//! delay, a failed proposal is sent again under a new id, so that late messages about the old id have no effect. The
-//! node keeps a copy of the entry for this retry, within a memory limit.
-//!
-//! A snapshot does not show which entries it contains. So after installing a snapshot, this node cannot tell whether
-//! its earlier proposals have failed, and their clients get "outcome unknown".
-//!
-//! The leader accepts a forwarded write only for a limited time ([`FORWARD_TIMEOUT`]). The client gets "outcome
-//! unknown" only after that time, and the write is not sent again. So a write never enters the log after its client was
-//! answered.
 
 use super::forward_age::FORWARD_TIMEOUT;
-use base::{ConnectionId, Duration, HybridTime, Instant, ProposalId, RequestId, Term};
+use crate::requests::Waiter;
+use base::{Duration, HybridTime, Instant, ProposalId, Term};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum wait for the outcome of a write while there is a leader. After that, the reply is
@@ -31,16 +20,9 @@ const HELD_BYTES_MAX: usize = 64 << 20;
 /// Maximum size of all kept copies of sent writes, in bytes. A write without a copy is not sent again.
 const KEPT_BYTES_MAX: usize = 64 << 20;
 
-/// Request that waits for an outcome.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Waiter {
-    pub(crate) to: ConnectionId,
-    pub(crate) id: RequestId,
-}
-
 /// Proposal that has timed out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ExpiredProposal {
+pub(super) enum ExpiredProposal {
     /// Was waiting for a leader, so it is not in the log.
     Held(Waiter),
     /// Was sent to a leader, so it may be in the log.
@@ -49,21 +31,21 @@ pub(crate) enum ExpiredProposal {
 
 /// Proposal that was sent to the leader.
 #[derive(Debug)]
-pub(crate) struct SentProposal {
-    pub(crate) waiter: Waiter,
-    pub(crate) began: Instant,
+pub(super) struct SentProposal {
+    pub(super) waiter: Waiter,
+    pub(super) began: Instant,
     /// Time of the last attempt.
-    pub(crate) sent_at: Instant,
+    pub(super) sent_at: Instant,
     /// Term of the leader that received it.
-    pub(crate) term: Term,
+    pub(super) term: Term,
     /// Whether the leader is another node. If so, the local consensus reports nothing about the proposal.
-    pub(crate) remote: bool,
+    pub(super) remote: bool,
     /// Copy of the entry. It is sent again only if the log certainly does not contain the proposal.
-    pub(crate) entry: Option<Vec<u8>>,
+    pub(super) entry: Option<Vec<u8>>,
 }
 
 #[derive(Debug)]
-pub(crate) struct Proposals {
+pub(super) struct Pending {
     len_max: usize,
     last: ProposalId,
     /// Newest proposal that had been sent when a snapshot was installed. Sent proposals up to this id may be in that
@@ -78,12 +60,12 @@ pub(crate) struct Proposals {
     held_bytes: usize,
 }
 
-impl Proposals {
+impl Pending {
     /// Starts the proposal ids at `generation`, so that they differ from the ids of earlier runs.
     /// Otherwise a late refusal of an old proposal could be mistaken for the refusal of a new one.
     /// The ranges do not overlap, because `generation` is a hybrid time, which grows by 65 536 per
     /// millisecond, much faster than a node uses ids.
-    pub(crate) fn new(len_max: usize, generation: HybridTime) -> Self {
+    pub(super) fn new(len_max: usize, generation: HybridTime) -> Self {
         Self {
             len_max,
             last: ProposalId(generation.0),
@@ -96,7 +78,7 @@ impl Proposals {
         }
     }
 
-    pub(crate) fn next_id(&mut self) -> ProposalId {
+    pub(super) fn next_id(&mut self) -> ProposalId {
         self.last = self.last.next();
         self.last
     }
@@ -105,7 +87,7 @@ impl Proposals {
     ///
     /// # Errors
     /// If too many are waiting.
-    pub(crate) fn sent(&mut self, id: ProposalId, mut sent: SentProposal) -> Result<(), Waiter> {
+    pub(super) fn sent(&mut self, id: ProposalId, mut sent: SentProposal) -> Result<(), Waiter> {
         if self.sent.len() >= self.len_max {
             return Err(sent.waiter);
         }
@@ -121,7 +103,7 @@ impl Proposals {
     ///
     /// # Errors
     /// If too many are waiting, or they are too large.
-    pub(crate) fn hold(
+    pub(super) fn hold(
         &mut self,
         id: ProposalId,
         began: Instant,
@@ -137,18 +119,18 @@ impl Proposals {
     }
 
     /// Removes and returns all proposals that wait for a leader, oldest first.
-    pub(crate) fn take_held(&mut self) -> BTreeMap<(Instant, ProposalId), (Waiter, Vec<u8>)> {
+    pub(super) fn take_held(&mut self) -> BTreeMap<(Instant, ProposalId), (Waiter, Vec<u8>)> {
         self.held_bytes = 0;
         std::mem::take(&mut self.held)
     }
 
     /// Removes a proposal whose outcome is known, or can no longer be known. Returns its waiter, if it still waits.
-    pub(crate) fn settle(&mut self, id: ProposalId) -> Option<Waiter> {
+    pub(super) fn settle(&mut self, id: ProposalId) -> Option<Waiter> {
         self.take_sent(id).map(|sent| sent.waiter)
     }
 
     /// Removes a sent proposal.
-    pub(crate) fn take_sent(&mut self, id: ProposalId) -> Option<SentProposal> {
+    pub(super) fn take_sent(&mut self, id: ProposalId) -> Option<SentProposal> {
         let sent = self.sent.remove(&id)?;
         self.sent_since.remove(&(sent.began, id));
         self.kept_bytes -= sent.entry.as_ref().map_or(0, Vec::len);
@@ -156,21 +138,21 @@ impl Proposals {
     }
 
     /// Proposals sent to other nodes in terms before `term`, except those that a snapshot may contain.
-    pub(crate) fn sent_before(&self, term: Term) -> Vec<ProposalId> {
+    pub(super) fn sent_before(&self, term: Term) -> Vec<ProposalId> {
         let after_snapshot = self.sent.range(self.last_before_snapshot.next()..);
         let before = after_snapshot.filter(|(_, sent)| sent.remote && sent.term < term);
         before.map(|(id, _)| *id).collect()
     }
 
     /// Records that a snapshot may contain any of the sent proposals. Deletes their copies, so that none is sent again.
-    pub(crate) fn snapshot_installed(&mut self) {
+    pub(super) fn snapshot_installed(&mut self) {
         self.last_before_snapshot = self.sent.last_key_value().map_or(ProposalId(0), |(id, _)| *id);
         self.sent.values_mut().for_each(|sent| sent.entry = None);
         self.kept_bytes = 0;
     }
 
     /// Removes a proposal that has timed out.
-    pub(crate) fn expire(&mut self, now: Instant, led: bool) -> Option<ExpiredProposal> {
+    pub(super) fn expire(&mut self, now: Instant, led: bool) -> Option<ExpiredProposal> {
         if let Some((due, id)) = self.oldest_sent(led)
             && due <= now
         {
@@ -192,19 +174,19 @@ impl Proposals {
         Some((began.after(timeout(led)).max(appended_until), id))
     }
 
-    pub(crate) fn deadline(&self, led: bool) -> Option<Instant> {
+    pub(super) fn deadline(&self, led: bool) -> Option<Instant> {
         let sent = self.oldest_sent(led).map(|(due, _)| due);
         let held = self.held.first_key_value().map(|((began, _), _)| began.after(LEADER_TIMEOUT));
         sent.into_iter().chain(held).min()
     }
 
-    pub(crate) fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.sent.len() + self.held.len()
     }
 }
 
 /// Whether a write requested at `began` may still be sent to a leader.
-pub(crate) fn may_be_sent(now: Instant, began: Instant) -> bool {
+pub(super) fn may_be_sent(now: Instant, began: Instant) -> bool {
     now.since(began) < SEND_TIMEOUT
 }
 
@@ -218,14 +200,14 @@ mod tests {
     use super::*;
 
     fn sent(began: Instant, entry_bytes: usize) -> SentProposal {
-        let waiter = Waiter { to: crate::NO_CLIENT, id: RequestId(1) };
+        let waiter = Waiter { to: crate::NO_CLIENT, id: base::RequestId(1) };
         let entry = Some(vec![0; entry_bytes]);
         SentProposal { waiter, began, sent_at: began, term: Term(1), remote: true, entry }
     }
 
     #[test]
     fn sent_proposals_are_limited() {
-        let mut proposals = Proposals::new(1, HybridTime(0));
+        let mut proposals = Pending::new(1, HybridTime(0));
         let ids = [proposals.next_id(), proposals.next_id(), proposals.next_id()];
         assert!(proposals.sent(ids[0], sent(Instant::START, 1)).is_ok());
         assert!(proposals.sent(ids[1], sent(Instant::START, 1)).is_err());
@@ -235,7 +217,7 @@ mod tests {
 
     #[test]
     fn repeated_proposal_keeps_its_age() {
-        let mut proposals = Proposals::new(9, HybridTime(0));
+        let mut proposals = Pending::new(9, HybridTime(0));
         let (old, young) = (Instant::START, Instant::START.after(Duration::from_secs(1)));
         let (first, again) = (proposals.next_id(), proposals.next_id());
         assert!(proposals.sent(first, sent(young, 1)).is_ok());
@@ -247,7 +229,7 @@ mod tests {
 
     #[test]
     fn sent_proposal_expires_after_the_forward_timeout() {
-        let mut proposals = Proposals::new(9, HybridTime(0));
+        let mut proposals = Pending::new(9, HybridTime(0));
         let sent_at = Instant::START.after(Duration::from_millis(1_900));
         let id = proposals.next_id();
         let late = SentProposal { sent_at, ..sent(Instant::START, 1) };
@@ -260,7 +242,7 @@ mod tests {
 
     #[test]
     fn proposal_over_copy_limit_is_sent_without_copy() {
-        let mut proposals = Proposals::new(9, HybridTime(0));
+        let mut proposals = Pending::new(9, HybridTime(0));
         let ids = [proposals.next_id(), proposals.next_id(), proposals.next_id()];
         assert!(proposals.sent(ids[0], sent(Instant::START, KEPT_BYTES_MAX)).is_ok());
         assert!(proposals.sent(ids[1], sent(Instant::START, 1)).is_ok());

@@ -69,9 +69,7 @@ impl Node {
             }
             consensus::Output::MembersChanged { index: _, proposal: _, members } => {
                 let consensus::Members { voters, learners, .. } = members;
-                self.planes
-                    .membership
-                    .step(self.now, membership::Input::Members { voters, learners });
+                self.step_membership(membership::Input::Members { voters, learners });
             }
             consensus::Output::Checkpoint => {
                 self.flush_tables();

@@ -233,20 +233,18 @@ impl Node {
             Input::PeerDown(peer) => self.peer_down(peer),
             Input::Peer { from, message } => self.peer_message(from, message),
             Input::PeerRefused { address, why } => {
-                self.planes.membership.step(now, membership::Input::PeerRefused { address, why });
+                self.step_membership(membership::Input::PeerRefused { address, why });
             }
             Input::MemberExpected { by } => {
-                self.planes.membership.step(now, membership::Input::MemberExpected { by });
+                self.step_membership(membership::Input::MemberExpected { by });
             }
             Input::Welcome(secret) => {
-                self.planes.membership.step(now, membership::Input::SecretReceived(secret))
+                self.step_membership(membership::Input::SecretReceived(secret))
             }
             Input::Invited { token, node } => {
-                self.planes.membership.step(now, membership::Input::TokenUsed { token, node });
+                self.step_membership(membership::Input::TokenUsed { token, node });
             }
-            Input::IdentityKept => {
-                self.planes.membership.step(now, membership::Input::IdentityKept)
-            }
+            Input::IdentityKept => self.step_membership(membership::Input::IdentityKept),
             Input::Leave => self.leave(),
             Input::SnapshotOpened { to, through } => self.snapshot_opened(to, through),
             Input::SnapshotSent { to, ok } => {
@@ -313,7 +311,7 @@ impl Node {
 
     fn leave(&mut self) {
         self.planes.naming.step(self.now, naming::Input::Leave);
-        self.planes.membership.step(self.now, membership::Input::Leave);
+        self.step_membership(membership::Input::Leave);
     }
 
     fn left(&mut self, done: LeaveStep) {
@@ -367,6 +365,10 @@ impl Node {
         self.initialize();
         self.step_reads(reads::Input::Wake);
         self.expire_queries();
+    }
+
+    fn step_membership(&mut self, input: membership::Input) {
+        self.planes.membership.step(self.now, input);
     }
 
     /// Steps consensus, if it runs already.

@@ -151,14 +151,14 @@ impl Node {
     pub(crate) fn peer_up(&mut self, address: Address, peer: Introduction) {
         let node = peer.node;
         self.peers.insert(node);
-        self.planes.membership.step(self.now, membership::Input::PeerUp { address, peer });
+        self.step_membership(membership::Input::PeerUp { address, peer });
         self.planes.naming.step(self.now, naming::Input::PeerUp(node));
         self.step_proposals(proposals::Input::PeerUp(node));
     }
 
     pub(crate) fn peer_down(&mut self, peer: NodeId) {
         if self.peers.remove(&peer) {
-            self.planes.membership.step(self.now, membership::Input::PeerDown(peer));
+            self.step_membership(membership::Input::PeerDown(peer));
             self.planes.naming.step(self.now, naming::Input::PeerDown(peer));
             self.step_consensus(consensus::Input::Unreachable { peer });
             self.give_up_replies(peer);
@@ -215,7 +215,7 @@ impl Node {
         self.follow_clock(from, time);
         self.step_proposals(proposals::Input::Received(from, time));
         let lane = payload.lane();
-        self.planes.membership.step(self.now, membership::Input::Activity { node: from, lane });
+        self.step_membership(membership::Input::Activity { node: from, lane });
         match payload {
             PeerPayload::Cluster(message) => {
                 let sent_ms = message.sent_ms;
@@ -224,7 +224,7 @@ impl Node {
                 if let Some(notice) = notice {
                     self.notice(notice);
                 }
-                self.planes.membership.step(self.now, membership::Input::Peer { from, message });
+                self.step_membership(membership::Input::Peer { from, message });
             }
             PeerPayload::Consensus(message) => {
                 self.step_consensus(consensus::Input::Message { from, message });

@@ -150,7 +150,7 @@ impl Node {
             return self.reloaded(held);
         }
         self.phase = Phase::Forming;
-        self.planes.membership.step(self.now, membership::Input::Restored);
+        self.step_membership(membership::Input::Restored);
     }
 
     /// Starts consensus, because the node now belongs to a cluster.

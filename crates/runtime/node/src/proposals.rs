@@ -1,273 +1,365 @@
-//! Tracks proposals whose outcome is not known yet, and the clients that wait for them.
+//! The write protocol: any node accepts a write, and the write is applied at most once, although it may be sent to
+//! several leaders.
 //!
-//! A proposal is sent to the leader of one term, and can only enter the log in that term. The proposal has definitely
-//! failed if the leader refuses it, or if this node applies an entry of a later term first. After a leader change or a
-//! delay, a failed proposal is sent again under a new id, so that late messages about the old id have no effect. The
-//! node keeps a copy of the entry for this retry, within a memory limit.
+//! The *origin* is the node that received the write. It marks the entry ([`Origin`]) and sends it to the leader of one
+//! term, which may be the origin itself. The origin replies when it applies the entry itself, so the client reads its
+//! own write. The leader sends no success message, because that message could be lost, or arrive before the origin can
+//! serve the written data.
 //!
-//! A snapshot does not show which entries it contains. So after installing a snapshot, this node cannot tell whether
-//! its earlier proposals have failed, and their clients get "outcome unknown".
+//! The Raft dissertation (§6.3) lets clients retry freely, and filters duplicates with sessions in the replicated state.
+//! Nacos clients send no serial numbers, so the origin takes the client's role, and needs no sessions: it sends a write
+//! again only after the last attempt has *failed*, which means that it will never be applied. If the origin cannot learn
+//! that in time, it replies "outcome unknown". A retry by the client is a new write.
 //!
-//! The leader accepts a forwarded write only for a limited time ([`FORWARD_TIMEOUT`]). The client gets "outcome
-//! unknown" only after that time, and the write is not sent again. So a write never enters the log after its client was
-//! answered.
+//! # Invariants
+//!
+//! 1. Each write gets one outcome: the result of its entry (applied exactly once), a refusal (never applied), or
+//!    "outcome unknown" (applied at most once).
+//! 2. A leader appends a forwarded write only in the term that the origin has named.
+//! 3. An attempt has failed if the leader refuses it, or if the origin applies an entry of a later term first. The
+//!    second rule does not hold across a snapshot, which does not show the entries that it contains.
+//! 4. Each attempt has its own id, also across restarts, so a late message about an old attempt has no effect.
+//! 5. No leader appends a write after its client was answered (`forward_age.rs`). An entry that is in a log by then may
+//!    still be committed.
+//! 6. Every write is answered within 5 s. Without a leader it is answered after 2 s, or 1.5 s after it was last sent to
+//!    a leader, whichever is later. The number and the size of waiting writes are limited (`pending.rs`).
+//!
+//! # Relies on
+//!
+//! From `consensus`, whatever its engine is:
+//!
+//! * **Once an entry of a later term is applied, no proposal of an earlier term is ever applied.** `Apply` and `Advance`
+//!   report that term. Invariant 3 depends on this.
+//! * A term has at most one leader. `Propose` is appended in the term of the last `Leader` output, or not at all.
+//! * A proposal is applied at most once. After `Refused` or `Lost`, it is never applied.
+//! * Every node applies every committed entry with its data unchanged, or reports with `Restore` that it skips some.
+//! * For progress only: a new leader commits an entry of its term without waiting for a proposal.
+//!
+//! From the links: a [`ProposalMessage`] may be lost or late, but never arrives twice. The leader filters no duplicates.
 
-use crate::forward_age::FORWARD_TIMEOUT;
-use base::{ConnectionId, Duration, HybridTime, Instant, ProposalId, RequestId, Term};
-use std::collections::{BTreeMap, BTreeSet};
+mod forward_age;
+mod message;
+mod pending;
 
-/// Maximum wait for the outcome of a write while there is a leader. After that, the reply is
-/// "outcome unknown". The value leaves a margin to the 5 s within which every write is answered.
-const OUTCOME_TIMEOUT: Duration = Duration::from_millis(4_500);
-/// Maximum wait for a leader. It is shorter than the 3 s after which SDKs give up.
-const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
-/// A write is sent to a leader only within this time after its request, because the last attempt must end before the
-/// reply is due.
-const SEND_TIMEOUT: Duration = OUTCOME_TIMEOUT.saturating_sub(FORWARD_TIMEOUT);
-/// Default for the maximum number of waiting writes. Further ones are answered "overloaded".
-pub const PROPOSALS_MAX: usize = 65_536;
-/// Maximum size of all writes that wait for a leader, in bytes. Further ones are answered "overloaded".
-const HELD_BYTES_MAX: usize = 64 << 20;
-/// Maximum size of all kept copies of sent writes, in bytes. A write without a copy is not sent again.
-const KEPT_BYTES_MAX: usize = 64 << 20;
+pub use message::{ProposalMessage, ProposalRefusal};
+pub use pending::PROPOSALS_MAX;
 
-/// Request that waits for an outcome.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Waiter {
-    pub(crate) to: ConnectionId,
-    pub(crate) id: RequestId,
+use crate::{
+    command::{Entry, Origin},
+    planes::Command,
+    requests::Waiter,
+};
+use base::{HybridTime, Instant, NodeId, ProposalId, Term};
+use edge::{Reply, Unavailable};
+use forward_age::SentTimes;
+use pending::{ExpiredProposal, Pending, SentProposal, may_be_sent};
+use std::collections::{BTreeMap, VecDeque};
+
+pub(crate) enum Input {
+    /// A client of this node writes.
+    Write(Waiter, Command),
+
+    /// Another node asks this one to append an entry: the fields of [`ProposalMessage::Propose`].
+    Forwarded(ForwardedWrite),
+    /// The leader has refused an attempt of this node.
+    RefusedByLeader(ProposalId, ProposalRefusal),
+    /// The leader cannot tell the outcome of an attempt of this node.
+    UnknownToLeader(ProposalId),
+
+    /// An entry was applied, and its views are published.
+    Applied {
+        /// Set if this node passed the entry to consensus.
+        proposal: Option<ProposalId>,
+        origin: Origin,
+        /// `None` if the plane replies later by itself, as for a queued lock request.
+        outcome: Option<Reply>,
+    },
+    /// The log is applied up to an entry of this term.
+    Advanced(Term),
+    /// Consensus will never apply this proposal.
+    Failed(ProposalId, ProposalRefusal),
+    /// Consensus cannot tell the outcome of this proposal.
+    Unknown(ProposalId),
+    SnapshotInstalled,
+    Leader(Option<NodeId>, Term),
+    /// Whether this node leads as the only voter.
+    SoleVoter(bool),
+
+    PeerUp(NodeId),
+    PeerDown(NodeId),
+    /// This node sends a message of any kind, with this hybrid time.
+    Sent(HybridTime),
+    /// A message of any kind has arrived, with this hybrid time.
+    Received(NodeId, HybridTime),
+    Wake,
 }
 
-/// Proposal that has timed out.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ExpiredProposal {
-    /// Was waiting for a leader, so it is not in the log.
-    Held(Waiter),
-    /// Was sent to a leader, so it may be in the log.
-    Sent(Waiter),
-}
-
-/// Proposal that was sent to the leader.
-#[derive(Debug)]
-pub(crate) struct SentProposal {
-    pub(crate) waiter: Waiter,
-    pub(crate) began: Instant,
-    /// Time of the last attempt.
-    pub(crate) sent_at: Instant,
-    /// Term of the leader that received it.
+pub(crate) struct ForwardedWrite {
+    pub(crate) from: NodeId,
+    pub(crate) proposal: ProposalId,
     pub(crate) term: Term,
-    /// Whether the leader is another node. If so, the local consensus reports nothing about the proposal.
-    pub(crate) remote: bool,
-    /// Copy of the entry. It is sent again only if the log certainly does not contain the proposal.
-    pub(crate) entry: Option<Vec<u8>>,
+    pub(crate) leader_time: HybridTime,
+    pub(crate) entry: Vec<u8>,
+    pub(crate) is_disk_full: bool,
+    /// Whether all members can read the entry. One that cannot would halt once the entry is committed.
+    pub(crate) is_readable: bool,
 }
 
-#[derive(Debug)]
+pub(crate) enum Output {
+    /// Pass an entry to the consensus of this node.
+    Propose(ProposalId, Vec<u8>),
+    Send(NodeId, ProposalMessage),
+    Reply(Waiter, Reply),
+}
+
+/// Both roles of one node in the write protocol: origin and leader.
 pub(crate) struct Proposals {
-    len_max: usize,
-    last: ProposalId,
-    /// Newest proposal that had been sent when a snapshot was installed. Sent proposals up to this id may be in that
-    /// snapshot.
-    last_before_snapshot: ProposalId,
-    sent: BTreeMap<ProposalId, SentProposal>,
-    /// Sent proposals by the time of their request. A proposal that is sent again has a new id, but keeps this time.
-    sent_since: BTreeSet<(Instant, ProposalId)>,
-    kept_bytes: usize,
-    /// Proposals that wait for a leader, with their entries.
-    held: BTreeMap<(Instant, ProposalId), (Waiter, Vec<u8>)>,
-    held_bytes: usize,
+    me: NodeId,
+    /// Generation of this run. Distinguishes its entries from those of earlier runs.
+    generation: HybridTime,
+    leader: Option<NodeId>,
+    term: Term,
+    is_sole_voter: bool,
+    /// Term of the last entry applied in this run.
+    applied_term: Term,
+    /// As origin: writes without an outcome.
+    pending: Pending,
+    /// As origin: the linked nodes, each with the newest hybrid time received from it.
+    peers: BTreeMap<NodeId, HybridTime>,
+    /// As leader: origin and origin's id of each forwarded write, by the id under which consensus has it.
+    forwarded: BTreeMap<ProposalId, (NodeId, ProposalId)>,
+    /// As leader: hybrid times of sent messages, and when they were sent.
+    sent_times: SentTimes,
+    outputs: VecDeque<Output>,
 }
 
 impl Proposals {
-    /// Starts the proposal ids at `generation`, so that they differ from the ids of earlier runs.
-    /// Otherwise a late refusal of an old proposal could be mistaken for the refusal of a new one.
-    /// The ranges do not overlap, because `generation` is a hybrid time, which grows by 65 536 per
-    /// millisecond, much faster than a node uses ids.
-    pub(crate) fn new(len_max: usize, generation: HybridTime) -> Self {
+    pub(crate) fn new(me: NodeId, generation: HybridTime, len_max: usize) -> Self {
         Self {
-            len_max,
-            last: ProposalId(generation.0),
-            last_before_snapshot: ProposalId(0),
-            sent: BTreeMap::new(),
-            sent_since: BTreeSet::new(),
-            kept_bytes: 0,
-            held: BTreeMap::new(),
-            held_bytes: 0,
+            me,
+            generation,
+            leader: None,
+            term: Term(0),
+            is_sole_voter: false,
+            applied_term: Term(0),
+            pending: Pending::new(len_max, generation),
+            peers: BTreeMap::new(),
+            forwarded: BTreeMap::new(),
+            sent_times: SentTimes::default(),
+            outputs: VecDeque::new(),
         }
     }
 
+    pub(crate) fn step(&mut self, now: Instant, input: Input) {
+        match input {
+            Input::Write(waiter, command) => {
+                let (id, entry) = self.new_attempt(command);
+                self.send(now, id, now, waiter, entry);
+            }
+            Input::Forwarded(write) => self.append(now, write),
+            Input::RefusedByLeader(id, why) => self.attempt_failed(now, id, why),
+            Input::UnknownToLeader(id) => self.give_up(id),
+            Input::Applied { proposal, origin, outcome } => self.applied(proposal, origin, outcome),
+            Input::Advanced(term) => self.advanced(now, term),
+            Input::Failed(id, why) => match self.forwarded.remove(&id) {
+                Some((to, proposal)) => self.notify(to, ProposalMessage::Refused { proposal, why }),
+                None => self.attempt_failed(now, id, why),
+            },
+            Input::Unknown(id) => match self.forwarded.remove(&id) {
+                Some((to, proposal)) => self.notify(to, ProposalMessage::Unknown { proposal }),
+                None => self.give_up(id),
+            },
+            Input::SnapshotInstalled => self.pending.snapshot_installed(),
+            Input::Leader(leader, term) => {
+                (self.leader, self.term) = (leader, term);
+                self.send_held(now);
+            }
+            Input::SoleVoter(is_sole_voter) => self.is_sole_voter = is_sole_voter,
+            Input::PeerUp(peer) => {
+                self.peers.entry(peer).or_default();
+                self.send_held(now);
+            }
+            Input::PeerDown(peer) => drop(self.peers.remove(&peer)),
+            Input::Sent(time) => self.sent_times.note(now, time),
+            // Keeps the maximum, because messages on different lanes can overtake each other.
+            Input::Received(from, time) => {
+                self.peers.entry(from).and_modify(|newest| *newest = time.max(*newest));
+            }
+            Input::Wake => self.expire(now),
+        }
+    }
+
+    pub(crate) fn poll(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        self.pending.deadline(self.leader.is_some())
+    }
+
+    /// Number of this node's writes without an outcome.
+    pub(crate) fn len(&self) -> usize {
+        self.pending.len()
+    }
+
+    /// Whether this node created the entry in its current run.
+    pub(crate) fn is_own(&self, origin: Origin) -> bool {
+        origin.node == self.me && origin.generation == self.generation
+    }
+
+    /// An unused id. Changes of the members need one too, because consensus reports their failure in the same way.
     pub(crate) fn next_id(&mut self) -> ProposalId {
-        self.last = self.last.next();
-        self.last
+        self.pending.next_id()
     }
 
-    /// Adds a proposal that is being sent to the leader.
-    ///
-    /// # Errors
-    /// If too many are waiting.
-    pub(crate) fn sent(&mut self, id: ProposalId, mut sent: SentProposal) -> Result<(), Waiter> {
-        if self.sent.len() >= self.len_max {
-            return Err(sent.waiter);
-        }
-        let room = KEPT_BYTES_MAX - self.kept_bytes;
-        sent.entry = sent.entry.filter(|entry| entry.len() <= room);
-        self.kept_bytes += sent.entry.as_ref().map_or(0, Vec::len);
-        self.sent_since.insert((sent.began, id));
-        self.sent.insert(id, sent);
-        Ok(())
+    fn refuse(&mut self, waiter: Waiter, why: Unavailable) {
+        self.outputs.push_back(Output::Reply(waiter, Reply::Unavailable(why)));
     }
 
-    /// Adds a proposal that waits for a leader.
-    ///
-    /// # Errors
-    /// If too many are waiting, or they are too large.
-    pub(crate) fn hold(
+    fn notify(&mut self, to: NodeId, message: ProposalMessage) {
+        self.outputs.push_back(Output::Send(to, message));
+    }
+}
+
+/// The origin.
+impl Proposals {
+    /// Encodes the command under a new id (invariant 4).
+    fn new_attempt(&mut self, command: Command) -> (ProposalId, Vec<u8>) {
+        let proposal = self.next_id();
+        let origin = Origin { node: self.me, generation: self.generation, proposal };
+        (proposal, Entry { origin, command }.encode())
+    }
+
+    /// Sends an entry to the leader, which may be this node. Without a reachable leader, the entry waits.
+    fn send(
         &mut self,
+        now: Instant,
         id: ProposalId,
         began: Instant,
         waiter: Waiter,
         entry: Vec<u8>,
-    ) -> Result<(), Waiter> {
-        if self.held.len() >= self.len_max || self.held_bytes + entry.len() > HELD_BYTES_MAX {
-            return Err(waiter);
+    ) {
+        if !may_be_sent(now, began) {
+            return self.refuse(waiter, Unavailable::NoLeader);
         }
-        self.held_bytes += entry.len();
-        self.held.insert((began, id), (waiter, entry));
-        Ok(())
+        let is_reachable = |node: &NodeId| *node == self.me || self.peers.contains_key(node);
+        let Some(leader) = self.leader.filter(is_reachable) else {
+            if self.pending.hold(id, began, waiter, entry).is_err() {
+                self.refuse(waiter, Unavailable::Overloaded);
+            }
+            return;
+        };
+        let (term, remote) = (self.term, leader != self.me);
+        // Keeps a copy of the entry, to send it again if the leader changes. A sole voter needs no copy, because it
+        // stays the leader.
+        let copy = (!self.is_sole_voter).then(|| entry.clone());
+        let sent = SentProposal { waiter, began, sent_at: now, term, remote, entry: copy };
+        if self.pending.sent(id, sent).is_err() {
+            self.refuse(waiter, Unavailable::Overloaded);
+        } else if remote {
+            let leader_time = self.peers[&leader];
+            self.notify(
+                leader,
+                ProposalMessage::Propose { proposal: id, term, leader_time, entry },
+            );
+        } else {
+            self.outputs.push_back(Output::Propose(id, entry));
+        }
     }
 
-    /// Removes and returns all proposals that wait for a leader, oldest first.
-    pub(crate) fn take_held(&mut self) -> BTreeMap<(Instant, ProposalId), (Waiter, Vec<u8>)> {
-        self.held_bytes = 0;
-        std::mem::take(&mut self.held)
+    /// Sends the writes that waited for a leader.
+    fn send_held(&mut self, now: Instant) {
+        if self.leader.is_some() {
+            for ((began, id), (waiter, entry)) in self.pending.take_held() {
+                self.send(now, id, began, waiter, entry);
+            }
+        }
     }
 
-    /// Removes a proposal whose outcome is known, or can no longer be known. Returns its waiter, if it still waits.
-    pub(crate) fn settle(&mut self, id: ProposalId) -> Option<Waiter> {
-        self.take_sent(id).map(|sent| sent.waiter)
-    }
-
-    /// Removes a sent proposal.
-    pub(crate) fn take_sent(&mut self, id: ProposalId) -> Option<SentProposal> {
-        let sent = self.sent.remove(&id)?;
-        self.sent_since.remove(&(sent.began, id));
-        self.kept_bytes -= sent.entry.as_ref().map_or(0, Vec::len);
-        Some(sent)
-    }
-
-    /// Proposals sent to other nodes in terms before `term`, except those that a snapshot may contain.
-    pub(crate) fn sent_before(&self, term: Term) -> Vec<ProposalId> {
-        let after_snapshot = self.sent.range(self.last_before_snapshot.next()..);
-        let before = after_snapshot.filter(|(_, sent)| sent.remote && sent.term < term);
-        before.map(|(id, _)| *id).collect()
-    }
-
-    /// Records that a snapshot may contain any of the sent proposals. Deletes their copies, so that none is sent again.
-    pub(crate) fn snapshot_installed(&mut self) {
-        self.last_before_snapshot = self.sent.last_key_value().map_or(ProposalId(0), |(id, _)| *id);
-        self.sent.values_mut().for_each(|sent| sent.entry = None);
-        self.kept_bytes = 0;
-    }
-
-    /// Removes a proposal that has timed out.
-    pub(crate) fn expire(&mut self, now: Instant, led: bool) -> Option<ExpiredProposal> {
-        if let Some((due, id)) = self.oldest_sent(led)
-            && due <= now
+    fn applied(&mut self, proposal: Option<ProposalId>, origin: Origin, outcome: Option<Reply>) {
+        if let Some(id) = proposal {
+            self.forwarded.remove(&id);
+        }
+        if self.is_own(origin)
+            && let Some(waiter) = self.pending.settle(origin.proposal)
+            && let Some(reply) = outcome
         {
-            return self.settle(id).map(ExpiredProposal::Sent);
+            self.outputs.push_back(Output::Reply(waiter, reply));
         }
-        let first = self.held.first_entry()?;
-        if first.key().0.after(LEADER_TIMEOUT) > now {
-            return None;
+    }
+
+    /// Fails the attempts that were forwarded in earlier terms, at the first entry of a new term (invariant 3).
+    fn advanced(&mut self, now: Instant, term: Term) {
+        if term > self.applied_term {
+            self.applied_term = term;
+            for id in self.pending.sent_before(term) {
+                self.attempt_failed(now, id, ProposalRefusal::NotLeader);
+            }
         }
-        let (waiter, entry) = first.remove();
-        self.held_bytes -= entry.len();
-        Some(ExpiredProposal::Held(waiter))
     }
 
-    /// The oldest sent write, and the time of its "outcome unknown" reply. Newer ones are never answered earlier.
-    fn oldest_sent(&self, led: bool) -> Option<(Instant, ProposalId)> {
-        let &(began, id) = self.sent_since.first()?;
-        let appended_until = self.sent[&id].sent_at.after(FORWARD_TIMEOUT);
-        Some((began.after(timeout(led)).max(appended_until), id))
+    /// Handles an attempt that will never be applied. If the reason is `NotLeader` or `Late` and a copy of the entry
+    /// exists, starts another attempt. Otherwise the client receives the refusal.
+    fn attempt_failed(&mut self, now: Instant, id: ProposalId, why: ProposalRefusal) {
+        let Some(SentProposal { waiter, began, term, entry, .. }) = self.pending.take_sent(id)
+        else {
+            return;
+        };
+        let (ProposalRefusal::NotLeader | ProposalRefusal::Late, Some(entry)) = (why, entry) else {
+            return self.refuse(waiter, why.into());
+        };
+        let command = Entry::decode(&entry).expect("this node encoded it").command;
+        let (id, entry) = self.new_attempt(command);
+        if self.pending.hold(id, began, waiter, entry).is_err() {
+            return self.refuse(waiter, Unavailable::Overloaded);
+        }
+        // Retry at once if a new term has begun, or if the write was only late. Otherwise the same
+        // node would refuse it again, so it waits for the next leader.
+        if self.term > term || why == ProposalRefusal::Late {
+            self.send_held(now);
+        }
     }
 
-    pub(crate) fn deadline(&self, led: bool) -> Option<Instant> {
-        let sent = self.oldest_sent(led).map(|(due, _)| due);
-        let held = self.held.first_key_value().map(|((began, _), _)| began.after(LEADER_TIMEOUT));
-        sent.into_iter().chain(held).min()
+    fn give_up(&mut self, id: ProposalId) {
+        if let Some(waiter) = self.pending.settle(id) {
+            self.refuse(waiter, Unavailable::OutcomeUnknown);
+        }
     }
 
-    pub(crate) fn len(&self) -> usize {
-        self.sent.len() + self.held.len()
+    fn expire(&mut self, now: Instant) {
+        while let Some(expired) = self.pending.expire(now, self.leader.is_some()) {
+            match expired {
+                ExpiredProposal::Held(waiter) => self.refuse(waiter, Unavailable::NoLeader),
+                ExpiredProposal::Sent(waiter) => self.refuse(waiter, Unavailable::OutcomeUnknown),
+            }
+        }
     }
 }
 
-/// Whether a write requested at `began` may still be sent to a leader.
-pub(crate) fn may_be_sent(now: Instant, began: Instant) -> bool {
-    now.since(began) < SEND_TIMEOUT
-}
-
-/// Maximum wait for an outcome. It is shorter without a leader, because then no outcome can be expected soon.
-fn timeout(led: bool) -> Duration {
-    if led { OUTCOME_TIMEOUT } else { LEADER_TIMEOUT }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn sent(began: Instant, entry_bytes: usize) -> SentProposal {
-        let waiter = Waiter { to: crate::NO_CLIENT, id: RequestId(1) };
-        let entry = Some(vec![0; entry_bytes]);
-        SentProposal { waiter, began, sent_at: began, term: Term(1), remote: true, entry }
+/// The leader.
+impl Proposals {
+    fn append(&mut self, now: Instant, write: ForwardedWrite) {
+        let ForwardedWrite { from, proposal, .. } = write;
+        if let Some(why) = self.refusal(now, &write) {
+            return self.notify(from, ProposalMessage::Refused { proposal, why });
+        }
+        let id = self.next_id();
+        self.forwarded.insert(id, (from, proposal));
+        self.outputs.push_back(Output::Propose(id, write.entry));
     }
 
-    #[test]
-    fn sent_proposals_are_limited() {
-        let mut proposals = Proposals::new(1, HybridTime(0));
-        let ids = [proposals.next_id(), proposals.next_id(), proposals.next_id()];
-        assert!(proposals.sent(ids[0], sent(Instant::START, 1)).is_ok());
-        assert!(proposals.sent(ids[1], sent(Instant::START, 1)).is_err());
-        assert!(proposals.settle(ids[0]).is_some());
-        assert!(proposals.sent(ids[2], sent(Instant::START, 1)).is_ok());
-    }
-
-    #[test]
-    fn repeated_proposal_keeps_its_age() {
-        let mut proposals = Proposals::new(9, HybridTime(0));
-        let (old, young) = (Instant::START, Instant::START.after(Duration::from_secs(1)));
-        let (first, again) = (proposals.next_id(), proposals.next_id());
-        assert!(proposals.sent(first, sent(young, 1)).is_ok());
-        assert!(proposals.sent(again, sent(old, 1)).is_ok());
-        assert_eq!(proposals.deadline(true), Some(old.after(OUTCOME_TIMEOUT)));
-        assert!(proposals.expire(old.after(OUTCOME_TIMEOUT), true).is_some());
-        assert!(proposals.take_sent(again).is_none() && proposals.take_sent(first).is_some());
-    }
-
-    #[test]
-    fn sent_proposal_expires_after_the_forward_timeout() {
-        let mut proposals = Proposals::new(9, HybridTime(0));
-        let sent_at = Instant::START.after(Duration::from_millis(1_900));
-        let id = proposals.next_id();
-        let late = SentProposal { sent_at, ..sent(Instant::START, 1) };
-        assert!(proposals.sent(id, late).is_ok());
-        let due = sent_at.after(FORWARD_TIMEOUT);
-        assert_eq!(proposals.deadline(false), Some(due));
-        assert_eq!(proposals.expire(Instant::START.after(LEADER_TIMEOUT), false), None);
-        assert!(proposals.expire(due, false).is_some());
-    }
-
-    #[test]
-    fn proposal_over_copy_limit_is_sent_without_copy() {
-        let mut proposals = Proposals::new(9, HybridTime(0));
-        let ids = [proposals.next_id(), proposals.next_id(), proposals.next_id()];
-        assert!(proposals.sent(ids[0], sent(Instant::START, KEPT_BYTES_MAX)).is_ok());
-        assert!(proposals.sent(ids[1], sent(Instant::START, 1)).is_ok());
-        assert!(proposals.take_sent(ids[1]).is_some_and(|sent| sent.entry.is_none()));
-        proposals.snapshot_installed();
-        assert!(proposals.take_sent(ids[0]).is_some_and(|sent| sent.entry.is_none()));
-        assert!(proposals.sent(ids[2], sent(Instant::START, 1)).is_ok());
-        assert!(proposals.take_sent(ids[2]).is_some_and(|sent| sent.entry.is_some()));
+    /// Reason to refuse a forwarded write. The first two checks are invariants 2 and 5.
+    fn refusal(&self, now: Instant, write: &ForwardedWrite) -> Option<ProposalRefusal> {
+        if self.leader != Some(self.me) || self.term != write.term {
+            Some(ProposalRefusal::NotLeader)
+        } else if !self.sent_times.is_recent(now, write.leader_time) {
+            Some(ProposalRefusal::Late)
+        } else if write.is_disk_full {
+            Some(ProposalRefusal::DiskFull)
+        } else if self.forwarded.len() >= PROPOSALS_MAX {
+            Some(ProposalRefusal::Overloaded)
+        } else {
+            (!write.is_readable).then_some(ProposalRefusal::Unreadable)
+        }
     }
 }

@@ -78,7 +78,7 @@ pub const MUTATIONS: &[Mutation] = &[
         text: "replica.pending.extend_from_slice(&stream);",
         replacement: "",
         test: FULL_SYNC,
-        finding: "position:",
+        finding: "the replicas have caught up",
     },
     Mutation {
         name: "full-sync-repeats-writes",
@@ -86,7 +86,7 @@ pub const MUTATIONS: &[Mutation] = &[
         text: "replica.pending.extend_from_slice(&stream);",
         replacement: "replica.pending.extend_from_slice(&stream.repeat(2));",
         test: FULL_SYNC,
-        finding: "position:",
+        finding: "the replicas have caught up",
     },
     Mutation {
         name: "files-not-replaced",

@@ -88,10 +88,8 @@ pub(super) struct Laws {
     received: BTreeMap<usize, (String, u64)>,
 }
 
-type Verdict = Result<(), String>;
-
 /// Checks that a vote is durable, so that a restarted store cannot vote again in the same epoch.
-pub(super) fn check_vote(frame: &[u8], nodes_file: &str) -> Verdict {
+pub(super) fn check_vote(frame: &[u8], nodes_file: &str) -> Result<(), String> {
     // Skips all other messages without decoding them. Bytes 12 and 13 contain the message type.
     if frame[12..14] != [0, 6] {
         return Ok(());
@@ -117,7 +115,7 @@ impl Laws {
         probe: StoreProbe<'_>,
         write: Write,
         length: usize,
-    ) -> Verdict {
+    ) -> Result<(), String> {
         let (stream, offset) = (probe.stream.to_owned(), probe.replication.offset);
         self.acknowledged
             .insert(write.number, Acknowledgement { write, length, store, time, stream, offset });
@@ -142,7 +140,7 @@ impl Laws {
         store: usize,
         probe: StoreProbe<'_>,
         content: impl FnOnce() -> Content,
-    ) -> Verdict {
+    ) -> Result<(), String> {
         if probe.replication.is_replica {
             self.promised.remove(&store);
             if probe.replication.has_synced {
@@ -165,7 +163,7 @@ impl Laws {
         self.received.remove(&store);
     }
 
-    pub fn check_positions(&self, store: usize, content: &Content) -> Verdict {
+    pub fn check_positions(&self, store: usize, content: &Content) -> Result<(), String> {
         for (length, number) in content.0.iter().flat_map(|list| (1..).zip(list)) {
             if let Some(it) = self.acknowledged.get(number).filter(|it| it.length != length) {
                 return Err(format!("position: store {store} has {it:?} at {length}"));
@@ -174,7 +172,7 @@ impl Laws {
         Ok(())
     }
 
-    pub fn check_restart(&mut self, store: usize, content: &Content, persist: Persist) -> Verdict {
+    pub fn check_restart(&mut self, store: usize, content: &Content, persist: Persist) -> Result<(), String> {
         let promised = self.promised.entry(store).or_default();
         let last = promised.last().map(|number| self.acknowledged[number].time).unwrap_or_default();
         let may_be_lost = |it: &Acknowledgement| {

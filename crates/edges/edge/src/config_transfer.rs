@@ -125,13 +125,28 @@ impl ConfigTransfer {
     ///
     /// # Errors
     /// If the node is unavailable, or the next step fails.
-    pub fn run<E: Edge>(mut self, cx: &mut E::Context<'_>, then: impl Then<E, Self>) -> Next<E> {
+    pub fn run<E: Edge>(self, cx: &mut E::Context<'_>, then: impl Then<E, Self>) -> Next<E> {
+        self.try_run::<E>(cx, |cx, (transfer, failure)| match failure {
+            None => then(cx, transfer),
+            Some(failure) => Err(E::error(cx, failure)),
+        })
+    }
+
+    /// Like [`Self::run`], but also continues if the node is unavailable, with the result so far.
+    ///
+    /// # Errors
+    /// If the next step fails.
+    pub fn try_run<E: Edge>(
+        mut self,
+        cx: &mut E::Context<'_>,
+        then: impl Then<E, (Self, Option<Failure>)>,
+    ) -> Next<E> {
         let Some(changes) = self.changes() else { return self.publish_next(cx, then) };
         Step::try_ask(PublishMany { changes, author: self.author.clone() }, |cx, published| {
             match published {
                 Ok(Ok(_)) => self.published = std::mem::take(&mut self.remaining).len(),
                 Ok(Err(_)) | Err(Failure::Config(_)) => {}
-                Err(failure) => return Err(E::error(cx, failure)),
+                Err(failure) => return then(cx, (self, Some(failure))),
             }
             self.publish_next(cx, then)
         })
@@ -140,16 +155,16 @@ impl ConfigTransfer {
     fn publish_next<E: Edge>(
         mut self,
         cx: &mut E::Context<'_>,
-        then: impl Then<E, Self>,
+        then: impl Then<E, (Self, Option<Failure>)>,
     ) -> Next<E> {
-        let Some(request) = self.next_request() else { return then(cx, self) };
+        let Some(request) = self.next_request() else { return then(cx, (self, None)) };
         let key = request.key.clone();
         Step::try_ask(request, move |cx, published| {
             match published {
                 Ok(Ok(_)) => self.published += 1,
                 Ok(Err(reason)) => self.leave_out(&key, reason),
                 Err(Failure::Config(why)) => self.failed.push(unpublished(&key, why.to_string())),
-                Err(failure) => return Err(E::error(cx, failure)),
+                Err(failure) => return then(cx, (self, Some(failure))),
             }
             self.publish_next(cx, then)
         })

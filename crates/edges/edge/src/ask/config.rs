@@ -56,6 +56,21 @@ requests! {
         { Reply::Listening(changed) => changed }
     Listeners { key: ConfigKey } -> Vec<KeyListener> { Reply::Listeners(listeners) => listeners }
     History { key: ConfigKey, before: Option<Revision>, limit: usize } -> Vec<HistoryRow> { Reply::History(rows) => rows }
+    PublishWithMessage {
+        key: ConfigKey, content: Content, cas_md5: Option<Arc<str>>, details: Box<Details>, author: Author, message: Arc<str>,
+    } -> Published { Reply::Outcome(outcome) => published(outcome) }
+    PublishGray {
+        key: ConfigKey, rule: config::GrayRule, content: Content, cas_md5: Option<Arc<str>>, details: Box<Details>, author: Author,
+    } -> Published { Reply::Outcome(outcome) => published(outcome) }
+    Describe { key: ConfigKey, details: Box<config::DetailsPatch>, author: Author } -> Published
+        { Reply::Outcome(outcome) => published(outcome) }
+    Unlisten { listener: u64, keys: Vec<ConfigKey> } -> () { Reply::Listening(_) => () }
+    /// Finds the number of all rows, and the rows of the page.
+    HistoryPage { key: ConfigKey, offset: usize, limit: usize } -> (usize, Vec<HistoryRow>)
+        { Reply::HistoryPage { count, rows } => (count, rows) }
+    Watch { pattern: config::Pattern } -> () { Reply::Watching => () }
+    Unwatch { pattern: config::Pattern } -> () { Reply::Watching => () }
+    ListenersAt { address: Arc<str> } -> Vec<(ConfigKey, Arc<str>)> { Reply::ListenersAt(md5s) => md5s }
 }
 
 fn published(outcome: Outcome) -> Published {

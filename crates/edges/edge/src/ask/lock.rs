@@ -53,6 +53,30 @@ requests! {
         Reply::Outcome(Outcome::Released) => Ok(()),
         Reply::Outcome(Outcome::NotHeld { current }) => Err(NotHeld(current)),
     }
+    /// Finds the token and the number of holds, or else the other holder.
+    Enter { key: Arc<str>, owner: Arc<str>, ttl: Duration, is_reentrant: bool } -> Result<(Token, u32), Arc<str>> {
+        Reply::Outcome(Outcome::Holds { token, count }) => Ok((token, count)),
+        Reply::Outcome(Outcome::Held { owner, .. }) => Err(owner),
+    }
+    /// Finds the token and the number of holds, if any remain.
+    Leave { key: Arc<str>, owner: Arc<str> } -> Result<Option<(Token, u32)>, NotHeld> {
+        Reply::Outcome(Outcome::Holds { token, count }) => Ok(Some((token, count))),
+        Reply::Outcome(Outcome::Released) => Ok(None),
+        Reply::Outcome(Outcome::NotHeld { current }) => Err(NotHeld(current)),
+    }
+    KeepAlive { key: Arc<str>, owner: Arc<str>, ttl: Duration } -> Result<Granted, NotHeld> {
+        Reply::Outcome(Outcome::Renewed { token, ttl_ms }) => Ok(Granted { token, ttl_ms }),
+        Reply::Outcome(Outcome::NotHeld { current }) => Err(NotHeld(current)),
+    }
+    /// The answer is `None` if the lock is held.
+    AcquireAnonymous { key: Arc<str>, ttl: Duration } -> Option<Granted> {
+        Reply::Outcome(Outcome::Granted { token, ttl_ms }) => Some(Granted { token, ttl_ms }),
+        Reply::Outcome(Outcome::Held { .. }) => None,
+    }
+    ReleaseAnonymous { key: Arc<str> } -> Result<(), NotHeld> {
+        Reply::Outcome(Outcome::Released) => Ok(()),
+        Reply::Outcome(Outcome::NotHeld { current }) => Err(NotHeld(current)),
+    }
 }
 
 type Answer<T> = T;

@@ -4,8 +4,8 @@ use super::{Failure, unavailable};
 use crate::Request::Naming as wrap;
 use base::{Duration, NodeId};
 use naming::{
-    ClientId, ClusterNames, Edit, Instance, InstanceAddress, Outcome, Provider, Reply, Request,
-    ServiceKey, ServiceMetadata, Subscriber, VerifyReport,
+    ClientId, ClientName, ClusterNames, Edit, Instance, InstanceAddress, Outcome, Provider, Reply,
+    Request, ServiceKey, ServiceMetadata, Subscriber, VerifyReport,
 };
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -32,6 +32,27 @@ requests! {
     Providers { service: ServiceKey } -> Vec<Provider> { Reply::Providers(providers) => providers }
     Verify { after: Option<ServiceKey> } -> Box<VerifyReport> { Reply::VerifyReport(report) => report }
     Repair { peer: NodeId } -> () { Reply::Done => () }
+    RegisterBatch { client: ClientId, service: ServiceKey, instances: Vec<Instance> } -> () { Reply::Done => () }
+    Unsubscribe { service: ServiceKey } -> () { Reply::Done => () }
+    UpdateService { service: ServiceKey, metadata: ServiceMetadata } -> () { Reply::Done => () }
+    UpdateCluster { service: ServiceKey, cluster_name: Arc<str>, settings: naming::ClusterSettings } -> ()
+        { Reply::Done => () }
+    SetHealth { service: ServiceKey, address: InstanceAddress, healthy: bool } -> () { Reply::Done => () }
+    Switch { switch: naming::Switch } [Request::Switch(switch)] -> () { Reply::Done => () }
+    Watch { pattern: naming::Pattern } -> () { Reply::Done => () }
+    Unwatch { pattern: naming::Pattern } -> () { Reply::Done => () }
+    Clusters { service: ServiceKey } -> BTreeMap<Arc<str>, Arc<naming::ClusterSettings>>
+        { Reply::Clusters(clusters) => clusters }
+    /// Finds a page of clients, and whether more follow.
+    Clients { after: Option<ClientName> } -> (Vec<ClientName>, bool) { Reply::Clients { clients, more } => (clients, more) }
+    /// Finds a page of registrations, and `after` for the next page, if there is one.
+    PublishedBy { client: ClientName, after: Option<ServiceKey> } -> (Vec<(ServiceKey, InstanceAddress)>, Option<ServiceKey>)
+        { Reply::Published { registrations, last } => (registrations, last) }
+    SubscribedBy { client: ClientName } -> Vec<(ServiceKey, Subscriber)> { Reply::SubscribedBy(all) => all }
+    PublishersOf { service: ServiceKey } -> Vec<(ClientName, InstanceAddress)> { Reply::Publishers(all) => all }
+    Subscribers { service: ServiceKey } -> Vec<Subscriber> { Reply::Subscribers(all) => all }
+    ResponsibleFor { client: ClientId } -> NodeId { Reply::Responsible(node) => node }
+    Count {} -> naming::Counts { Reply::Counts(counts) => counts }
 }
 
 type Answer<T> = T;

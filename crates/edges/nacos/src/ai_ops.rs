@@ -3,16 +3,9 @@
 //! The AI registry has no plane of its own. It stores its data as ordinary configs and services, so replication, history,
 //! backups and permissions work as for any other config or service.
 
-mod capabilities;
+pub(crate) mod capabilities;
 mod commit;
-mod mcp;
+pub(crate) mod mcp;
 mod search;
-mod skills;
+pub(crate) mod skills;
 mod store;
-
-pub(crate) use capabilities::ShowCapabilities;
-pub(crate) use mcp::{
-    ChangeMcpEndpoint, ListMcpServers, PublishMcpServer, QueryMcpServer, ReadMcpRegistry,
-    RemoveMcpServer,
-};
-pub(crate) use skills::{DownloadSkill, EditSkill, ShowSkills, UploadSkill};

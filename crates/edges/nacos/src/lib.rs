@@ -27,9 +27,9 @@
 //! ```
 //!
 //! Each operation has its own file, which parses, runs and answers the request for both protocols. `routes` maps HTTP methods
-//! and paths to operations, and `grpc` maps message types to operations. The required permission depends on the parsed
-//! operation, never on the path. There is one exception: a route can restrict its operation to users with write permission
-//! or to administrators (module `restricted`).
+//! and paths to parsers, and `grpc` maps message types to parsers. A parser returns an `Operation`: a guard, and the first of
+//! the operation's [steps](edge::Step). The required permission depends on the parsed request, never on the path. There is one
+//! exception: a route can restrict its operation to users with write permission or to administrators.
 //!
 //! # Lost messages
 //!

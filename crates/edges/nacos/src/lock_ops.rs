@@ -6,30 +6,30 @@
 //! reentrant, and any client can release it.
 
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    operation::{Context, Guard, Nacos, Next, Operation, Step, respond},
     session::lock_waits::{LOCK_WAITS_MAX, WaitKey},
     wire::{error::ApiError, json, request_json::RequestJson},
 };
 use access::{Action, Resource};
 use base::{Consistency, Duration};
-use edge::Unavailable;
-use lock::{Outcome, Reply, Request};
+use edge::{
+    Then,
+    ask::{
+        Ask, Failure,
+        lock::{AcquireAnonymous, Enter, KeepAlive, Leave, LockFailure, ReleaseAnonymous},
+    },
+};
+use lock::Request;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
+const HELD: &str = "the lock is held by another owner";
+const NO_OWNER: &str = "owner is null: only the owner of a lock can enter or renew it.";
 const NOT_HELD: &str = "the lock is not held by this owner";
 /// Lease duration if the request has no `expiredTime` or a negative value.
 const TTL_DEFAULT: Duration = Duration::from_secs(30);
 /// Maximum lease duration. Longer requested durations are reduced to this value.
 const TTL_MAX: Duration = Duration::from_secs(1_800);
-
-#[derive(Debug)]
-pub(crate) struct LockOperation {
-    key: Arc<str>,
-    /// The parsed command, or the error text for an invalid request. The error is only returned after the permission for the
-    /// lock was checked.
-    command: Result<Command, String>,
-}
 
 #[derive(Debug)]
 struct Command {
@@ -109,13 +109,20 @@ struct LockResult<'a> {
     error_message: Option<&'a str>,
 }
 
-impl LockOperation {
-    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
-        let Body { lock_instance, lock_operation_enum } = json.read()?;
-        let instance = lock_instance.unwrap_or_default();
-        let key = instance.key.as_deref().unwrap_or_default().into();
-        Ok(Self { key, command: Command::parse(lock_operation_enum.as_deref(), instance) }.into())
-    }
+pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+    let Body { lock_instance, lock_operation_enum } = json.read()?;
+    let instance = lock_instance.unwrap_or_default();
+    let key: Arc<str> = instance.key.as_deref().unwrap_or_default().into();
+    let command = Command::parse(lock_operation_enum.as_deref(), instance);
+    let reads_lease =
+        matches!(command, Ok(Command { kind: OperationKind::Release, owner: None, .. }));
+    let consistency = if reads_lease { Consistency::Linearizable } else { Consistency::Stale };
+    let guard = Guard::all(Action::Write, vec![Resource::Lock(Arc::clone(&key))], consistency);
+    // An invalid request is only refused after the permission for the lock was checked.
+    Ok(Operation::new(guard, |context| match command {
+        Ok(command) => run(context, key, command),
+        Err(reason) => refuse(context, &reason),
+    }))
 }
 
 impl Command {
@@ -135,8 +142,8 @@ impl Command {
             Some(other) => return Err(format!("lockType: {other} is not exist.")),
         };
         let owner = instance.owner.filter(|owner| !owner.is_empty()).map(Arc::from);
-        if owner.is_none() && (lock_type != LockType::NacosLock || kind == OperationKind::Renew) {
-            return Err("owner is null: only the owner of a lock can enter or renew it.".into());
+        if owner.is_none() && lock_type != LockType::NacosLock {
+            return Err(NO_OWNER.into());
         }
         let ttl =
             millis(instance.expired_time).unwrap_or(TTL_DEFAULT).clamp(lock::TTL_MIN, TTL_MAX);
@@ -150,127 +157,119 @@ fn millis(number: Option<f64>) -> Option<Duration> {
     number.filter(|millis| *millis >= 0.0).map(|millis| Duration::from_millis(millis as u64))
 }
 
-impl Operate for LockOperation {
-    fn requirement(&self) -> Requirement {
-        let reads_lease =
-            matches!(self.command, Ok(Command { kind: OperationKind::Release, owner: None, .. }));
-        let consistency = if reads_lease { Consistency::Linearizable } else { Consistency::Stale };
-        let resources = vec![Resource::Lock(Arc::clone(&self.key))];
-        Requirement::Permission { action: Action::Write, resources, consistency }
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let command = match &self.command {
-            Ok(command) => command,
-            Err(reason) => return refuse(context, reason),
-        };
-        let (key, ttl) = (Arc::clone(&self.key), command.ttl);
-        Step::Request(edge::Request::Lock(match (command.kind, command.owner.clone()) {
-            (OperationKind::Acquire, Some(owner)) => {
-                let is_reentrant = command.lock_type == LockType::Reentrant;
-                Request::Enter { key, owner, ttl, is_reentrant }
-            }
-            (OperationKind::Acquire, None) => Request::AcquireAnonymous { key, ttl },
-            (OperationKind::Release, Some(owner)) => Request::Leave { key, owner },
-            (OperationKind::Release, None) => Request::ReleaseAnonymous { key },
-            (OperationKind::Renew, owner) => {
-                Request::KeepAlive { key, owner: owner.expect("checked by `parse`"), ttl }
-            }
-            (OperationKind::CancelWait, _) => {
-                self.end_wait(context);
-                return succeed(context, 0, None);
-            }
-        }))
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        let Event::Reply(edge::Reply::Lock(reply)) = event else { return fail(event) };
-        let outcome = match reply {
-            Reply::Outcome(outcome) => outcome,
-            Reply::Unknown => return Step::Fail(Unavailable::OutcomeUnknown.into()),
-            Reply::Refused(reason) => return refuse(context, &reason.to_string()),
-        };
-        match outcome {
-            Outcome::Holds { token, count } => {
-                self.end_wait(context);
-                succeed(context, count, Some(token))
-            }
-            Outcome::Granted { token, .. } => succeed(context, 1, Some(token)),
-            Outcome::Renewed { token, .. } => {
-                let count = context.views.lock(&self.key).map_or(0, |view| view.lease.holds);
-                succeed(context, count, Some(token))
-            }
-            Outcome::Released | Outcome::Ended => succeed(context, 0, None),
-            Outcome::Held { owner, .. } => self.wait_for(context, &owner),
-            Outcome::TimedOut | Outcome::NotHeld { .. } => deny(context, NOT_HELD, None),
-            Outcome::Full { what, limit } => {
-                refuse(context, &format!("there are {limit} {what} already"))
-            }
+fn run(context: &mut Context<'_>, key: Arc<str>, command: Command) -> Next {
+    let ttl = command.ttl;
+    let Some(owner) = command.owner.clone() else { return run_anonymous(context, key, &command) };
+    let wait_key = (Arc::clone(&key), Arc::clone(&owner));
+    match command.kind {
+        OperationKind::Acquire => {
+            let is_reentrant = command.lock_type == LockType::Reentrant;
+            ask_lock(Enter { key, owner, ttl, is_reentrant }, move |context, entered| match entered
+            {
+                Ok(holds) => confirm_holds(context, &wait_key, holds),
+                Err(holder) => wait_for(context, &wait_key, &command, &holder),
+            })
         }
-    }
-}
-
-impl LockOperation {
-    fn wait_key(&self) -> Option<WaitKey> {
-        Some((Arc::clone(&self.key), self.command.as_ref().ok()?.owner.clone()?))
-    }
-
-    fn end_wait(&self, context: &mut Context<'_>) {
-        if let Some(wait_key) = self.wait_key() {
+        OperationKind::Release => ask_lock(Leave { key, owner }, move |context, left| match left {
+            Ok(Some(holds)) => confirm_holds(context, &wait_key, holds),
+            Ok(None) => succeed(context, 0, None),
+            Err(_) => deny(context, NOT_HELD, None),
+        }),
+        OperationKind::Renew => ask_lock(KeepAlive { key, owner, ttl }, move |context, renewed| {
+            let Ok(lease) = renewed else { return deny(context, NOT_HELD, None) };
+            let count = context.views.lock(&wait_key.0).map_or(0, |view| view.lease.holds);
+            succeed(context, count, Some(lease.token))
+        }),
+        OperationKind::CancelWait => {
             context.client.lock_waits.cancel(&wait_key);
-        }
-    }
-
-    /// Answers `ACQUIRE` for a lock that is already held, and queues the requesting owner if it wants to wait. A client that
-    /// sent no owner name is not queued, because the later `LockNotificationRequest` must contain that name. Such clients
-    /// repeat their request every 2 s.
-    fn wait_for(&self, context: &mut Context<'_>, holder: &str) -> Step {
-        const HELD: &str = "the lock is held by another owner";
-        let (Ok(command), Some(wait_key)) = (&self.command, self.wait_key()) else {
-            return deny(context, HELD, None);
-        };
-        let (key, owner) = wait_key.clone();
-        if *owner == *holder {
-            return deny(
-                context,
-                "the owner holds the lock already, and it is not reentrant",
-                None,
-            );
-        }
-        if command.wait.is_zero() {
-            return deny(context, HELD, None);
-        }
-        let ahead = context.views.lock(&key).map_or(0, |view| view.waiters);
-        let acquire = Request::Acquire { key, owner, ttl: command.ttl, wait: command.wait };
-        match context.client.lock_waits.queue(&wait_key, command.lock_type, ahead, acquire) {
-            Some(position) => deny(context, HELD, Some(position)),
-            None => {
-                refuse(context, &format!("this connection has {LOCK_WAITS_MAX} waiters already"))
-            }
+            succeed(context, 0, None)
         }
     }
 }
 
-fn succeed(context: &Context<'_>, reentrant_count: u32, token: Option<lock::Token>) -> Step {
+/// Serves a client that sent no owner name. It is never queued, because the later `LockNotificationRequest` must contain that
+/// name. Such clients repeat their request every 2 s.
+fn run_anonymous(context: &Context<'_>, key: Arc<str>, command: &Command) -> Next {
+    match command.kind {
+        OperationKind::Acquire => {
+            ask_lock(AcquireAnonymous { key, ttl: command.ttl }, |context, lease| match lease {
+                Some(lease) => succeed(context, 1, Some(lease.token)),
+                None => deny(context, HELD, None),
+            })
+        }
+        OperationKind::Release => {
+            ask_lock(ReleaseAnonymous { key }, |context, released| match released {
+                Ok(()) => succeed(context, 0, None),
+                Err(_) => deny(context, NOT_HELD, None),
+            })
+        }
+        OperationKind::Renew => refuse(context, NO_OWNER),
+        OperationKind::CancelWait => succeed(context, 0, None),
+    }
+}
+
+/// Like `Step::ask`, but a refusal of the lock plane has the format of `refuse`.
+fn ask_lock<A: Ask>(request: A, then: impl Then<Nacos, A::Answer>) -> Next {
+    Step::try_ask(request, |context, answer| match answer {
+        Ok(answer) => then(context, answer),
+        Err(failure @ Failure::Lock(LockFailure::Refused(_) | LockFailure::Full(..))) => {
+            refuse(context, &ApiError::from(failure).text)
+        }
+        Err(failure) => Err(failure.into()),
+    })
+}
+
+fn confirm_holds(
+    context: &mut Context<'_>,
+    wait_key: &WaitKey,
+    (token, count): (lock::Token, u32),
+) -> Next {
+    context.client.lock_waits.cancel(wait_key);
+    succeed(context, count, Some(token))
+}
+
+/// Answers `ACQUIRE` for a lock that is already held, and queues the requesting owner if it wants to wait.
+fn wait_for(
+    context: &mut Context<'_>,
+    wait_key: &WaitKey,
+    command: &Command,
+    holder: &str,
+) -> Next {
+    let (key, owner) = wait_key.clone();
+    if *owner == *holder {
+        return deny(context, "the owner holds the lock already, and it is not reentrant", None);
+    }
+    if command.wait.is_zero() {
+        return deny(context, HELD, None);
+    }
+    let ahead = context.views.lock(&key).map_or(0, |view| view.waiters);
+    let acquire = Request::Acquire { key, owner, ttl: command.ttl, wait: command.wait };
+    match context.client.lock_waits.queue(wait_key, command.lock_type, ahead, acquire) {
+        Some(position) => deny(context, HELD, Some(position)),
+        None => refuse(context, &format!("this connection has {LOCK_WAITS_MAX} waiters already")),
+    }
+}
+
+fn succeed(context: &Context<'_>, reentrant_count: u32, token: Option<lock::Token>) -> Next {
     let lock_result =
         Some(LockResult { success: true, reentrant_count, wait_position: -1, error_message: None });
     let fencing_token = token.map(|token| token.0);
-    Step::Respond(context.transport.ok(Fields { result: true, lock_result, fencing_token }))
+    respond(context.transport.ok(Fields { result: true, lock_result, fencing_token }))
 }
 
 /// Response to a valid request that fails because of the lock's state, for example because another owner holds the lock.
-fn deny(context: &Context<'_>, reason: &str, position: Option<usize>) -> Step {
+fn deny(context: &Context<'_>, reason: &str, position: Option<usize>) -> Next {
     let lock_result = Some(LockResult {
         success: false,
         reentrant_count: 0,
         wait_position: position.map_or(-1, |position| position as i64),
         error_message: Some(reason),
     });
-    Step::Respond(context.transport.ok(Fields { result: false, lock_result, fencing_token: None }))
+    respond(context.transport.ok(Fields { result: false, lock_result, fencing_token: None }))
 }
 
 /// Response to a request that is invalid or exceeds a limit. SDKs throw an exception when they receive it.
-fn refuse(context: &Context<'_>, reason: &str) -> Step {
+fn refuse(context: &Context<'_>, reason: &str) -> Next {
     let fields = Fields { result: false, lock_result: None, fencing_token: None };
-    Step::Respond(context.transport.grpc_response(500, 0, Some(reason), fields))
+    respond(context.transport.grpc_response(500, 0, Some(reason), fields))
 }

@@ -1,57 +1,173 @@
-//! Common interface of all operations. An operation is a parsed request: it declares its requirements, runs, and is resumed
-//! when a reply arrives.
+//! Operations of this edge, in the form that [`edge::Step`] describes. The parser of a request returns an [`Operation`]: the
+//! conditions for running it, and its first step.
 
 pub(crate) mod all_nodes;
 pub(crate) mod check;
 pub(crate) mod filter;
-pub(crate) mod restricted;
 
 use crate::{
     NacosFacts,
-    access_ops::*,
-    ai_ops::*,
-    config_ops::*,
-    lock_ops::*,
-    naming_ops::*,
-    operation::restricted::Restricted,
-    server_ops::*,
-    session::{call::client_ip, client::Client},
+    config_ops::fields::config_error,
+    naming_ops::fields::registry_error,
+    session::{call::CallState, client::Client},
     wire::{
         error::ApiError,
         response::{Response, Transport},
     },
 };
-use access::{Action, Principal, Resource};
+use access::{Action, Resource};
 use base::{Consistency, Instant, Now};
-use config::{Audience, ConfigKey};
-use edge::{CallId, QuotaOwner, Views};
+use config::Audience;
+use edge::{
+    QuotaOwner, Requirement, Right, Unavailable, Views,
+    ask::{Failure, lock::LockFailure},
+};
+use naming::ServiceKey;
 use std::{net::IpAddr, sync::Arc};
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Requirement {
+/// The types of this edge's operations.
+pub(crate) enum Nacos {}
+
+pub(crate) type Step = edge::Step<Nacos>;
+pub(crate) type Next = edge::Next<Nacos>;
+
+impl edge::Edge for Nacos {
+    type Context<'a> = Context<'a>;
+    type Response = End;
+    type Error = ApiError;
+
+    fn views<'a>(context: &Self::Context<'a>) -> &'a dyn Views {
+        context.views
+    }
+
+    fn error(_: &Context<'_>, failure: Failure) -> ApiError {
+        failure.into()
+    }
+}
+
+impl From<Failure> for ApiError {
+    fn from(failure: Failure) -> Self {
+        match failure {
+            Failure::Unavailable(why) => why.into(),
+            Failure::Naming(refusal) => registry_error(&refusal),
+            Failure::Config(refusal) => config_error(&refusal),
+            Failure::Access(text) => Self::caused(text),
+            Failure::Cluster(refusal) => {
+                Self::plain(format!("the cluster has refused: {refusal:?}"))
+            }
+            Failure::Lock(LockFailure::Refused(refusal)) => Self::plain(refusal.to_string()),
+            Failure::Lock(LockFailure::Full(limit, what)) => {
+                Self::plain(format!("there are {limit} {what} already"))
+            }
+            Failure::Lock(LockFailure::Unknown) => Unavailable::OutcomeUnknown.into(),
+        }
+    }
+}
+
+/// End of an operation that has succeeded.
+pub(crate) enum End {
+    Respond(Response),
+    /// The session holds the call's long poll until this time, or until one of its configs changes.
+    Hold(Instant),
+}
+
+/// Ends an operation with a response.
+pub(crate) fn respond(response: Response) -> Next {
+    Ok(Step::Done(End::Respond(response)))
+}
+
+/// First step of an operation.
+pub(crate) type Start = Box<dyn FnOnce(&mut Context<'_>) -> Next + Send>;
+
+/// A parsed request.
+pub(crate) struct Operation {
+    pub(crate) guard: Guard,
+    pub(crate) attempt: Attempt,
+    pub(crate) start: Start,
+}
+
+impl Operation {
+    pub(crate) fn new(
+        guard: Guard,
+        start: impl FnOnce(&mut Context<'_>) -> Next + Send + 'static,
+    ) -> Self {
+        Self { guard, attempt: Attempt::Other, start: Box::new(start) }
+    }
+
+    pub(crate) fn reported_as(self, attempt: Attempt) -> Self {
+        Self { attempt, ..self }
+    }
+
+    /// Some routes of v3 share an operation with v1 and v2, but are open to fewer users.
+    pub(crate) fn for_administrators(self) -> Self {
+        // Only administrators have access to `Resource::Accounts`, so requiring it excludes all other users.
+        self.restrict(|_, resources| resources.push(Resource::Accounts))
+    }
+
+    pub(crate) fn for_writers(self) -> Self {
+        self.restrict(|action, _| *action = Action::Write)
+    }
+
+    fn restrict(self, change: fn(&mut Action, &mut Vec<Resource>)) -> Self {
+        let (right, consistency) = match self.guard {
+            Guard::Login(Requirement { right, consistency }) => (right, consistency),
+            Guard::None | Guard::Ready => (Right::Everyone, Some(Consistency::Stale)),
+        };
+        let (mut action, mut resources) =
+            (right.action().unwrap_or(Action::Read), right.resources().to_vec());
+        change(&mut action, &mut resources);
+        let right = Right::ToAll(action, resources);
+        Self { guard: Guard::Login(Requirement { right, consistency }), ..self }
+    }
+}
+
+/// Conditions for the first step of an operation.
+#[derive(Debug)]
+pub(crate) enum Guard {
     /// Allowed for everyone at any time, even while the node starts.
     None,
     /// The node has started. No login is needed.
     Ready,
-    /// The caller has the permission for `action` on all `resources`, and the views are fresh enough for `consistency`.
-    Permission { action: Action, resources: Vec<Resource>, consistency: Consistency },
+    /// The node has started, and the caller has logged in and meets the requirement.
+    Login(Requirement),
 }
 
-impl Requirement {
+impl Guard {
     /// Requires the permission to read.
     pub(crate) fn read(resource: Resource, consistency: Consistency) -> Self {
-        Self::Permission { action: Action::Read, resources: vec![resource], consistency }
+        let right = Right::To(Action::Read, resource);
+        Self::Login(Requirement { right, consistency: Some(consistency) })
     }
 
     /// Requires the permission to write. Stale views suffice, because the views are read only for
     /// the permission check. The plane orders the writes, independently of the views.
     pub(crate) fn write(resource: Resource) -> Self {
-        Self::Permission {
-            action: Action::Write,
-            resources: vec![resource],
-            consistency: Consistency::Stale,
+        Self::Login(Requirement { right: Right::To(Action::Write, resource), consistency: None })
+    }
+
+    /// Requires the permission for each of the resources. Without resources, a login suffices.
+    pub(crate) fn all(action: Action, resources: Vec<Resource>, consistency: Consistency) -> Self {
+        let right = Right::ToAll(action, resources);
+        Self::Login(Requirement { right, consistency: Some(consistency) })
+    }
+
+    pub(crate) fn right(&self) -> &Right {
+        match self {
+            Self::None | Self::Ready => &Right::Everyone,
+            Self::Login(requirement) => &requirement.right,
         }
     }
+}
+
+/// What the session reports about a call if it is denied.
+#[derive(Debug)]
+pub(crate) enum Attempt {
+    /// Login of this user.
+    Login(String),
+    /// Registration of the instance at this IP address and port.
+    Register(ServiceKey, (Arc<str>, u16)),
+    RegisterBatch(ServiceKey, Vec<(Arc<str>, u16)>),
+    Other,
 }
 
 /// State that an operation can use.
@@ -60,25 +176,23 @@ pub(crate) struct Context<'a> {
     pub(crate) now: Now,
     pub(crate) facts: &'a NacosFacts,
     pub(crate) transport: &'a Transport,
-    pub(crate) call: CallId,
-    pub(crate) principal: &'a Principal,
-    /// Whether the request comes from another node that queries this node on behalf of its client
-    /// (see `all_nodes`).
-    pub(crate) is_node_read: bool,
-    /// Client address reported by a proxy.
-    pub(crate) forwarded: Option<IpAddr>,
-    /// Value of the request's `Vipserver-Tag` header. It selects gray versions of configs.
-    pub(crate) tag: Option<&'a Arc<str>>,
+    pub(crate) call: &'a mut CallState,
     pub(crate) client: &'a mut Client,
 }
 
 impl Context<'_> {
     pub(crate) fn client_ip(&self) -> IpAddr {
-        client_ip(self.facts, self.forwarded)
+        self.call.client_ip(self.facts)
+    }
+
+    /// Checks a permission that was not known before the operation ran.
+    pub(crate) fn authorize(&self, action: Action, resource: &Resource) -> Result<(), ApiError> {
+        let allowed = self.views.access().allows(&self.call.principal, action, resource);
+        allowed.map_err(|_| ApiError::no_right())
     }
 
     pub(crate) fn quota_owner(&self) -> QuotaOwner {
-        QuotaOwner::new(self.principal, &self.address().into())
+        QuotaOwner::new(&self.call.principal, &self.address().into())
     }
 
     /// Address of the client, without its port.
@@ -94,7 +208,7 @@ impl Context<'_> {
         let addresses = [Arc::from(self.address())].into_iter().chain(reported).collect();
         Audience {
             addresses,
-            tag: kept_tag(self.tag.or(self.client.tag.as_ref())),
+            tag: kept_tag(self.call.tag.as_ref().or(self.client.tag.as_ref())),
             labels: self.client.labels.clone(),
             agent: self.client.agent.clone(),
             application: self.client.application.clone(),
@@ -108,180 +222,6 @@ const TAG_BYTES_MAX: usize = 1024;
 fn kept_tag(tag: Option<&Arc<str>>) -> Option<Arc<str>> {
     tag.filter(|tag| tag.len() <= TAG_BYTES_MAX).cloned()
 }
-
-#[derive(Debug)]
-pub(crate) enum Event {
-    Reply(edge::Reply),
-    /// A config that the operation listens to has changed.
-    ConfigChanged(ConfigKey),
-    /// The time for holding back the response is over, or the node is shutting down.
-    HoldEnded,
-}
-
-#[derive(Debug)]
-pub(crate) enum Step {
-    Request(edge::Request),
-    /// Hold the response until this time.
-    Hold(Instant),
-    Respond(Response),
-    Fail(ApiError),
-}
-
-/// One operation of the Nacos API, in all its request formats.
-pub(crate) trait Operate {
-    /// Requirements that must be met before `run`.
-    fn requirement(&self) -> Requirement;
-    /// Starts the operation.
-    fn run(&mut self, context: &mut Context<'_>) -> Step;
-    /// Continues the operation after an event.
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        let _ = context;
-        fail(event)
-    }
-    /// Returns a cleanup request, for example to free resources in a plane. The session sends it when the client's call ends,
-    /// even if the call got no response. The reply to the cleanup request is ignored.
-    fn release(&self, call: CallId) -> Option<edge::Request> {
-        let _ = call;
-        None
-    }
-}
-
-/// Fails an operation that received an event other than the expected reply.
-pub(crate) fn fail(event: Event) -> Step {
-    Step::Fail(failure(event))
-}
-
-/// Converts an unexpected event to an error: a refusal by the plane, a failure of the node, or a reply of the wrong
-/// type.
-pub(crate) fn failure(event: Event) -> ApiError {
-    match event {
-        Event::Reply(edge::Reply::Unavailable(why)) => why.into(),
-        Event::Reply(edge::Reply::Naming(
-            naming::Reply::Refused(refusal)
-            | naming::Reply::Outcome(naming::Outcome::Refused(refusal)),
-        )) => registry_error(&refusal),
-        Event::Reply(edge::Reply::Config(config::Reply::Refused(refusal))) => {
-            config_error(&refusal)
-        }
-        Event::Reply(_) | Event::ConfigChanged(_) | Event::HoldEnded => ApiError::new(
-            crate::wire::error::ErrorFormat::Plain,
-            http::StatusCode::INTERNAL_SERVER_ERROR,
-            500,
-            "unexpected internal reply, so the outcome is unknown; please report this",
-        ),
-    }
-}
-
-macro_rules! operations {
-    ($($name:ident),* $(,)?) => {
-        /// All operations of this edge.
-        #[derive(Debug)]
-        pub(crate) enum Operation {
-            $(
-                #[doc = concat!("See `", stringify!($name), "`.")]
-                $name($name),
-            )*
-        }
-
-        $(impl From<$name> for Operation {
-            fn from(operation: $name) -> Self {
-                Self::$name(operation)
-            }
-        })*
-
-        impl Operate for Operation {
-            fn requirement(&self) -> Requirement {
-                match self { $(Self::$name(operation) => operation.requirement(),)* }
-            }
-            fn run(&mut self, context: &mut Context<'_>) -> Step {
-                match self { $(Self::$name(operation) => operation.run(context),)* }
-            }
-            fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-                match self { $(Self::$name(operation) => operation.resume(context, event),)* }
-            }
-            fn release(&self, call: CallId) -> Option<edge::Request> {
-                match self { $(Self::$name(operation) => operation.release(call),)* }
-            }
-        }
-    };
-}
-
-operations!(
-    Register,
-    RegisterBatch,
-    Deregister,
-    QueryService,
-    ListServices,
-    Subscribe,
-    QueryConfig,
-    ShowVersion,
-    DescribeConfig,
-    PublishConfig,
-    RemoveConfig,
-    RemoveConfigs,
-    SearchConfigs,
-    ListHistory,
-    ShowHistoryRow,
-    BatchListen,
-    WatchConfigs,
-    ImportConfigs,
-    ExportConfigs,
-    CloneConfigs,
-    ShowCapacity,
-    LongPoll,
-    HealthCheck,
-    ShowInstance,
-    EditInstance,
-    EditMetadata,
-    SetHealth,
-    Beat,
-    ManageService,
-    ShowService,
-    ServiceNames,
-    CatalogServices,
-    CatalogInstances,
-    InstanceStatuses,
-    ListTargets,
-    UpdateCluster,
-    HealthInfo,
-    ShowSwitches,
-    SetSwitch,
-    OperatorInfo,
-    ListClients,
-    ShowClient,
-    ListServiceClients,
-    WatchServices,
-    ListSubscribers,
-    Metrics,
-    ListListeners,
-    LogIn,
-    CreateAdministrator,
-    ChangeAccount,
-    ListAccounts,
-    SearchAccounts,
-    ListNamespaces,
-    ChangeNamespace,
-    Probe,
-    ServerList,
-    ServerState,
-    ConsoleNotice,
-    ShowPlugins,
-    Restricted,
-    ClusterNodes,
-    Loader,
-    LockOperation,
-    ShowCapabilities,
-    QueryMcpServer,
-    ListMcpServers,
-    PublishMcpServer,
-    RemoveMcpServer,
-    ChangeMcpEndpoint,
-    ReadMcpRegistry,
-    ShowSkills,
-    DownloadSkill,
-    UploadSkill,
-    EditSkill,
-);
 
 #[cfg(test)]
 mod tests {

@@ -12,8 +12,8 @@ mod v3_console;
 
 use crate::{
     Limits, limits,
-    naming_ops::status_text,
-    operation::{Operation, restricted::Restricted},
+    naming_ops::switches::status_text,
+    operation::Operation,
     session::call::ReadOptions,
     wire::{
         error::{ApiError, ErrorFormat},
@@ -153,9 +153,9 @@ pub(crate) fn route(method: &Method, path: &str, form: &Form) -> Result<Operatio
                     Handler::Served(parse) | Handler::SideEffect(parse) => filtered(parse),
                     Handler::Unfiltered(parse) => parse(form),
                     Handler::ForAdministrators(parse) => {
-                        filtered(parse).map(Restricted::to_administrators)
+                        filtered(parse).map(Operation::for_administrators)
                     }
-                    Handler::ForWriters(parse) => filtered(parse).map(Restricted::to_writers),
+                    Handler::ForWriters(parse) => filtered(parse).map(Operation::for_writers),
                     Handler::PathValue(parse) => {
                         parse(&decode_path_value(value.flatten().unwrap_or_default()))
                     }

@@ -1,20 +1,11 @@
 //! Operations on the server itself, one file each.
 
-mod cluster_nodes;
-mod console_notice;
-mod health_check;
-mod loader;
+pub(crate) mod cluster_nodes;
+pub(crate) mod console_notice;
+pub(crate) mod health_check;
+pub(crate) mod loader;
 pub(crate) mod members;
-mod plugins;
-mod probes;
-mod server_list;
-mod server_state;
-
-pub(crate) use cluster_nodes::ClusterNodes;
-pub(crate) use console_notice::ConsoleNotice;
-pub(crate) use health_check::HealthCheck;
-pub(crate) use loader::Loader;
-pub(crate) use plugins::ShowPlugins;
-pub(crate) use probes::Probe;
-pub(crate) use server_list::ServerList;
-pub(crate) use server_state::{NACOS_VERSION, ServerState};
+pub(crate) mod plugins;
+pub(crate) mod probes;
+pub(crate) mod server_list;
+pub(crate) mod server_state;

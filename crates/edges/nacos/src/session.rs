@@ -1,5 +1,6 @@
 //! One client connection: creates a `Call` for each request, sends pushes on the stream, and detects silent clients.
 
+mod admission;
 pub(crate) mod call;
 pub(crate) mod client;
 pub(crate) mod config_listeners;
@@ -13,11 +14,11 @@ pub(crate) mod subscriptions;
 
 use crate::{
     Input, Metric, NacosFacts, Output, Payload, PushKind,
-    operation::{Event, Operate, Step},
+    operation::{Context, End, Next, Start, Step},
     routes::{self, grpc},
     server_ops::members,
     session::{
-        call::{Call, ReadOptions, SessionContext},
+        call::{Call, CallState, ReadOptions},
         client::Client,
         credential::Credential,
         liveness::{Liveness, LivenessAction},
@@ -33,6 +34,7 @@ use crate::{
 use access::Principal;
 use base::{Consistency, Duration, Instant, LogIndex, Now, RequestId};
 use bytes::Bytes;
+use config::ConfigKey;
 use edge::{
     CallId, ConnectedClient, HostPort, Login, NodePhase, NodeRead, Notification, SessionEvent,
     Views,
@@ -206,8 +208,8 @@ impl Session {
             SessionEvent::Notification(notification) => self.notify(now, views, notification),
             SessionEvent::Dropped(call) => {
                 self.early.retain(|early| early.call != call);
-                if let Some(record) = self.calls.remove(&call) {
-                    self.release(call, &record);
+                if let Some(mut call) = self.calls.remove(&call) {
+                    self.release(&mut call);
                 }
             }
             SessionEvent::Drain => self.drain(now, views),
@@ -226,10 +228,7 @@ impl Session {
             }
             Notification::Config { listener: 0, key } => self.client.listening.record_change(&key),
             Notification::Config { listener, key } => {
-                let held = CallId(listener - 1);
-                if self.calls.get(&held).is_some_and(|call| call.accepts_config_changes()) {
-                    self.resume(now, views, held, Event::ConfigChanged(key));
-                }
+                self.end_poll(now, views, CallId(listener - 1), &[key]);
             }
             Notification::ConfigExistence { key, exists } => {
                 self.client.watched_configs.record_change(&key, exists);
@@ -266,13 +265,13 @@ impl Session {
                 let reader = ReadOptions { seen, ..reader };
                 let credential =
                     of_node.map_or_else(|| Credential::from_form(&form), Credential::OfNode);
-                let mut record =
-                    Call::new(transport, operation, credential, forwarded, tag, reader);
+                let (mut record, start) =
+                    Call::new(call, transport, operation, credential, forwarded, tag, reader);
                 if self.facts.login == Login::Warn {
                     let agent = form.header("user-agent").or_else(|| form.header("client-version"));
-                    record.agent = agent.unwrap_or_default().into();
+                    record.state.agent = agent.unwrap_or_default().into();
                 }
-                self.begin(now, views, call, record);
+                self.begin(now, views, record, start);
             }
             Err(fault) => self.refuse(now, call, &transport, &fault),
         }
@@ -341,9 +340,10 @@ impl Session {
                         let credential = Credential::from_payload(payload);
                         let tag = grpc::header(payload, setup::TAG_LABEL).map(Into::into);
                         let reader = ReadOptions::default();
-                        let record =
-                            Call::new(transport, operation, credential, forwarded, tag, reader);
-                        self.begin(now, views, call, record);
+                        let (record, start) = Call::new(
+                            call, transport, operation, credential, forwarded, tag, reader,
+                        );
+                        self.begin(now, views, record, start);
                     }
                     Err(fault) => self.refuse(now, call, &transport, &fault),
                 }
@@ -417,88 +417,94 @@ impl Session {
         }
     }
 
-    fn begin(&mut self, now: Now, views: &impl Views, id: CallId, call: Call) {
-        let mut call = Box::new(call);
+    fn begin(&mut self, now: Now, views: &impl Views, call: Box<Call>, start: Start) {
         if self.calls.len() >= self.facts.limits.calls_max {
             let fault = ApiError::from(edge::Unavailable::Overloaded).at_limit(edge::limits::CALLS);
-            return self.refuse(now, id, &call.transport, &fault);
+            return self.refuse(now, call.state.id, &call.transport, &fault);
         }
-        let next = call.begin(&mut SessionContext {
-            views,
-            now,
-            facts: &self.facts,
-            call: id,
-            client: &mut self.client,
-        });
-        self.follow(now, views, id, call, next);
+        self.run(now, views, call, |context| admission::begin(context, start));
     }
 
-    /// Resumes a call. Ignores calls that have ended.
-    fn resume(&mut self, now: Now, views: &impl Views, id: CallId, event: Event) {
-        let Some(mut call) = self.calls.remove(&id) else { return };
-        let next = call.resume(
-            &mut SessionContext {
-                views,
-                now,
-                facts: &self.facts,
-                call: id,
-                client: &mut self.client,
-            },
-            event,
-        );
-        self.follow(now, views, id, call, next);
-    }
-
-    fn follow(
+    /// Runs one step of a call, and does what the step asks for.
+    fn run(
         &mut self,
         now: Now,
         views: &impl Views,
-        id: CallId,
         mut call: Box<Call>,
-        next: Step,
+        step: impl FnOnce(&mut Context<'_>) -> Next,
     ) {
-        self.metrics.extend(call.admitted.take().map(Metric::Admitted));
+        let (id, Call { transport, state, .. }) = (call.state.id, &mut *call);
+        let (facts, client) = (&self.facts, &mut self.client);
+        let next = step(&mut Context { views, now, facts, transport, call: state, client });
+        self.metrics.extend(call.state.admitted.take().map(Metric::Admitted));
         if let Some(subscription) = self.client.udp.take() {
             self.outputs.push_back(Output::SubscribeUdp(subscription));
         }
         self.send_lock_requests();
-        let rendered = match next {
-            Step::Request(ask) => {
-                self.ask(Some(id), ask);
-                self.calls.insert(id, call);
-                return;
+        match next {
+            Ok(Step::Ask(request, suspended)) => {
+                self.ask(Some(id), request);
+                call.suspended = Some(suspended);
             }
-            Step::Hold(due) => {
-                call.due = Some(due);
-                self.calls.insert(id, call);
-                return;
+            Ok(Step::Done(End::Hold(due))) => call.due = Some(due),
+            Ok(Step::Done(End::Respond(response))) => {
+                return self.finish(now, views, &mut call, Ok(response));
             }
-            Step::Respond(rendered) => {
-                let mut rendered = call.wrap(rendered, now);
-                if !call.count_output(views, rendered.body_mut()) {
-                    return self.follow(now, views, id, call, Step::Fail(ApiError::no_room()));
-                }
-                match (&mut rendered, &call.freshness) {
-                    (Response::Http(response), _) => self.stamp(now, views, &call, response),
-                    (Response::Grpc(payload), Some(fresh)) if call.is_staler_than_default() => {
-                        response::add_payload_freshness(payload, fresh);
-                    }
-                    (Response::Grpc(_), _) => {}
-                }
-                rendered
+            Err(fault) => return self.finish(now, views, &mut call, Err(fault)),
+        }
+        self.calls.insert(id, call);
+    }
+
+    /// Answers a long poll with its changed configs. Ignores other calls, and those that have ended.
+    fn end_poll(&mut self, now: Now, views: &impl Views, id: CallId, changed: &[ConfigKey]) {
+        if let Some(poll) = self.calls.get_mut(&id).and_then(|call| call.state.poll.take())
+            && let Some(mut call) = self.calls.remove(&id)
+        {
+            self.finish(now, views, &mut call, Ok(poll.response(changed)));
+        }
+    }
+
+    fn finish(
+        &mut self,
+        now: Now,
+        views: &impl Views,
+        call: &mut Call,
+        result: Result<Response, ApiError>,
+    ) {
+        let Call { transport, state, .. } = &*call;
+        match result.and_then(|response| self.complete(now, views, call, response)) {
+            Ok(response) => self.send(state.id, response),
+            Err(fault) => {
+                self.refuse(now, state.id, transport, &fault);
+                self.metrics.extend(fault.denial.map(|why| Metric::Denied {
+                    request: state.denied_request(&self.facts, transport, why),
+                    instances: state.registered_instances(),
+                }));
             }
-            Step::Fail(fault) => {
-                self.metrics.extend(fault.limit.map(Metric::Rejected));
-                let denied = fault.denial.map(|why| Metric::Denied {
-                    request: call.denied_request(&self.facts, why),
-                    instances: call.registered_instances(),
-                });
-                self.metrics.extend(denied);
-                call.transport.error_response(&fault, now.unix_ms)
+        }
+        self.release(call);
+    }
+
+    /// Adds envelope and headers to a response, and counts it against the output budget.
+    fn complete(
+        &mut self,
+        now: Now,
+        views: &impl Views,
+        call: &Call,
+        response: Response,
+    ) -> Result<Response, ApiError> {
+        let (mut response, call) = (call.wrap(response, now), &call.state);
+        if !call.count_output(views, response.body_mut()) {
+            return Err(ApiError::no_room());
+        }
+        match (&mut response, &call.freshness) {
+            (Response::Http(response), _) => self.stamp(now, views, call, response),
+            (Response::Grpc(payload), Some(fresh)) if call.is_staler_than_default() => {
+                response::add_payload_freshness(payload, fresh);
             }
-        };
-        self.send(id, rendered);
-        self.release(id, &call);
+            (Response::Grpc(_), _) => {}
+        }
+        Ok(response)
     }
 
     /// Adds Trine's headers to a response. The headers of a read report how fresh the data is. The headers of a write report a
@@ -507,7 +513,7 @@ impl Session {
         &mut self,
         now: Now,
         views: &impl Views,
-        call: &Call,
+        call: &CallState,
         response: &mut http::Response<Bytes>,
     ) {
         if let Some(fresh) = &call.freshness {
@@ -529,15 +535,21 @@ impl Session {
 
     fn reply(&mut self, now: Now, views: &impl Views, id: RequestId, reply: edge::Reply) {
         match self.pending_requests.remove(&id) {
-            Some(Some(call)) => self.resume(now, views, call, Event::Reply(reply)),
+            Some(Some(call)) => {
+                // The call may have ended meanwhile.
+                if let Some(mut call) = self.calls.remove(&call) {
+                    let step = call.suspended.take().expect("a call has one request at a time");
+                    self.run(now, views, call, |context| step.resume(context, reply));
+                }
+            }
             Some(None) => self.client.lock_waits.record_reply(now.instant, id, &reply),
             None => {}
         }
     }
 
-    fn release(&mut self, id: CallId, call: &Call) {
-        if let Some(ask) = call.operation.release(id) {
-            self.ask(None, ask);
+    fn release(&mut self, call: &mut Call) {
+        if let Some(request) = call.state.release.take() {
+            self.ask(None, edge::Request::Config(request));
         }
     }
 
@@ -560,9 +572,9 @@ impl Session {
 
     fn drain(&mut self, now: Now, views: &impl Views) {
         let held: Vec<CallId> =
-            self.calls.iter().filter(|(_, call)| call.is_held()).map(|(id, _)| *id).collect();
+            self.calls.iter().filter(|(_, call)| call.due.is_some()).map(|(id, _)| *id).collect();
         for call in held {
-            self.resume(now, views, call, Event::HoldEnded);
+            self.end_poll(now, views, call, &[]);
         }
         if self.client.registered && self.liveness.drain(now.instant) && self.client.is_streaming()
         {
@@ -583,7 +595,8 @@ impl Session {
     /// Addresses of the clients that have a long poll running on this connection. If the connection comes from a proxy, there
     /// can be several clients.
     pub fn polling_clients(&self) -> impl Iterator<Item = IpAddr> + '_ {
-        self.calls.values().filter_map(|call| call.polling_client(&self.facts))
+        let polls = self.calls.values().filter(|call| call.state.poll.is_some());
+        polls.map(|call| call.state.client_ip(&self.facts))
     }
 
     /// Description of the client; `None` unless it has a stream and completed its setup.
@@ -609,7 +622,7 @@ impl Session {
             .map(|(id, _)| *id)
             .collect();
         for call in due {
-            self.resume(now, views, call, Event::HoldEnded);
+            self.end_poll(now, views, call, &[]);
         }
         self.admit(now, views, now.instant);
         if !self.client.registered || self.closed {

@@ -2,35 +2,36 @@
 //! `GET /v1/auth/users/search`, `roles/search`, `/v3/auth/user/search`, `role/search`. Also checks
 //! whether a role has a permission: `GET /v3/auth/permission`.
 
-use super::accounts::permission;
+use super::accounts::{read_guard, read_permission};
 use crate::{
-    operation::{Context, Operate, Operation, Requirement, Step, filter::Filter},
+    operation::{Operation, filter::Filter, respond},
     wire::{error::ApiError, form::Form, response::Response},
 };
-use access::{Permission, Resource};
-use base::Consistency;
 use std::{collections::BTreeSet, sync::Arc};
 
-#[derive(Debug)]
-pub(crate) enum SearchAccounts {
-    Users(Filter),
-    Roles(Filter),
-    Permission { role: Arc<str>, permission: Permission },
+pub(crate) fn users(form: &Form) -> Result<Operation, ApiError> {
+    let filter = name_filter(form, "username")?;
+    Ok(Operation::new(read_guard(), move |context| {
+        respond(matching(context.views.access().users.keys(), &filter))
+    }))
 }
 
-impl SearchAccounts {
-    pub(crate) fn users(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::Users(name_filter(form, "username")?).into())
-    }
+pub(crate) fn roles(form: &Form) -> Result<Operation, ApiError> {
+    let filter = name_filter(form, "role")?;
+    Ok(Operation::new(read_guard(), move |context| {
+        respond(matching(context.views.access().roles.values().flatten(), &filter))
+    }))
+}
 
-    pub(crate) fn roles(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::Roles(name_filter(form, "role")?).into())
-    }
-
-    pub(crate) fn permission(form: &Form) -> Result<Operation, ApiError> {
-        let (role, permission) = permission(form)?;
-        Ok(Self::Permission { role, permission }.into())
-    }
+pub(crate) fn permission(form: &Form) -> Result<Operation, ApiError> {
+    let (role, permission) = read_permission(form)?;
+    Ok(Operation::new(read_guard(), move |context| {
+        let access = context.views.access();
+        let granted = access.permissions.get(&role);
+        respond(
+            context.transport.data(granted.is_some_and(|granted| granted.contains(&permission))),
+        )
+    }))
 }
 
 fn name_filter(form: &Form, parameter: &str) -> Result<Filter, ApiError> {
@@ -40,22 +41,4 @@ fn name_filter(form: &Form, parameter: &str) -> Result<Filter, ApiError> {
 
 fn matching<'a>(names: impl Iterator<Item = &'a Arc<str>>, filter: &Filter) -> Response {
     Response::json(&names.filter(|name| filter.matches(name)).collect::<BTreeSet<_>>())
-}
-
-impl Operate for SearchAccounts {
-    fn requirement(&self) -> Requirement {
-        Requirement::read(Resource::Accounts, Consistency::Linearizable)
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let access = context.views.access();
-        Step::Respond(match self {
-            Self::Users(filter) => matching(access.users.keys(), filter),
-            Self::Roles(filter) => matching(access.roles.values().flatten(), filter),
-            Self::Permission { role, permission } => {
-                let granted = access.permissions.get(role);
-                context.transport.data(granted.is_some_and(|granted| granted.contains(permission)))
-            }
-        })
-    }
 }

@@ -4,9 +4,9 @@
 //!
 //! Nacos generates a password if the request has none. Trine refuses such a request.
 
-use super::outcome::outcome;
+use super::outcome::{Applied, apply};
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
+    operation::{Context, Guard, Next, Operation, Step, respond},
     wire::{
         api::Api,
         error::ApiError,
@@ -14,79 +14,59 @@ use crate::{
         response::{Response, RestResult},
     },
 };
-use access::{ADMINISTRATOR, Change, Outcome};
-use edge::Password;
+use access::{ADMINISTRATOR, Change};
+use edge::{Password, ask::host::Hash};
 use serde::Serialize;
-
-#[derive(Debug)]
-pub(crate) struct CreateAdministrator {
-    password: Password,
-}
 
 /// Reads a password from the request. `name` is the parameter that holds it. An absent parameter gives an empty password.
 pub(super) fn password(form: &Form, name: &str) -> Password {
     Password(form.get(name).unwrap_or_default().to_owned())
 }
 
-/// Checks a new password and requests its hash. `current` is the user's stored hash, if the user exists.
-pub(super) fn hash(password: &Password, current: Option<&str>, context: &Context<'_>) -> Step {
+/// Checks a new password, and returns the request for its hash. `current` is the user's stored hash, if the user exists.
+pub(super) fn hash(
+    context: &Context<'_>,
+    password: Password,
+    current: Option<&str>,
+) -> Result<Hash, ApiError> {
     let chars_min = context.facts.limits.password_chars_min;
-    match access::check_new_password(&password.0, chars_min) {
-        Ok(()) => Step::Request(edge::HostRequest::hash(password.clone(), current).into()),
-        Err(problem) => Step::Fail(ApiError::caused(problem)),
-    }
+    access::check_new_password(&password.0, chars_min).map_err(ApiError::caused)?;
+    Ok(Hash { password, current: current.map(Into::into) })
 }
 
-impl CreateAdministrator {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self { password: password(form, "password") }.into())
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let password = password(form, "password");
+    Ok(Operation::new(Guard::Ready, |context| create(context, password)))
+}
+
+fn create(context: &Context<'_>, password: Password) -> Next {
+    #[derive(Serialize)]
+    struct Administrator<'a> {
+        username: &'a str,
+        password: &'a str,
     }
+    let api = context.transport.api();
+    // Check this before hashing the password, because hashing is expensive and this path is open to everyone.
+    if context.views.access().administrators().next().is_some() {
+        return conflict(api);
+    }
+    Step::ask(hash(context, password.clone(), None)?, move |_, password_hash| {
+        apply(Change::CreateAdministrator { password_hash }, move |_, applied| {
+            let created = Administrator { username: ADMINISTRATOR, password: &password.0 };
+            match applied {
+                Applied::Changed if api.is_v3() => {
+                    respond(Response::json(&RestResult::success(created)))
+                }
+                Applied::Changed => respond(Response::json(&created)),
+                Applied::Unchanged | Applied::Exists(_) | Applied::Unknown(_) => conflict(api),
+            }
+        })
+    })
 }
 
 /// Response if an administrator already exists. The HTTP status is 200, because scripts that create the administrator at
 /// every start expect success.
-fn conflict(api: Api) -> Step {
+fn conflict(api: Api) -> Next {
     let message = Some(api.name("have admin user cannot use it", "have admin user cannot use it."));
-    Step::Respond(Response::json(&RestResult { code: 409, message, data: None::<()> }))
-}
-
-impl Operate for CreateAdministrator {
-    fn requirement(&self) -> Requirement {
-        Requirement::Ready
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let exists = context.views.access().administrators().next().is_some();
-        // Check this before hashing the password, because hashing is expensive and this path is open to everyone.
-        if exists { conflict(context.transport.api()) } else { hash(&self.password, None, context) }
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        #[derive(Serialize)]
-        struct Administrator<'a> {
-            username: &'a str,
-            password: &'a str,
-        }
-        if let Event::Reply(edge::Reply::Host(edge::HostReply::Hashed(password_hash))) = event {
-            let change = Change::CreateAdministrator { password_hash };
-            return Step::Request(edge::Request::Access(access::Request::Change(change)));
-        }
-        let api = context.transport.api();
-        let created = Administrator { username: ADMINISTRATOR, password: &self.password.0 };
-        match outcome(event) {
-            Ok(Outcome::Changed) if api.is_v3() => {
-                Step::Respond(Response::json(&RestResult::success(created)))
-            }
-            Ok(Outcome::Changed) => Step::Respond(Response::json(&created)),
-            Ok(
-                Outcome::Unchanged
-                | Outcome::Exists(_)
-                | Outcome::Unknown(_)
-                | Outcome::LastAdministrator
-                | Outcome::Conflict
-                | Outcome::Full { .. },
-            ) => conflict(api),
-            Err(error) => Step::Fail(error),
-        }
-    }
+    respond(Response::json(&RestResult { code: 409, message, data: None::<()> }))
 }

@@ -1,9 +1,9 @@
 //! Namespaces: `GET`, `POST`, `PUT` and `DELETE /v1/console/namespaces`, and the same on `/v2/console/namespace`,
 //! `/v3/admin/core/namespace` and `/v3/console/core/namespace`.
 
-use super::outcome::{change_error, outcome};
+use super::outcome::{Applied, apply};
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, check},
+    operation::{Context, Guard, Next, Operation, Step, check, respond},
     wire::{
         api::Api,
         error::{ApiError, ErrorCode},
@@ -11,8 +11,9 @@ use crate::{
         response::Response,
     },
 };
-use access::{Change, Namespace, Outcome, PUBLIC_NAMESPACE, Resource, means_public};
+use access::{Change, Namespace, PUBLIC_NAMESPACE, Resource, means_public};
 use base::Consistency;
+use edge::ask;
 use http::StatusCode;
 use serde::Serialize;
 use std::sync::Arc;
@@ -23,7 +24,7 @@ const QUOTA: u32 = 200;
 const NAME_ILLEGAL_CHARS: &str = "@#$%^&*";
 
 #[derive(Debug)]
-pub(crate) enum ListNamespaces {
+enum ListNamespaces {
     All,
     /// The namespace with this id.
     One(Arc<str>),
@@ -45,45 +46,44 @@ struct NamespaceInfo<'a> {
     r#type: u8,
 }
 
-impl ListNamespaces {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        if form.flag("checkNamespaceIdExist", false)? {
-            return Self::exists(form);
-        }
-        if form.non_blank("show") == Some("all") {
-            return Ok(Self::One(canonical(form.get("namespaceId"))).into());
-        }
-        Self::all(form)
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    if form.flag("checkNamespaceIdExist", false)? {
+        return exists(form);
     }
-
-    /// Parses a request that checks whether a namespace id exists. A blank id is reported as not
-    /// existing. The consoles send a blank id when they want the server to generate one.
-    pub(crate) fn exists(form: &Form) -> Result<Operation, ApiError> {
-        let id =
-            form.get("customNamespaceId").ok_or_else(|| ApiError::required("customNamespaceId"))?;
-        Ok(Self::Exists(id.trim().into()).into())
+    if form.non_blank("show") == Some("all") {
+        return Ok(ListNamespaces::One(canonical(form.get("namespaceId"))).into_operation());
     }
-
-    pub(crate) fn count(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::Count(form.required("namespaceId")?.into()).into())
-    }
-
-    pub(crate) fn all(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::All.into())
-    }
-
-    pub(crate) fn one(form: &Form) -> Result<Operation, ApiError> {
-        let id = form.get("namespaceId").ok_or_else(|| ApiError::required("namespaceId"))?;
-        Ok(Self::One(canonical(Some(id))).into())
-    }
+    all(form)
 }
 
-impl Operate for ListNamespaces {
-    fn requirement(&self) -> Requirement {
-        Requirement::read(Resource::Namespaces, Consistency::Linearizable)
+/// Parses a request that checks whether a namespace id exists. A blank id is reported as not
+/// existing. The consoles send a blank id when they want the server to generate one.
+pub(crate) fn exists(form: &Form) -> Result<Operation, ApiError> {
+    let id =
+        form.get("customNamespaceId").ok_or_else(|| ApiError::required("customNamespaceId"))?;
+    Ok(ListNamespaces::Exists(id.trim().into()).into_operation())
+}
+
+pub(crate) fn count(form: &Form) -> Result<Operation, ApiError> {
+    Ok(ListNamespaces::Count(form.required("namespaceId")?.into()).into_operation())
+}
+
+pub(crate) fn all(_: &Form) -> Result<Operation, ApiError> {
+    Ok(ListNamespaces::All.into_operation())
+}
+
+pub(crate) fn one(form: &Form) -> Result<Operation, ApiError> {
+    let id = form.get("namespaceId").ok_or_else(|| ApiError::required("namespaceId"))?;
+    Ok(ListNamespaces::One(canonical(Some(id))).into_operation())
+}
+
+impl ListNamespaces {
+    fn into_operation(self) -> Operation {
+        let guard = Guard::read(Resource::Namespaces, Consistency::Linearizable);
+        Operation::new(guard, move |context| self.run(context))
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
+    fn run(&self, context: &Context<'_>) -> Next {
         let access = context.views.access();
         let api = context.transport.api();
         let public_id = api.name("", PUBLIC_NAMESPACE);
@@ -107,88 +107,80 @@ impl Operate for ListNamespaces {
             r#type: if api.is_v3() { 1 } else { 2 },
         }));
         let id = match self {
-            Self::All => return Step::Respond(context.transport.data(all)),
-            Self::Exists(id) => return Step::Respond(Response::json(&exists(id))),
-            Self::Count(id) => return Step::Respond(Response::json(&u8::from(exists(id)))),
+            Self::All => return respond(context.transport.data(all)),
+            Self::Exists(id) => return respond(Response::json(&exists(id))),
+            Self::Count(id) => return respond(Response::json(&u8::from(exists(id)))),
             Self::One(id) => id,
         };
         let id = if &**id == PUBLIC_NAMESPACE { public_id } else { &**id };
         match all.into_iter().find(|info| info.namespace == id) {
-            Some(info) => Step::Respond(Response::json(&info)),
+            Some(info) => respond(Response::json(&info)),
             None => {
-                let error = change_error(format!("namespaceId [ {id} ] not exist"));
+                let error = ApiError::caused(format!("namespaceId [ {id} ] not exist"));
                 let error = error.with_code(ErrorCode::NamespaceUnknown);
                 let has_envelope = context.transport.has_envelope();
                 let status = if has_envelope { StatusCode::NOT_FOUND } else { error.status };
-                Step::Fail(ApiError { status, ..error })
+                Err(ApiError { status, ..error })
             }
         }
     }
 }
 
-#[derive(Debug)]
-pub(crate) struct ChangeNamespace {
-    /// The change to request. For a new namespace without an id, the server generates the id first.
-    change: Change,
+pub(crate) fn create(form: &Form) -> Result<Operation, ApiError> {
+    let (id, name) = (form.non_blank("customNamespaceId"), form.non_blank("namespaceName"));
+    let name = name.ok_or_else(|| ApiError::required("namespaceName"))?;
+    create_with_id(form, id, name)
 }
 
-impl ChangeNamespace {
-    pub(crate) fn create(form: &Form) -> Result<Operation, ApiError> {
-        let (id, name) = (form.non_blank("customNamespaceId"), form.non_blank("namespaceName"));
-        let name = name.ok_or_else(|| ApiError::required("namespaceName"))?;
-        Self::create_with_id(form, id, name)
-    }
+pub(crate) fn create_v2(form: &Form) -> Result<Operation, ApiError> {
+    let name =
+        form.non_blank("namespaceName").ok_or_else(|| ApiError::required("namespaceName"))?;
+    create_with_id(form, form.non_blank("namespaceId"), name)
+}
 
-    pub(crate) fn create_v2(form: &Form) -> Result<Operation, ApiError> {
-        let name =
-            form.non_blank("namespaceName").ok_or_else(|| ApiError::required("namespaceName"))?;
-        Self::create_with_id(form, form.non_blank("namespaceId"), name)
+/// Parses a request of the admin API to create a namespace. The parameter `namespaceId` must be present. If it is blank,
+/// the server generates an id.
+pub(crate) fn create_v3(form: &Form) -> Result<Operation, ApiError> {
+    if form.get("namespaceId").is_none() {
+        let error = ApiError::plain("required parameter 'namespaceId' is missing");
+        return Err(error.with_code(ErrorCode::ParameterMissing));
     }
+    create_v2(form)
+}
 
-    /// Parses a request of the admin API to create a namespace. The parameter `namespaceId` must be present. If it is blank,
-    /// the server generates an id.
-    pub(crate) fn create_v3(form: &Form) -> Result<Operation, ApiError> {
-        if form.get("namespaceId").is_none() {
-            let error = ApiError::plain("required parameter 'namespaceId' is missing");
-            return Err(error.with_code(ErrorCode::ParameterMissing));
+fn create_with_id(form: &Form, id: Option<&str>, name: &str) -> Result<Operation, ApiError> {
+    let given = id.unwrap_or_default();
+    check::namespace(given).map_err(|error| match form.api {
+        Api::BeforeV3 => error,
+        Api::V3 | Api::V3Console => {
+            illegal(format!("namespaceId [{given:.200}] mismatch the pattern"))
         }
-        Self::create_v2(form)
-    }
+    })?;
+    let id = id.map_or("".into(), |id| canonical(Some(id)));
+    let namespace = read_namespace(form, name)?;
+    Ok(Operation::new(Guard::write(Resource::Namespaces), |_| create_namespace(id, namespace)))
+}
 
-    fn create_with_id(form: &Form, id: Option<&str>, name: &str) -> Result<Operation, ApiError> {
-        let given = id.unwrap_or_default();
-        check::namespace(given).map_err(|error| match form.api {
-            Api::BeforeV3 => error,
-            Api::V3 | Api::V3Console => {
-                illegal(format!("namespaceId [{given:.200}] mismatch the pattern"))
-            }
-        })?;
-        let id = id.map_or("".into(), |id| canonical(Some(id)));
-        let namespace = read_namespace(form, name)?;
-        Ok(Self { change: Change::CreateNamespace { id, namespace } }.into())
-    }
+pub(crate) fn update_v2(form: &Form) -> Result<Operation, ApiError> {
+    let id = form.non_blank("namespaceId").ok_or_else(|| ApiError::required("namespaceId"))?;
+    let name =
+        form.non_blank("namespaceName").ok_or_else(|| ApiError::required("namespaceName"))?;
+    let namespace = read_namespace(form, name)?;
+    Ok(change(Change::UpdateNamespace { id: canonical(Some(id)), namespace }))
+}
 
-    pub(crate) fn update_v2(form: &Form) -> Result<Operation, ApiError> {
-        let id = form.non_blank("namespaceId").ok_or_else(|| ApiError::required("namespaceId"))?;
-        let name =
-            form.non_blank("namespaceName").ok_or_else(|| ApiError::required("namespaceName"))?;
-        let namespace = read_namespace(form, name)?;
-        Ok(Self { change: Change::UpdateNamespace { id: canonical(Some(id)), namespace } }.into())
-    }
+pub(crate) fn update(form: &Form) -> Result<Operation, ApiError> {
+    let id = form.non_blank("namespace").ok_or_else(|| ApiError::required("namespace"))?;
+    let name = form.non_blank("namespaceShowName");
+    let name = name.ok_or_else(|| ApiError::required("namespaceShowName"))?;
+    check::namespace(id)?;
+    let namespace = read_namespace(form, name)?;
+    Ok(change(Change::UpdateNamespace { id: canonical(Some(id)), namespace }))
+}
 
-    pub(crate) fn update(form: &Form) -> Result<Operation, ApiError> {
-        let id = form.non_blank("namespace").ok_or_else(|| ApiError::required("namespace"))?;
-        let name = form.non_blank("namespaceShowName");
-        let name = name.ok_or_else(|| ApiError::required("namespaceShowName"))?;
-        check::namespace(id)?;
-        let namespace = read_namespace(form, name)?;
-        Ok(Self { change: Change::UpdateNamespace { id: canonical(Some(id)), namespace } }.into())
-    }
-
-    pub(crate) fn remove(form: &Form) -> Result<Operation, ApiError> {
-        let id = form.non_blank("namespaceId").ok_or_else(|| ApiError::required("namespaceId"))?;
-        Ok(Self { change: Change::RemoveNamespace { id: canonical(Some(id)) } }.into())
-    }
+pub(crate) fn remove(form: &Form) -> Result<Operation, ApiError> {
+    let id = form.non_blank("namespaceId").ok_or_else(|| ApiError::required("namespaceId"))?;
+    Ok(change(Change::RemoveNamespace { id: canonical(Some(id)) }))
 }
 
 fn read_namespace(form: &Form, name: &str) -> Result<Namespace, ApiError> {
@@ -200,56 +192,40 @@ fn read_namespace(form: &Form, name: &str) -> Result<Namespace, ApiError> {
 }
 
 fn illegal(text: String) -> ApiError {
-    change_error(text).with_code(ErrorCode::NamespaceIllegal)
+    ApiError::caused(text).with_code(ErrorCode::NamespaceIllegal)
 }
 
-impl Operate for ChangeNamespace {
-    fn requirement(&self) -> Requirement {
-        Requirement::write(Resource::Namespaces)
+/// Creates a namespace. If `id` is empty, the server generates one.
+fn create_namespace(id: Arc<str>, namespace: Namespace) -> Next {
+    if id.is_empty() {
+        return Step::ask(ask::host::NewId {}, |_, id| create_namespace(id, namespace));
     }
-
-    fn run(&mut self, _: &mut Context<'_>) -> Step {
-        match &self.change {
-            Change::CreateNamespace { id, .. } if id.is_empty() => {
-                Step::Request(edge::HostRequest::NewId.into())
-            }
-            change => Step::Request(edge::Request::Access(access::Request::Change(change.clone()))),
-        }
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        if let Event::Reply(edge::Reply::Host(edge::HostReply::NewId(new))) = &event {
-            if let Change::CreateNamespace { id, .. } = &mut self.change {
-                *id = new.clone();
-            }
-            return Step::Request(edge::Request::Access(access::Request::Change(
-                self.change.clone(),
-            )));
-        }
-        let removal = matches!(self.change, Change::RemoveNamespace { .. });
-        match outcome(event) {
-            Ok(Outcome::Changed | Outcome::Unchanged) => Step::Respond(Response::json(&true)),
-            Ok(Outcome::Unknown(_)) if removal => Step::Respond(Response::json(&true)),
-            Ok(Outcome::Exists(_)) if context.transport.has_envelope() => {
-                let id = match &self.change {
-                    Change::CreateNamespace { id, .. } => id,
-                    change => unreachable!("only a new namespace can exist already: {change:?}"),
-                };
-                Step::Fail(if context.transport.api().is_v3() {
-                    let error = change_error(format!("namespaceId [{id}] already exist."));
+    apply(Change::CreateNamespace { id: id.clone(), namespace }, move |context, applied| {
+        match applied {
+            Applied::Changed | Applied::Unchanged => respond(Response::json(&true)),
+            Applied::Exists(_) if context.transport.has_envelope() => {
+                Err(if context.transport.api().is_v3() {
+                    let error = ApiError::caused(format!("namespaceId [{id}] already exist."));
                     error.with_code(ErrorCode::NamespaceExists)
                 } else {
                     illegal(format!("the namespaceId is existed, namespaceId: {id}"))
                 })
             }
-            Ok(
-                Outcome::Exists(_)
-                | Outcome::Unknown(_)
-                | Outcome::LastAdministrator
-                | Outcome::Conflict
-                | Outcome::Full { .. },
-            ) => Step::Respond(Response::json(&false)),
-            Err(error) => Step::Fail(error),
+            Applied::Exists(_) | Applied::Unknown(_) => respond(Response::json(&false)),
         }
-    }
+    })
+}
+
+/// Updates or removes a namespace.
+fn change(change: Change) -> Operation {
+    let is_removal = matches!(change, Change::RemoveNamespace { .. });
+    Operation::new(Guard::write(Resource::Namespaces), move |_| {
+        apply(change, move |_, applied| {
+            respond(Response::json(&match applied {
+                Applied::Changed | Applied::Unchanged => true,
+                Applied::Unknown(_) => is_removal,
+                Applied::Exists(_) => false,
+            }))
+        })
+    })
 }

@@ -1,35 +1,35 @@
 //! Outcomes of changes to users, roles, permissions and namespaces.
 
 use crate::{
-    operation::{Event, failure},
-    wire::error::{ApiError, ErrorFormat},
+    operation::{Nacos, Next, Step},
+    wire::error::ApiError,
 };
-use access::{Outcome, Reply};
-use http::StatusCode;
+use access::{Change, Outcome};
+use edge::{Then, ask};
 
-/// Returns the outcome of a change. "Already exists" and "unknown name" are returned as outcomes, not as errors.
-///
-/// # Errors
-/// If the change was refused, or the node replied `Unavailable`.
-pub(crate) fn outcome(event: Event) -> Result<Outcome, ApiError> {
-    match event {
-        Event::Reply(edge::Reply::Access(Reply::Outcome(outcome))) => match outcome {
-            Outcome::Changed | Outcome::Unchanged | Outcome::Exists(_) | Outcome::Unknown(_) => {
-                Ok(outcome)
-            }
-            Outcome::LastAdministrator => Err(change_error(
-                "the last administrator cannot be removed: make another one first",
-            )),
-            Outcome::Conflict => Err(change_error("another client changed the user: try again")),
-            Outcome::Full { what, limit } => {
-                Err(change_error(format!("there are {limit} {what} already: nothing was changed")))
-            }
-        },
-        Event::Reply(edge::Reply::Access(Reply::Refused(text))) => Err(change_error(text)),
-        event => Err(failure(event)),
-    }
+/// Outcome of a change that is not an error by itself.
+pub(super) enum Applied {
+    Changed,
+    Unchanged,
+    /// An item of this kind exists already.
+    Exists(&'static str),
+    /// An item of this kind does not exist.
+    Unknown(&'static str),
 }
 
-pub(crate) fn change_error(text: impl Into<std::borrow::Cow<'static, str>>) -> ApiError {
-    ApiError::new(ErrorFormat::Caused, StatusCode::BAD_REQUEST, 400, text)
+/// Requests a change, and continues with its outcome.
+pub(super) fn apply(change: Change, then: impl Then<Nacos, Applied>) -> Next {
+    Step::ask(ask::access::Change { change }, |context, outcome| match outcome {
+        Outcome::Changed => then(context, Applied::Changed),
+        Outcome::Unchanged => then(context, Applied::Unchanged),
+        Outcome::Exists(kind) => then(context, Applied::Exists(kind)),
+        Outcome::Unknown(kind) => then(context, Applied::Unknown(kind)),
+        Outcome::LastAdministrator => Err(ApiError::caused(
+            "the last administrator cannot be removed: make another one first",
+        )),
+        Outcome::Conflict => Err(ApiError::caused("another client changed the user: try again")),
+        Outcome::Full { what, limit } => {
+            Err(ApiError::caused(format!("there are {limit} {what} already: nothing was changed")))
+        }
+    })
 }

@@ -8,14 +8,18 @@ use super::store;
 use crate::{
     config_ops::{
         fields::{author, resource},
-        outcome_step,
+        publish::publish_error,
     },
-    naming_ops::fields::outcome,
-    operation::{Context, Event, Step},
+    operation::{Context, Next, Step, respond},
     wire::{error::ApiError, response::Response},
 };
 use access::Action;
-use config::{Change, Outcome, Reply, Request};
+use config::Change;
+use edge::ask::{
+    Failure,
+    config::{NotPublished, PublishMany},
+    naming::{DeregisterPersistent, RegisterPersistent, RemoveService},
+};
 use std::collections::VecDeque;
 
 /// Maximum number of attempts per request. Each attempt computes a new `Plan`. If the last one also conflicts, the status is 409.
@@ -27,7 +31,7 @@ pub(super) struct Plan {
     /// first, then the index, then removals, so that the index never refers to a missing config.
     pub(super) changes: Vec<Change>,
     /// Requests to the service registry. They are sent after `changes` succeed, so that a conflicting change registers nothing.
-    pub(super) instances: VecDeque<naming::Request>,
+    pub(super) instances: VecDeque<RegistryChange>,
     pub(super) response: Response,
 }
 
@@ -37,63 +41,60 @@ impl Plan {
     }
 }
 
-#[derive(Debug, Default)]
-pub(super) struct Commit {
-    attempts: usize,
-    plan: Option<Box<Plan>>,
-    is_published: bool,
+#[derive(Debug)]
+pub(super) enum RegistryChange {
+    Register(RegisterPersistent),
+    Deregister(DeregisterPersistent),
+    RemoveService(RemoveService),
 }
 
-impl Commit {
-    /// Checks the write permission for each config of `plan`, and requests to publish all changes together.
-    pub(super) fn begin(&mut self, context: &Context<'_>, plan: Result<Plan, ApiError>) -> Step {
-        let may_write =
-            |change: &Change| store::authorize(context, Action::Write, &resource(&change.key));
-        let plan = plan.and_then(|plan| plan.changes.iter().try_for_each(may_write).map(|()| plan));
-        let mut plan = match plan {
-            Ok(plan) => plan,
-            Err(error) => return Step::Fail(error),
+/// Computes a plan from the present views.
+pub(super) trait Planner:
+    Fn(&Context<'_>) -> Result<Plan, ApiError> + Send + 'static
+{
+}
+
+impl<F: Fn(&Context<'_>) -> Result<Plan, ApiError> + Send + 'static> Planner for F {}
+
+/// Computes a plan, checks the write permission for each of its configs, and executes it.
+pub(super) fn commit(context: &Context<'_>, plan: impl Planner) -> Next {
+    attempt(context, plan, 1)
+}
+
+fn attempt(context: &Context<'_>, plan: impl Planner, number: usize) -> Next {
+    let Plan { changes, instances, response } = plan(context)?;
+    for change in &changes {
+        context.authorize(Action::Write, &resource(&change.key))?;
+    }
+    let request = PublishMany { changes, author: author(context, "") };
+    Step::ask(request, move |context, published| match published {
+        Ok(_) => change_registry(instances, response),
+        Err(NotPublished::Conflicts(_)) if number < ATTEMPTS_MAX => {
+            attempt(context, plan, number + 1)
+        }
+        Err(NotPublished::Conflicts(_)) => {
+            let text = "too many concurrent changes, so nothing was changed: try again";
+            Err(store::conflict(text.into()))
+        }
+        Err(reason) => Err(publish_error(reason)),
+    })
+}
+
+fn change_registry(mut changes: VecDeque<RegistryChange>, response: Response) -> Next {
+    let Some(change) = changes.pop_front() else { return respond(response) };
+    let next = |_: &mut Context<'_>, changed: Result<(), Failure>| {
+        let Err(error) = changed.map_err(ApiError::from) else {
+            return change_registry(changes, response);
         };
-        let changes = std::mem::take(&mut plan.changes);
-        self.attempts += 1;
-        self.plan = Some(Box::new(plan));
-        let author = author(context, "");
-        Step::Request(edge::Request::Config(Request::PublishMany { changes, author }))
-    }
-
-    /// Continues after a reply. Returns `None` if the operation must begin again with a new plan.
-    pub(super) fn resume(&mut self, context: &Context<'_>, event: Event) -> Option<Step> {
-        if self.is_published {
-            return Some(match outcome(event) {
-                Ok(()) => self.next(),
-                Err(error) => {
-                    let text = format!(
-                        "the configs were changed, but not the instances of the endpoint service: {}",
-                        error.text
-                    );
-                    Step::Fail(ApiError { text: text.into(), ..error })
-                }
-            });
-        }
-        match event {
-            Event::Reply(edge::Reply::Config(Reply::Outcome(
-                Outcome::Published(_) | Outcome::Unchanged,
-            ))) => {
-                self.is_published = true;
-                Some(self.next())
-            }
-            Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Conflicts(_)))) => {
-                let text = "too many concurrent changes, so nothing was changed: try again";
-                (self.attempts >= ATTEMPTS_MAX).then(|| Step::Fail(store::conflict(text.into())))
-            }
-            event => Some(outcome_step(context.transport, event)),
-        }
-    }
-
-    fn next(&mut self) -> Step {
-        let mut plan = self.plan.take().expect("a reply follows `begin`");
-        let Some(request) = plan.instances.pop_front() else { return Step::Respond(plan.response) };
-        self.plan = Some(plan);
-        Step::Request(edge::Request::Naming(request))
+        let text = format!(
+            "the configs were changed, but not the instances of the endpoint service: {}",
+            error.text
+        );
+        Err(ApiError { text: text.into(), ..error })
+    };
+    match change {
+        RegistryChange::Register(request) => Step::try_ask(request, next),
+        RegistryChange::Deregister(request) => Step::try_ask(request, next),
+        RegistryChange::RemoveService(request) => Step::try_ask(request, next),
     }
 }

@@ -8,18 +8,11 @@
 //! | `mcp-tools`, `mcp-resources` | `ID-VERSION-mcp-tools.json`, `ID-VERSION-mcp-resources.json` | tools, resources |
 //! | `mcp-endpoints` | `NAME::VERSION` | endpoints, unless the specification refers to another service |
 
-mod endpoint;
-mod list;
+pub(crate) mod endpoint;
+pub(crate) mod list;
 mod model;
-mod publish;
-mod query;
-mod registry_api;
-mod remove;
+pub(crate) mod publish;
+pub(crate) mod query;
+pub(crate) mod registry_api;
+pub(crate) mod remove;
 mod server;
-
-pub(crate) use endpoint::ChangeMcpEndpoint;
-pub(crate) use list::ListMcpServers;
-pub(crate) use publish::PublishMcpServer;
-pub(crate) use query::QueryMcpServer;
-pub(crate) use registry_api::ReadMcpRegistry;
-pub(crate) use remove::RemoveMcpServer;

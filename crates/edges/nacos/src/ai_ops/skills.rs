@@ -7,14 +7,9 @@
 //!
 //! This layout differs from that of Nacos. Clients are not affected, because they read skills only through the API.
 
-mod download;
-mod edit;
+pub(crate) mod download;
+pub(crate) mod edit;
 mod index;
 mod manifest;
-mod show;
-mod upload;
-
-pub(crate) use download::DownloadSkill;
-pub(crate) use edit::EditSkill;
-pub(crate) use show::ShowSkills;
-pub(crate) use upload::UploadSkill;
+pub(crate) mod show;
+pub(crate) mod upload;

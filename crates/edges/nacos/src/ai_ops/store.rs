@@ -2,13 +2,13 @@
 
 use crate::{
     config_ops::fields::resource,
-    operation::{Context, Requirement},
+    operation::{Context, Guard},
     wire::{
         error::{ApiError, ErrorFormat},
         json,
     },
 };
-use access::{Action, Resource};
+use access::Action;
 use base::Consistency;
 use config::{Change, ConfigKey, Details, Entry};
 use http::StatusCode;
@@ -26,23 +26,13 @@ pub(super) fn key(namespace: &Arc<str>, group: &str, data_id: &str) -> ConfigKey
 
 /// Requires a permission for a config, and linearizable views. Writes need linearizable views too,
 /// because each write first reads the current state.
-pub(super) fn requirement(action: Action, key: &ConfigKey) -> Requirement {
-    let (resources, consistency) = (vec![resource(key)], Consistency::Linearizable);
-    Requirement::Permission { action, resources, consistency }
-}
-
-pub(super) fn authorize(
-    context: &Context<'_>,
-    action: Action,
-    resource: &Resource,
-) -> Result<(), ApiError> {
-    let allowed = context.views.access().allows(context.principal, action, resource);
-    allowed.map_err(|_| ApiError::forbidden("authorization failed!"))
+pub(super) fn guard(action: Action, key: &ConfigKey) -> Guard {
+    Guard::all(action, vec![resource(key)], Consistency::Linearizable)
 }
 
 /// Checks that the caller may read a config, and reads it.
 pub(super) fn read(context: &Context<'_>, key: &ConfigKey) -> Result<Option<Arc<Entry>>, ApiError> {
-    authorize(context, Action::Read, &resource(key))?;
+    context.authorize(Action::Read, &resource(key))?;
     find(context, key)
 }
 

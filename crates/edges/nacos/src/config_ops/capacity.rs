@@ -6,7 +6,7 @@
 
 use super::fields::tenant_of_form;
 use crate::{
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Context, Guard, Next, Operation, respond},
     wire::{
         api::Api,
         error::ApiError,
@@ -19,7 +19,7 @@ use serde::Serialize;
 use std::{collections::BTreeMap, sync::Arc};
 
 #[derive(Debug)]
-pub(crate) enum ShowCapacity {
+enum ShowCapacity {
     /// Counts the configs of a group, in all namespaces.
     Group(Arc<str>),
     /// Counts the configs of a namespace.
@@ -51,35 +51,34 @@ fn parameter_names(api: Api) -> (&'static str, &'static str) {
     (api.name("group", "groupName"), api.name("tenant", "namespaceId"))
 }
 
-impl ShowCapacity {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let (group, namespace) = parameter_names(form.api);
-        let tenant = tenant_of_form(form).filter(|tenant| !tenant.trim().is_empty());
-        match (tenant, form.non_blank(group)) {
-            (Some(tenant), _) => {
-                let (id, tenant) = (form::canonical(Some(tenant)), tenant.to_owned());
-                Ok(Self::Namespace { id, tenant }.into())
-            }
-            (None, Some(group)) => Ok(Self::Group(group.into()).into()),
-            (None, None) => Err(ApiError::caused(format!("{group} or {namespace} is needed"))),
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let (group, namespace) = parameter_names(form.api);
+    let tenant = tenant_of_form(form).filter(|tenant| !tenant.trim().is_empty());
+    match (tenant, form.non_blank(group)) {
+        (Some(tenant), _) => {
+            let (id, tenant) = (form::canonical(Some(tenant)), tenant.to_owned());
+            Ok(ShowCapacity::Namespace { id, tenant }.into_operation())
         }
+        (None, Some(group)) => Ok(ShowCapacity::Group(group.into()).into_operation()),
+        (None, None) => Err(ApiError::caused(format!("{group} or {namespace} is needed"))),
     }
 }
 
-impl Operate for ShowCapacity {
+impl ShowCapacity {
     /// Requires the permission to read all counted configs. The configs of a group are counted in all namespaces, so the caller
     /// needs the permission for this group in every namespace.
-    fn requirement(&self) -> Requirement {
+    fn into_operation(self) -> Operation {
         let all = || "*".into();
-        let (namespace, group) = match self {
+        let (namespace, group) = match &self {
             Self::Group(group) => (all(), group.clone()),
             Self::Namespace { id, .. } => (id.clone(), all()),
         };
         let scope = Resource::Config { namespace, group, data_id: all() };
-        Requirement::read(scope, Consistency::Stale)
+        let guard = Guard::read(scope, Consistency::Stale);
+        Operation::new(guard, move |context| self.run(context))
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
+    fn run(&self, context: &Context<'_>) -> Next {
         let (group_name, namespace_name) = parameter_names(context.transport.api());
         let (scope, usage) = match self {
             Self::Group(group) => {
@@ -91,7 +90,7 @@ impl Operate for ShowCapacity {
                 ((namespace_name, &**tenant), context.views.config_count(id))
             }
         };
-        Step::Respond(context.transport.data(Capacity {
+        respond(context.transport.data(Capacity {
             id: "0",
             quota: 200,
             usage,

@@ -3,50 +3,23 @@
 //! The content stays as it is, so listeners are not notified.
 
 use super::{
-    fields::{NOT_FOUND_V3, author, key_of_form, resource},
-    publish::outcome_step,
+    fields::{author, key_of_form, resource},
+    publish::confirm,
 };
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
+    operation::{Guard, Operation, Step},
     wire::{error::ApiError, form::Form},
 };
-use config::{ConfigKey, DetailsPatch, Outcome, Reply, Request};
-use std::sync::Arc;
+use config::DetailsPatch;
+use edge::ask;
 
-#[derive(Debug)]
-pub(crate) struct DescribeConfig {
-    key: ConfigKey,
-    /// `None` keeps the current value.
-    description: Option<Arc<str>>,
-    tags: Option<Arc<str>>,
-}
-
-impl DescribeConfig {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let text = |name| form.get(name).map(|text| text.trim().into());
-        Ok(Self { key: key_of_form(form)?, description: text("desc"), tags: text("configTags") }
-            .into())
-    }
-}
-
-impl Operate for DescribeConfig {
-    fn requirement(&self) -> Requirement {
-        Requirement::write(resource(&self.key))
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let (description, tags) = (self.description.clone(), self.tags.clone());
-        let details = Box::new(DetailsPatch { description, tags, ..DetailsPatch::default() });
-        let (key, author) = (self.key.clone(), author(context, ""));
-        Step::Request(edge::Request::Config(Request::Describe { key, details, author }))
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match event {
-            Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Missing))) => {
-                Step::Fail(ApiError::not_found(NOT_FOUND_V3))
-            }
-            event => outcome_step(context.transport, event),
-        }
-    }
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let key = key_of_form(form)?;
+    // An absent parameter keeps the current value.
+    let text = |name| form.get(name).map(|text| text.trim().into());
+    let (description, tags) = (text("desc"), text("configTags"));
+    let details = Box::new(DetailsPatch { description, tags, ..DetailsPatch::default() });
+    Ok(Operation::new(Guard::write(resource(&key)), |context| {
+        Step::ask(ask::config::Describe { key, details, author: author(context, "") }, confirm)
+    }))
 }

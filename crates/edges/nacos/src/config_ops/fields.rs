@@ -133,7 +133,7 @@ pub(crate) fn resource(key: &ConfigKey) -> Resource {
 
 /// Author of a change: the authenticated user, or else `source_user`, the name that the client sent.
 pub(crate) fn author(context: &Context<'_>, source_user: &str) -> Author {
-    let user: Arc<str> = match context.principal {
+    let user: Arc<str> = match &context.call.principal {
         Principal::User(user) => user.clone(),
         Principal::Anonymous | Principal::Open | Principal::Guest => source_user.into(),
     };

@@ -4,28 +4,20 @@
 //! created between the two steps is not missed. `crate::session::fuzzy_watch` sends the names to the client.
 
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, check, fail},
+    operation::{Context, Guard, Next, Operation, Step, check, respond},
     session::fuzzy_watch::{HELD_NAMES_MAX, WATCHED_NAMES_MAX, read_group_key},
     wire::{error::ApiError, form, json, request_json::RequestJson, response::Empty},
 };
-use access::{Action, Resource};
+use access::Resource;
 use base::Consistency;
-use config::{ConfigKey, Pattern, Refusal, Reply, Request};
+use config::{ConfigKey, Pattern, Refusal};
+use edge::ask::{self, Failure};
 use serde::Deserialize;
 use std::{collections::BTreeSet, sync::Arc};
 
 /// Nacos's error codes and texts for its limits.
 const TOO_MANY_PATTERNS: (u16, &str) = (50_310, "fuzzy watch pattern over limit");
 const TOO_MANY_NAMES: (u16, &str) = (50_311, "fuzzy watch pattern matched count over limit");
-
-#[derive(Debug)]
-pub(crate) struct WatchConfigs {
-    /// Pattern as the client wrote it. The client identifies its watch by this text.
-    text: Arc<str>,
-    pattern: Pattern,
-    /// State that the client sent to start the watch; `None` if the request cancels the watch.
-    watch: Option<ClientState>,
-}
 
 /// State of a watching client: the config keys that it already knows, and whether it still waits for the first list of keys.
 #[derive(Debug)]
@@ -46,30 +38,34 @@ struct Body {
     initializing: Option<bool>,
 }
 
-impl WatchConfigs {
-    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
-        let body: Body = json.read()?;
-        let text = body.group_key_pattern.unwrap_or_default();
-        let pattern = pattern(&text)?;
-        let watch = match body.watch_type.as_deref() {
-            Some("WATCH") => {
-                let received = body.received_group_keys.unwrap_or_default();
-                if received.len() > HELD_NAMES_MAX {
-                    let error_text = format!("more than {HELD_NAMES_MAX} receivedGroupKeys");
-                    return Err(ApiError::caused(error_text));
-                }
-                let names = received.iter().filter_map(|text| read_group_key(text));
-                let names = names.filter(|key| pattern.takes(key)).collect();
-                Some(ClientState { names, is_initial: body.initializing.unwrap_or(false) })
+pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+    let body: Body = json.read()?;
+    let text = body.group_key_pattern.unwrap_or_default();
+    let pattern = pattern(&text)?;
+    let watch = match body.watch_type.as_deref() {
+        Some("WATCH") => {
+            let received = body.received_group_keys.unwrap_or_default();
+            if received.len() > HELD_NAMES_MAX {
+                let error_text = format!("more than {HELD_NAMES_MAX} receivedGroupKeys");
+                return Err(ApiError::caused(error_text));
             }
-            Some("CANCEL_WATCH") => None,
-            other => {
-                let other = other.unwrap_or_default();
-                return Err(ApiError::caused(format!("invalid watchType : {other}")));
-            }
-        };
-        Ok(Self { text: text.into(), pattern, watch }.into())
-    }
+            let names = received.iter().filter_map(|text| read_group_key(text));
+            let names = names.filter(|key| pattern.takes(key)).collect();
+            Some(ClientState { names, is_initial: body.initializing.unwrap_or(false) })
+        }
+        Some("CANCEL_WATCH") => None,
+        other => {
+            let other = other.unwrap_or_default();
+            return Err(ApiError::caused(format!("invalid watchType : {other}")));
+        }
+    };
+    // Requires a read permission for the pattern as a whole. That permission covers all matching names.
+    let Pattern { namespace, group, data_id } = pattern.clone();
+    let names = Resource::Config { namespace, group, data_id };
+    Ok(Operation::new(Guard::read(names, Consistency::Linearizable), move |context| match watch {
+        Some(known) => start(text.into(), pattern, known),
+        None => cancel(context, &text),
+    }))
 }
 
 /// Parses `namespace>>group>>dataId`.
@@ -90,69 +86,36 @@ fn pattern(text: &str) -> Result<Pattern, ApiError> {
     Ok(Pattern { namespace, group: group.into(), data_id: data_id.into() })
 }
 
-impl Operate for WatchConfigs {
-    /// Requires a read permission for the pattern as a whole. That permission covers all matching names.
-    fn requirement(&self) -> Requirement {
-        let Pattern { namespace, group, data_id } = self.pattern.clone();
-        Requirement::Permission {
-            action: Action::Read,
-            resources: vec![Resource::Config { namespace, group, data_id }],
-            consistency: Consistency::Linearizable,
+/// `text` is the pattern as the client wrote it. The client identifies its watch by this text.
+fn start(text: Arc<str>, pattern: Pattern, known: ClientState) -> Next {
+    Step::try_ask(ask::config::Watch { pattern: pattern.clone() }, move |context, watching| {
+        let refuse = |(code, text)| {
+            respond(context.transport.grpc_response(500, code, Some(text), Empty {}))
+        };
+        if let Err(Failure::Config(Refusal::TooManyPatterns { .. })) = watching {
+            return refuse(TOO_MANY_PATTERNS);
         }
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let pattern = self.pattern.clone();
-        if self.watch.is_some() {
-            return Step::Request(edge::Request::Config(Request::Watch { pattern }));
-        }
+        watching?;
+        let matches = |entry: &config::Entry| pattern.takes(&entry.key);
+        let found =
+            context.views.configs(Some(&pattern.namespace), &matches, 0, WATCHED_NAMES_MAX + 1);
+        let found: Vec<ConfigKey> = found.items.iter().map(|entry| entry.key.clone()).collect();
         let watched = &mut context.client.watched_configs;
-        match watched.cancel(&self.text) {
-            Some(pattern) if !watched.watches(&pattern) => {
-                Step::Request(edge::Request::Config(Request::Unwatch { pattern }))
-            }
-            Some(_) | None => Step::Respond(context.transport.ok(Empty {})),
+        if watched.watch(text, pattern, &found, known.names, known.is_initial) {
+            return refuse(TOO_MANY_NAMES);
         }
-    }
+        respond(context.transport.ok(Empty {}))
+    })
+}
 
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match (event, self.watch.take()) {
-            (Event::Reply(edge::Reply::Config(Reply::Watching)), None) => {
-                Step::Respond(context.transport.ok(Empty {}))
-            }
-            (
-                Event::Reply(edge::Reply::Config(Reply::Watching)),
-                Some(ClientState { names, is_initial }),
-            ) => {
-                let Pattern { namespace, .. } = &self.pattern;
-                let matches = |entry: &config::Entry| self.pattern.takes(&entry.key);
-                let limit = WATCHED_NAMES_MAX + 1;
-                let found = context.views.configs(Some(namespace), &matches, 0, limit);
-                let found: Vec<ConfigKey> = found.items.iter().map(|e| e.key.clone()).collect();
-                let (text, pattern) = (self.text.clone(), self.pattern.clone());
-                let watched = &mut context.client.watched_configs;
-                let too_many = watched.watch(text, pattern, &found, names, is_initial);
-                Step::Respond(if too_many {
-                    context.transport.grpc_response(
-                        500,
-                        TOO_MANY_NAMES.0,
-                        Some(TOO_MANY_NAMES.1),
-                        Empty {},
-                    )
-                } else {
-                    context.transport.ok(Empty {})
-                })
-            }
-            (
-                Event::Reply(edge::Reply::Config(Reply::Refused(Refusal::TooManyPatterns {
-                    ..
-                }))),
-                _,
-            ) => {
-                let (code, text) = TOO_MANY_PATTERNS;
-                Step::Respond(context.transport.grpc_response(500, code, Some(text), Empty {}))
-            }
-            (event, _) => fail(event),
+fn cancel(context: &mut Context<'_>, text: &str) -> Next {
+    let watched = &mut context.client.watched_configs;
+    match watched.cancel(text) {
+        Some(pattern) if !watched.watches(&pattern) => {
+            Step::ask(ask::config::Unwatch { pattern }, |context, ()| {
+                respond(context.transport.ok(Empty {}))
+            })
         }
+        Some(_) | None => respond(context.transport.ok(Empty {})),
     }
 }

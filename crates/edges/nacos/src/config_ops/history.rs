@@ -12,11 +12,12 @@ use super::{
     history_format::{V3Change, V3ChangeDetail, gray_name, history_detail, history_info},
 };
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
-    wire::{api::Api, error::ApiError, form::Form, paging::Paging, response::Response},
+    operation::{Guard, Next, Operation, Step, respond},
+    wire::{api::Api, error::ApiError, form::Form, response::Response},
 };
 use base::{Consistency, Revision};
-use config::{ConfigKey, HISTORY_ROWS_MAX, HistoryRow, Reply, Request};
+use config::{ConfigKey, HISTORY_ROWS_MAX, HistoryRow};
+use edge::ask;
 
 const PAGE_SIZE_DEFAULT: usize = 100;
 /// Number of history rows to fetch at a time while searching for the content before a change. The
@@ -24,59 +25,31 @@ const PAGE_SIZE_DEFAULT: usize = 100;
 /// one history.
 const SEARCH_ROWS: usize = 4;
 
-/// Query for one page of a config's changes.
-#[derive(Debug)]
-pub(crate) struct ListHistory {
-    key: ConfigKey,
-    /// Namespace as the client wrote it.
-    tenant: String,
-    paging: Paging,
-}
-
-impl ListHistory {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let paging = form.paging(PAGE_SIZE_DEFAULT, HISTORY_ROWS_MAX)?;
-        let tenant = tenant_of_form(form).unwrap_or_default().to_owned();
-        Ok(Self { key: key_of_form(form)?, tenant, paging }.into())
-    }
-}
-
-impl Operate for ListHistory {
-    fn requirement(&self) -> Requirement {
-        Requirement::read(resource(&self.key), Consistency::Linearizable)
-    }
-
-    fn run(&mut self, _: &mut Context<'_>) -> Step {
-        let (key, limit) = (self.key.clone(), self.paging.size);
-        let offset = self.paging.offset();
-        Step::Request(edge::Request::Config(Request::HistoryPage { key, offset, limit }))
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match event {
-            Event::Reply(edge::Reply::Config(Reply::HistoryPage { count, rows })) => {
-                Step::Respond(if context.transport.api().is_v3() {
-                    Response::json(&self.paging.page(count, rows.iter().map(V3Change::of)))
-                } else {
-                    let items = rows.iter().map(|row| history_info(row, &self.tenant, None));
-                    Response::json_utf8(&self.paging.page(count, items))
-                })
-            }
-            event => fail(event),
-        }
-    }
+pub(crate) fn list(form: &Form) -> Result<Operation, ApiError> {
+    let paging = form.paging(PAGE_SIZE_DEFAULT, HISTORY_ROWS_MAX)?;
+    let tenant = tenant_of_form(form).unwrap_or_default().to_owned();
+    let key = key_of_form(form)?;
+    Ok(Operation::new(Guard::read(resource(&key), Consistency::Linearizable), move |_| {
+        let request = ask::config::HistoryPage { key, offset: paging.offset(), limit: paging.size };
+        Step::ask(request, move |context, (count, rows)| {
+            respond(if context.transport.api().is_v3() {
+                Response::json(&paging.page(count, rows.iter().map(V3Change::of)))
+            } else {
+                let items = rows.iter().map(|row| history_info(row, &tenant, None));
+                Response::json_utf8(&paging.page(count, items))
+            })
+        })
+    }))
 }
 
 /// Query for one change, with the content that it replaced.
 #[derive(Debug)]
-pub(crate) struct ShowHistoryRow {
+struct ShowHistoryRow {
     key: ConfigKey,
     tenant: String,
     selector: RowSelector,
     /// Whether to show the contents before and after the change.
     with_both_contents: bool,
-    /// History row of the selected change; `None` until the search finds it.
-    row: Option<HistoryRow>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,26 +60,48 @@ enum RowSelector {
     NewestOf(Revision),
 }
 
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    if form.non_blank("search").is_some() {
+        return list(form);
+    }
+    from_http_v2(form)
+}
+
+pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
+    Ok(ShowHistoryRow::read(form, "nid", RowSelector::Change)?.into_operation())
+}
+
+pub(crate) fn previous(form: &Form) -> Result<Operation, ApiError> {
+    Ok(ShowHistoryRow::read(form, "id", RowSelector::NewestOf)?.into_operation())
+}
+
+/// Shows a change with the contents before and after it.
+pub(crate) fn detail(form: &Form) -> Result<Operation, ApiError> {
+    Ok(ShowHistoryRow {
+        with_both_contents: true,
+        ..ShowHistoryRow::read(form, "nid", RowSelector::Change)?
+    }
+    .into_operation())
+}
+
 impl ShowHistoryRow {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        if form.non_blank("search").is_some() {
-            return ListHistory::from_http(form);
-        }
-        Self::from_http_v2(form)
+    fn into_operation(self) -> Operation {
+        let guard = Guard::read(resource(&self.key), Consistency::Linearizable);
+        Operation::new(guard, move |_| self.run())
     }
 
-    pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::read(form, "nid", RowSelector::Change)?.into())
+    fn run(self) -> Next {
+        let before = match self.selector {
+            RowSelector::Change(revision) => Some(Revision(revision.0.saturating_add(1))),
+            RowSelector::NewestOf(_) => None,
+        };
+        self.read_rows(before, None)
     }
 
-    pub(crate) fn previous(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::read(form, "id", RowSelector::NewestOf)?.into())
-    }
-
-    /// Shows a change with the contents before and after it.
-    pub(crate) fn detail(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self { with_both_contents: true, ..Self::read(form, "nid", RowSelector::Change)? }
-            .into())
+    /// `selected` is the row of the selected change, if it was among the newer rows.
+    fn read_rows(self, before: Option<Revision>, selected: Option<HistoryRow>) -> Next {
+        let request = ask::config::History { key: self.key.clone(), before, limit: SEARCH_ROWS };
+        Step::ask(request, |context, rows| self.search(&rows, selected, context.transport.api()))
     }
 
     /// Parses the request. `parameter` is the HTTP parameter that holds a revision. `selector` turns it into a `RowSelector`.
@@ -125,15 +120,10 @@ impl ShowHistoryRow {
         })?;
         let tenant = tenant_of_form(form).unwrap_or_default().to_owned();
         let selector = selector(Revision(number));
-        Ok(Self { key, tenant, selector, with_both_contents: false, row: None })
+        Ok(Self { key, tenant, selector, with_both_contents: false })
     }
 
-    fn request_rows(&self, before: Option<Revision>) -> Step {
-        let (key, limit) = (self.key.clone(), SEARCH_ROWS);
-        Step::Request(edge::Request::Config(Request::History { key, before, limit }))
-    }
-
-    fn not_found(&self) -> Step {
+    fn not_found(&self) -> Next {
         let text = match self.selector {
             RowSelector::Change(nid) => {
                 format!("certain config history for nid = {} not exist", nid.0)
@@ -142,7 +132,7 @@ impl ShowHistoryRow {
                 format!("previous config history for id = {} not exist", id.0)
             }
         };
-        Step::Fail(ApiError::not_found(text))
+        Err(ApiError::not_found(text))
     }
 
     /// Encodes a change. `before` is the row with the previous content; for an insert or a removal it is `row`
@@ -166,18 +156,18 @@ impl ShowHistoryRow {
 
     /// Searches `rows`, newest first, for the selected change and for the row with the content that
     /// it replaced. Requests older rows if necessary.
-    fn search(&mut self, rows: &[HistoryRow], api: Api) -> Step {
+    fn search(self, rows: &[HistoryRow], mut selected: Option<HistoryRow>, api: Api) -> Next {
         let Some(last) = rows.last() else { return self.not_found() };
         for row in rows {
-            match &self.row {
+            match &selected {
                 None if self.is_selected(row) => {
                     if matches!(
                         row.operation,
                         config::Operation::Insert | config::Operation::Delete
                     ) {
-                        return Step::Respond(self.response(row, row, api));
+                        return respond(self.response(row, row, api));
                     }
-                    self.row = Some(row.clone());
+                    selected = Some(row.clone());
                 }
                 None => {
                     if matches!(self.selector, RowSelector::Change(_)) {
@@ -185,35 +175,11 @@ impl ShowHistoryRow {
                     }
                 }
                 Some(found) if gray_name(found) == gray_name(row) => {
-                    return Step::Respond(self.response(found, row, api));
+                    return respond(self.response(found, row, api));
                 }
                 Some(_) => {}
             }
         }
-        self.request_rows(Some(last.revision))
-    }
-}
-
-impl Operate for ShowHistoryRow {
-    fn requirement(&self) -> Requirement {
-        Requirement::read(resource(&self.key), Consistency::Linearizable)
-    }
-
-    fn run(&mut self, _: &mut Context<'_>) -> Step {
-        match self.selector {
-            RowSelector::Change(revision) => {
-                self.request_rows(Some(Revision(revision.0.saturating_add(1))))
-            }
-            RowSelector::NewestOf(_) => self.request_rows(None),
-        }
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match event {
-            Event::Reply(edge::Reply::Config(Reply::History(rows))) => {
-                self.search(&rows, context.transport.api())
-            }
-            event => fail(event),
-        }
+        self.read_rows(Some(last.revision), selected)
     }
 }

@@ -6,12 +6,13 @@
 use super::fields::{config_error, request_of_config, resource};
 use crate::{
     LISTENED_KEYS_MAX,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    operation::{Context, Guard, Next, Operation, Step, respond},
     wire::{error::ApiError, json, request_json::RequestJson, response::Response},
 };
 use access::Action;
 use base::Consistency;
-use config::{ConfigKey, Refusal, Reply, Request};
+use config::{ConfigKey, Refusal};
+use edge::ask;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -20,19 +21,11 @@ pub(crate) const STREAM_LISTENER: u64 = 0;
 const MD5_CHARS: usize = 32;
 
 #[derive(Debug)]
-pub(crate) struct BatchListen {
-    listen: bool,
-    items: Vec<Item>,
-}
-
-#[derive(Debug)]
 struct Item {
     key: ConfigKey,
     /// Namespace as the client wrote it; `None` if it is absent.
     tenant: Option<String>,
     md5: Arc<str>,
-    /// Whether the connection did not listen to the key before this request.
-    is_new: bool,
 }
 
 #[derive(Default, Deserialize)]
@@ -50,23 +43,28 @@ request_of_config! {
     }
 }
 
-impl BatchListen {
-    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
-        let body: Body = json.read()?;
-        let contexts = body.config_listen_contexts.unwrap_or_default();
-        if contexts.len() > LISTENED_KEYS_MAX {
-            return Err(too_many(LISTENED_KEYS_MAX));
-        }
-        let mut items = Vec::with_capacity(contexts.len());
-        for mut context in contexts {
-            let config = context.config();
-            config.filter()?;
-            let key = config.key_or_error()?;
-            let md5 = held_md5(&context.md5.unwrap_or_default());
-            items.push(Item { key, tenant: config.tenant, md5, is_new: false });
-        }
-        Ok(Self { listen: body.listen.unwrap_or(true), items }.into())
+pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+    let body: Body = json.read()?;
+    let contexts = body.config_listen_contexts.unwrap_or_default();
+    if contexts.len() > LISTENED_KEYS_MAX {
+        return Err(too_many(LISTENED_KEYS_MAX));
     }
+    let mut items = Vec::with_capacity(contexts.len());
+    for mut context in contexts {
+        let config = context.config();
+        config.filter()?;
+        let key = config.key_or_error()?;
+        let md5 = held_md5(&context.md5.unwrap_or_default());
+        items.push(Item { key, tenant: config.tenant, md5 });
+    }
+    let guard = if items.is_empty() {
+        Guard::Ready
+    } else {
+        let resources = items.iter().map(|item| resource(&item.key)).collect();
+        Guard::all(Action::Read, resources, Consistency::Linearizable)
+    };
+    let run = if body.listen.unwrap_or(true) { listen } else { unlisten };
+    Ok(Operation::new(guard, move |context| run(context, items)))
 }
 
 /// The md5 that a listener has sent, in the form in which it is kept. A text that is too long for an md5 is replaced by a short
@@ -84,114 +82,80 @@ fn tenant_spelling(tenant: &Option<String>) -> Arc<str> {
     tenant.as_deref().unwrap_or_default().trim().into()
 }
 
-impl Operate for BatchListen {
-    fn requirement(&self) -> Requirement {
-        if self.items.is_empty() {
-            return Requirement::Ready;
-        }
-        Requirement::Permission {
-            action: Action::Read,
-            resources: self.items.iter().map(|item| resource(&item.key)).collect(),
-            consistency: Consistency::Linearizable,
-        }
+fn listen(context: &mut Context<'_>, items: Vec<Item>) -> Next {
+    if items.is_empty() {
+        return respond(listen_response(context, &[], &[]));
     }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        if self.listen {
-            let listening = &mut context.client.listening;
-            let new: BTreeSet<&ConfigKey> =
-                self.items.iter().map(|i| &i.key).filter(|key| !listening.contains(key)).collect();
-            let limit = context.facts.limits.listened_keys_max;
-            if listening.len() + new.len() > limit {
-                return Step::Fail(too_many(limit));
-            }
-            for item in &mut self.items {
-                item.is_new = !listening.contains(&item.key);
-                listening.add(item.key.clone(), tenant_spelling(&item.tenant));
-            }
-            if self.items.is_empty() {
-                return Step::Respond(self.listen_response(context, &[]));
-            }
-            let items = self.items.iter().map(|i| (i.key.clone(), i.md5.clone())).collect();
-            let (listener, audience) = (STREAM_LISTENER, context.audience());
-            return Step::Request(edge::Request::Config(Request::Listen {
-                listener,
-                items,
-                audience,
-            }));
-        }
-        let listening = &mut context.client.listening;
-        let keys: Vec<ConfigKey> = self
-            .items
-            .iter()
-            .filter(|item| listening.remove(&item.key, &tenant_spelling(&item.tenant)))
-            .map(|item| item.key.clone())
-            .collect();
-        if keys.is_empty() {
-            // Sends no `Unlisten`, because the plane would treat an empty list of keys as all keys.
-            return Step::Respond(self.listen_response(context, &[]));
-        }
-        Step::Request(edge::Request::Config(Request::Unlisten { listener: STREAM_LISTENER, keys }))
+    let listening = &mut context.client.listening;
+    let keys = items.iter().map(|item| &item.key);
+    let new: BTreeSet<ConfigKey> = keys.filter(|key| !listening.contains(key)).cloned().collect();
+    let limit = context.facts.limits.listened_keys_max;
+    if listening.len() + new.len() > limit {
+        return Err(too_many(limit));
     }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        if self.listen {
-            let is_accepted =
-                matches!(event, Event::Reply(edge::Reply::Config(Reply::Listening(_))));
-            self.settle(context, is_accepted);
-        }
-        match event {
-            Event::Reply(edge::Reply::Config(Reply::Listening(changed))) => Step::Respond(
-                self.listen_response(context, if self.listen { &changed } else { &[] }),
-            ),
-            event => fail(event),
-        }
+    for item in &items {
+        listening.add(item.key.clone(), tenant_spelling(&item.tenant));
     }
-}
-
-impl BatchListen {
-    /// Removes the new keys of a refused request from the connection. An accepted request adds its keys again, because a
-    /// concurrent request with the same keys may have been refused.
-    fn settle(&self, context: &mut Context<'_>, is_accepted: bool) {
-        for item in &self.items {
+    let md5s = items.iter().map(|item| (item.key.clone(), item.md5.clone())).collect();
+    let request = ask::config::Listen {
+        listener: STREAM_LISTENER,
+        items: md5s,
+        audience: context.audience(),
+    };
+    Step::try_ask(request, move |context, changed| {
+        // Removes the new keys of a refused request from the connection. An accepted request adds its keys again, because a
+        // concurrent request with the same keys may have been refused.
+        for item in &items {
             let tenant = tenant_spelling(&item.tenant);
-            if is_accepted {
+            if changed.is_ok() {
                 context.client.listening.add(item.key.clone(), tenant);
-            } else if item.is_new {
+            } else if new.contains(&item.key) {
                 context.client.listening.remove(&item.key, &tenant);
             }
         }
-    }
+        respond(listen_response(context, &items, &changed?))
+    })
+}
 
-    /// Response with the changed configs. Each tenant is spelled as in the request, because the client uses that
-    /// spelling to identify its configs.
-    fn listen_response(&self, context: &Context<'_>, changed: &[ConfigKey]) -> Response {
-        #[derive(Serialize)]
-        #[serde(rename_all = "camelCase")]
-        struct ListenResponse<'a> {
-            changed_configs: Vec<ChangedConfig<'a>>,
-        }
-        #[derive(Serialize)]
-        #[serde(rename_all = "camelCase")]
-        struct ChangedConfig<'a> {
-            group: &'a str,
-            data_id: &'a str,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            tenant: Option<&'a str>,
-        }
-        let changed: BTreeSet<&ConfigKey> = changed.iter().collect();
-        let changed_configs = self
-            .items
-            .iter()
-            .filter(|item| changed.contains(&item.key))
-            .map(|item| ChangedConfig {
-                group: &item.key.group,
-                data_id: &item.key.data_id,
-                tenant: item.tenant.as_deref(),
-            })
-            .collect();
-        context.transport.ok(ListenResponse { changed_configs })
+fn unlisten(context: &mut Context<'_>, mut items: Vec<Item>) -> Next {
+    items.retain(|item| context.client.listening.remove(&item.key, &tenant_spelling(&item.tenant)));
+    if items.is_empty() {
+        // Sends no `Unlisten`, because the plane would treat an empty list of keys as all keys.
+        return respond(listen_response(context, &[], &[]));
     }
+    let keys = items.into_iter().map(|item| item.key).collect();
+    Step::ask(ask::config::Unlisten { listener: STREAM_LISTENER, keys }, |context, ()| {
+        respond(listen_response(context, &[], &[]))
+    })
+}
+
+/// Response with the changed configs. Each tenant is spelled as in the request, because the client uses that
+/// spelling to identify its configs.
+fn listen_response(context: &Context<'_>, items: &[Item], changed: &[ConfigKey]) -> Response {
+    #[derive(Serialize)]
+    #[serde(rename_all = "camelCase")]
+    struct ListenResponse<'a> {
+        changed_configs: Vec<ChangedConfig<'a>>,
+    }
+    #[derive(Serialize)]
+    #[serde(rename_all = "camelCase")]
+    struct ChangedConfig<'a> {
+        group: &'a str,
+        data_id: &'a str,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        tenant: Option<&'a str>,
+    }
+    let changed: BTreeSet<&ConfigKey> = changed.iter().collect();
+    let changed_configs = items
+        .iter()
+        .filter(|item| changed.contains(&item.key))
+        .map(|item| ChangedConfig {
+            group: &item.key.group,
+            data_id: &item.key.data_id,
+            tenant: item.tenant.as_deref(),
+        })
+        .collect();
+    context.transport.ok(ListenResponse { changed_configs })
 }
 
 #[cfg(test)]

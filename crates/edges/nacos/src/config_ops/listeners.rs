@@ -6,7 +6,7 @@
 
 use super::fields::{key_of_form, resource, tenant_of_form};
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, all_nodes, fail},
+    operation::{Context, Guard, Next, Operation, Step, all_nodes, respond},
     session::fuzzy_watch::group_key,
     wire::{
         api::Api,
@@ -17,150 +17,94 @@ use crate::{
 };
 use access::{PUBLIC_NAMESPACE, Resource};
 use base::Consistency;
-use config::{ConfigKey, KeyListener, Reply, Request};
+use config::{ConfigKey, KeyListener};
+use edge::ask;
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, btree_map},
     sync::Arc,
 };
 
-#[derive(Debug)]
-pub(crate) enum ListListeners {
-    /// Listeners of this config.
-    OfConfig { key: ConfigKey, of_all_nodes: bool },
-    /// Configs that the clients at this address listen to.
-    OfAddress {
-        address: Arc<str>,
-        /// Only configs of this namespace; `None` means all.
-        namespace: Option<Arc<str>>,
-        of_all_nodes: bool,
-    },
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let (key, of_all_nodes) = (key_of_form(form)?, form.flag("aggregation", true)?);
+    let guard = Guard::read(resource(&key), Consistency::Stale);
+    Ok(Operation::new(guard, move |context| of_config(context, key, of_all_nodes)))
 }
 
-impl ListListeners {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::OfConfig {
-            key: key_of_form(form)?,
-            of_all_nodes: form.flag("aggregation", true)?,
-        }
-        .into())
-    }
-
-    pub(crate) fn at_address(form: &Form) -> Result<Operation, ApiError> {
-        let address = form.non_blank("ip").ok_or_else(|| ApiError::missing("ip"))?.into();
-        let tenant = tenant_of_form(form).filter(|tenant| !tenant.trim().is_empty());
-        let all = tenant.is_none() && form.flag("all", false)?;
-        let namespace = (!all).then(|| form::canonical(tenant));
-        let of_all_nodes = form.flag("aggregation", true)?;
-        Ok(Self::OfAddress { address, namespace, of_all_nodes }.into())
-    }
+pub(crate) fn at_address(form: &Form) -> Result<Operation, ApiError> {
+    let address = form.non_blank("ip").ok_or_else(|| ApiError::missing("ip"))?.into();
+    let tenant = tenant_of_form(form).filter(|tenant| !tenant.trim().is_empty());
+    let all = tenant.is_none() && form.flag("all", false)?;
+    let namespace = (!all).then(|| form::canonical(tenant));
+    let of_all_nodes = form.flag("aggregation", true)?;
+    let any = || "*".into();
+    let scope = Resource::Config {
+        namespace: namespace.clone().unwrap_or_else(any),
+        group: any(),
+        data_id: any(),
+    };
+    Ok(Operation::new(Guard::read(scope, Consistency::Stale), move |context| {
+        of_address(context, address, namespace, of_all_nodes)
+    }))
 }
 
-impl Operate for ListListeners {
-    fn requirement(&self) -> Requirement {
-        let all = || "*".into();
-        let scope = match self {
-            Self::OfConfig { key, .. } => resource(key),
-            Self::OfAddress { namespace, .. } => Resource::Config {
-                namespace: namespace.clone().unwrap_or_else(all),
-                group: all(),
-                data_id: all(),
-            },
-        };
-        Requirement::read(scope, Consistency::Stale)
+fn of_config(context: &Context<'_>, key: ConfigKey, of_all_nodes: bool) -> Next {
+    let api = context.transport.api();
+    if of_all_nodes && all_nodes::is_needed(context) {
+        let ConfigKey { namespace, group, data_id } = &key;
+        let request =
+            all_nodes::read_list(context, "configs", [namespace, group, data_id], "listeners");
+        return all_nodes::merge::<Vec<Listener>>(request, move |all| {
+            response("config", by_address(all), api)
+        });
     }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        Step::Request(edge::Request::Config(match self {
-            Self::OfConfig { key, of_all_nodes: true } if all_nodes::is_needed(context) => {
-                let ConfigKey { namespace, group, data_id } = key;
-                return all_nodes::request_list(
-                    context,
-                    "configs",
-                    [namespace, group, data_id],
-                    "listeners",
-                );
-            }
-            Self::OfAddress { address, namespace, of_all_nodes: true }
-                if all_nodes::is_needed(context) =>
-            {
-                let scope = namespace.as_deref().map_or(("all", "true"), |id| ("namespaceId", id));
-                let parameters = [("ip", &**address), scope];
-                return all_nodes::request(
-                    context,
-                    None,
-                    "/nacos/v3/admin/cs/listener",
-                    &parameters,
-                );
-            }
-            Self::OfConfig { key, .. } => Request::Listeners { key: key.clone() },
-            Self::OfAddress { address, .. } => Request::ListenersAt { address: address.clone() },
-        }))
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        let api = context.transport.api();
-        match event {
-            Event::Reply(edge::Reply::Config(Reply::Listeners(listeners))) => {
-                let listeners = listeners.into_iter().map(Listener::from);
-                Step::Respond(self.response(by_address(listeners), api))
-            }
-            Event::Reply(edge::Reply::Responses { responses, silent }) => match self {
-                Self::OfConfig { .. } => {
-                    all_nodes::respond::<Vec<Listener>>(responses, silent, |all| {
-                        self.response(by_address(all), api)
-                    })
-                }
-                Self::OfAddress { .. } => {
-                    all_nodes::respond::<NodeKeys>(responses, silent, |all| {
-                        self.response(by_key(all, api), api)
-                    })
-                }
-            },
-            Event::Reply(edge::Reply::Config(Reply::ListenersAt(md5s))) => {
-                let selected = md5s.into_iter().filter(|(key, _)| self.includes(key));
-                let md5s = selected.map(|(key, md5)| (group_key(&key), md5));
-                Step::Respond(self.response(by_key(md5s, api), api))
-            }
-            event => fail(event),
-        }
-    }
+    Step::ask(ask::config::Listeners { key }, move |_, listeners| {
+        respond(response("config", by_address(listeners.into_iter().map(Listener::from)), api))
+    })
 }
 
-impl ListListeners {
-    fn includes(&self, key: &ConfigKey) -> bool {
-        match self {
-            Self::OfAddress { namespace: Some(namespace), .. } => *namespace == key.namespace,
-            Self::OfAddress { namespace: None, .. } | Self::OfConfig { .. } => true,
-        }
+/// Lists the configs of `namespace`, or of all namespaces, that the clients at `address` listen to.
+fn of_address(
+    context: &Context<'_>,
+    address: Arc<str>,
+    namespace: Option<Arc<str>>,
+    of_all_nodes: bool,
+) -> Next {
+    let api = context.transport.api();
+    if of_all_nodes && all_nodes::is_needed(context) {
+        let scope = namespace.as_deref().map_or(("all", "true"), |id| ("namespaceId", id));
+        let request =
+            all_nodes::read(context, "/nacos/v3/admin/cs/listener", &[("ip", &address), scope]);
+        return all_nodes::merge::<NodeKeys>(request, move |all| {
+            response("ip", by_key(all, api), api)
+        });
     }
+    Step::ask(ask::config::ListenersAt { address }, move |_, mut md5s| {
+        md5s.retain(|(key, _)| namespace.as_ref().is_none_or(|id| *id == key.namespace));
+        let md5s = md5s.into_iter().map(|(key, md5)| (group_key(&key), md5));
+        respond(response("ip", by_key(md5s, api), api))
+    })
+}
 
-    fn response(&self, md5s: BTreeMap<String, Arc<str>>, api: Api) -> Response {
-        /// Response before v3. The typo in `lisenters_groupkey_status` is part of Nacos's API.
-        #[derive(Serialize)]
-        #[serde(rename_all = "camelCase")]
-        struct V1 {
-            collect_status: u16,
-            lisenters_groupkey_status: BTreeMap<String, Arc<str>>,
-        }
-        #[derive(Serialize)]
-        #[serde(rename_all = "camelCase")]
-        struct V3 {
-            query_type: &'static str,
-            listeners_status: BTreeMap<String, Arc<str>>,
-        }
-        if !api.is_v3() {
-            return Response::json_utf8(&V1 {
-                collect_status: 200,
-                lisenters_groupkey_status: md5s,
-            });
-        }
-        let query_type = match self {
-            Self::OfConfig { .. } => "config",
-            Self::OfAddress { .. } => "ip",
-        };
-        Response::json(&V3 { query_type, listeners_status: md5s })
+/// `query_type` is the name of the list in v3.
+fn response(query_type: &'static str, md5s: BTreeMap<String, Arc<str>>, api: Api) -> Response {
+    /// Response before v3. The typo in `lisenters_groupkey_status` is part of Nacos's API.
+    #[derive(Serialize)]
+    #[serde(rename_all = "camelCase")]
+    struct V1 {
+        collect_status: u16,
+        lisenters_groupkey_status: BTreeMap<String, Arc<str>>,
     }
+    #[derive(Serialize)]
+    #[serde(rename_all = "camelCase")]
+    struct V3 {
+        query_type: &'static str,
+        listeners_status: BTreeMap<String, Arc<str>>,
+    }
+    if !api.is_v3() {
+        return Response::json_utf8(&V1 { collect_status: 200, lisenters_groupkey_status: md5s });
+    }
+    Response::json(&V3 { query_type, listeners_status: md5s })
 }
 
 /// Response of one node, in the v3 format. Lists the configs that the clients at one address listen to.

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     LISTENED_KEYS_MAX,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, check, fail},
+    operation::{Context, End, Guard, Next, Operation, Step, check, respond},
     wire::{
         error::{ApiError, ErrorFormat},
         form::{self, Form},
@@ -19,8 +19,8 @@ use crate::{
 };
 use access::Action;
 use base::{Consistency, Duration};
-use config::{Audience, ConfigKey, Reply, Request};
-use edge::CallId;
+use config::{Audience, ConfigKey, Request};
+use edge::{CallId, ask};
 use form_urlencoded::byte_serialize;
 use http::StatusCode;
 use std::{collections::BTreeSet, sync::Arc};
@@ -45,9 +45,6 @@ pub(crate) struct LongPoll {
     /// Whether the changed keys are returned in headers instead of the body. The oldest clients expect this; they are
     /// recognized by the missing `Long-Pulling-Timeout` header.
     in_headers: bool,
-    /// Whether `Request::Listen` was sent to the config plane. If so, `release` removes the
-    /// listener.
-    is_listening: bool,
 }
 
 #[derive(Debug)]
@@ -58,64 +55,26 @@ struct Item {
     md5: Arc<str>,
 }
 
-impl LongPoll {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let Some(lines) = form.get("Listening-Configs").filter(|lines| !lines.is_empty()) else {
-            return Err(ApiError::caused("invalid probeModify"));
-        };
-        let items = read(lines)?;
-        let timeout = form.header("Long-Pulling-Timeout");
-        let no_hold = form.header("Long-Pulling-Timeout-No-Hangup") == Some("true");
-        let hold = timeout.filter(|_| !no_hold).map(|text| {
-            let requested = Duration::from_millis(text.parse().unwrap_or(30_000));
-            requested.saturating_sub(RESPONSE_MARGIN).max(HOLD_MIN)
-        });
-        let agent = form.header("user-agent").or_else(|| form.header("client-version"));
-        Ok(Self {
-            items,
-            agent: agent.unwrap_or_default().into(),
-            application: form.header("client-appname").unwrap_or_default().into(),
-            hold,
-            in_headers: timeout.is_none(),
-            is_listening: false,
-        }
-        .into())
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let Some(lines) = form.get("Listening-Configs").filter(|lines| !lines.is_empty()) else {
+        return Err(ApiError::caused("invalid probeModify"));
+    };
+    let items = read(lines)?;
+    let timeout = form.header("Long-Pulling-Timeout");
+    let no_hold = form.header("Long-Pulling-Timeout-No-Hangup") == Some("true");
+    let hold = timeout.filter(|_| !no_hold).map(|text| {
+        let requested = Duration::from_millis(text.parse().unwrap_or(30_000));
+        requested.saturating_sub(RESPONSE_MARGIN).max(HOLD_MIN)
+    });
+    let agent = form.header("user-agent").or_else(|| form.header("client-version"));
+    Ok(LongPoll {
+        items,
+        agent: agent.unwrap_or_default().into(),
+        application: form.header("client-appname").unwrap_or_default().into(),
+        hold,
+        in_headers: timeout.is_none(),
     }
-
-    fn changed_keys(&self, context: &Context<'_>) -> Vec<ConfigKey> {
-        let audience = context.audience();
-        let is_changed = |item: &&Item| {
-            let current = Version::visible(context.views, &item.key, &audience);
-            current.as_ref().map_or("", |version| &version.entry().md5) != &*item.md5
-        };
-        self.items.iter().filter(is_changed).map(|item| item.key.clone()).collect()
-    }
-
-    fn response(&self, changed: &[ConfigKey]) -> Response {
-        let changed: BTreeSet<&ConfigKey> = changed.iter().collect();
-        let mut lines = String::new();
-        let mut old_lines = String::new();
-        for item in self.items.iter().filter(|item| changed.contains(&item.key)) {
-            let Item { key: ConfigKey { group, data_id, .. }, tenant, .. } = item;
-            lines.push_str(&format!("{data_id}{FIELD_SEPARATOR}{group}"));
-            if !tenant.is_empty() {
-                lines.push_str(&format!("{FIELD_SEPARATOR}{tenant}"));
-            }
-            lines.push(LINE_SEPARATOR);
-            old_lines.push_str(&format!("{data_id}:{group};"));
-        }
-        let encoded: String = byte_serialize(lines.as_bytes()).collect();
-        // Nacos ends the body with a line break, which clients remove.
-        let in_body = !self.in_headers && !lines.is_empty();
-        let body = if in_body { format!("{encoded}\n") } else { String::new() };
-        let mut response = response::http(StatusCode::OK, Some(response::JSON_UTF8), body);
-        if self.in_headers && !lines.is_empty() {
-            response::add_header(&mut response, "probe-modify-response", &old_lines);
-            response::add_header(&mut response, "probe-modify-response-new", &encoded);
-        }
-        response::add_header(&mut response, "cache-control", "no-cache,no-store");
-        Response::Http(response)
-    }
+    .into_operation())
 }
 
 /// Parses the lines of a long poll. Each has the form `dataId ^2 group ^2 md5 [^2 tenant] ^1`,
@@ -155,52 +114,69 @@ pub(crate) fn listener_of(call: CallId) -> u64 {
     call.0 + 1
 }
 
-impl Operate for LongPoll {
-    fn requirement(&self) -> Requirement {
-        Requirement::Permission {
-            action: Action::Read,
-            resources: self.items.iter().map(|item| resource(&item.key)).collect(),
-            consistency: Consistency::Linearizable,
-        }
+impl LongPoll {
+    fn into_operation(self) -> Operation {
+        let resources = self.items.iter().map(|item| resource(&item.key)).collect();
+        let guard = Guard::all(Action::Read, resources, Consistency::Linearizable);
+        Operation::new(guard, move |context| self.run(context))
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
+    fn run(self, context: &mut Context<'_>) -> Next {
         let limit = context.facts.limits.listened_keys_max;
         if self.items.len() > limit {
-            return Step::Fail(too_many(limit));
+            return Err(too_many(limit));
         }
-        if self.hold.is_none() {
-            return Step::Respond(self.response(&self.changed_keys(context)));
-        }
-        self.is_listening = true;
+        let Some(hold) = self.hold else {
+            return respond(self.response(&self.changed_keys(context)));
+        };
+        let listener = listener_of(context.call.id);
         let items = self.items.iter().map(|item| (item.key.clone(), item.md5.clone())).collect();
         let (agent, application) = (self.agent.clone(), self.application.clone());
-        Step::Request(edge::Request::Config(Request::Listen {
-            listener: listener_of(context.call),
-            items,
-            audience: Audience { agent, application, ..context.audience() },
-        }))
+        let audience = Audience { agent, application, ..context.audience() };
+        let poll = Arc::new(self);
+        context.call.poll = Some(Arc::clone(&poll));
+        context.call.release = Some(Request::Unlisten { listener, keys: Vec::new() });
+        Step::ask(ask::config::Listen { listener, items, audience }, move |context, changed| {
+            if !changed.is_empty() {
+                return respond(poll.response(&changed));
+            }
+            let hold = hold.min(context.facts.limits.poll_hold_max);
+            Ok(Step::Done(End::Hold(context.now.instant.after(hold))))
+        })
     }
 
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match (event, self.hold) {
-            (Event::Reply(edge::Reply::Config(Reply::Listening(changed))), Some(hold))
-                if changed.is_empty() =>
-            {
-                let hold = hold.min(context.facts.limits.poll_hold_max);
-                Step::Hold(context.now.instant.after(hold))
+    fn changed_keys(&self, context: &Context<'_>) -> Vec<ConfigKey> {
+        let audience = context.audience();
+        let is_changed = |item: &&Item| {
+            let current = Version::visible(context.views, &item.key, &audience);
+            current.as_ref().map_or("", |version| &version.entry().md5) != &*item.md5
+        };
+        self.items.iter().filter(is_changed).map(|item| item.key.clone()).collect()
+    }
+
+    pub(crate) fn response(&self, changed: &[ConfigKey]) -> Response {
+        let changed: BTreeSet<&ConfigKey> = changed.iter().collect();
+        let mut lines = String::new();
+        let mut old_lines = String::new();
+        for item in self.items.iter().filter(|item| changed.contains(&item.key)) {
+            let Item { key: ConfigKey { group, data_id, .. }, tenant, .. } = item;
+            lines.push_str(&format!("{data_id}{FIELD_SEPARATOR}{group}"));
+            if !tenant.is_empty() {
+                lines.push_str(&format!("{FIELD_SEPARATOR}{tenant}"));
             }
-            (Event::Reply(edge::Reply::Config(Reply::Listening(changed))), _) => {
-                Step::Respond(self.response(&changed))
-            }
-            (Event::ConfigChanged(key), _) => Step::Respond(self.response(&[key])),
-            (Event::HoldEnded, _) => Step::Respond(self.response(&[])),
-            (event, _) => fail(event),
+            lines.push(LINE_SEPARATOR);
+            old_lines.push_str(&format!("{data_id}:{group};"));
         }
-    }
-
-    fn release(&self, call: CallId) -> Option<edge::Request> {
-        let (listener, keys) = (listener_of(call), Vec::new());
-        self.is_listening.then_some(edge::Request::Config(Request::Unlisten { listener, keys }))
+        let encoded: String = byte_serialize(lines.as_bytes()).collect();
+        // Nacos ends the body with a line break, which clients remove.
+        let in_body = !self.in_headers && !lines.is_empty();
+        let body = if in_body { format!("{encoded}\n") } else { String::new() };
+        let mut response = response::http(StatusCode::OK, Some(response::JSON_UTF8), body);
+        if self.in_headers && !lines.is_empty() {
+            response::add_header(&mut response, "probe-modify-response", &old_lines);
+            response::add_header(&mut response, "probe-modify-response-new", &encoded);
+        }
+        response::add_header(&mut response, "cache-control", "no-cache,no-store");
+        Response::Http(response)
     }
 }

@@ -2,13 +2,12 @@
 //! `/v2/cs/config`, and `cs/config` and `cs/config/gray` of v3.
 
 use super::{
-    clone::CloneConfigs,
-    fields::{CAS_CONFLICT, author, key_of_form, request_of_config, resource},
-    import::ImportConfigs,
-    version,
+    clone,
+    fields::{CAS_CONFLICT, NOT_FOUND_V3, author, key_of_form, request_of_config, resource},
+    import, version,
 };
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    operation::{Context, Guard, Next, Operation, Step, respond},
     wire::{
         error::{ApiError, ErrorCode, ErrorFormat},
         form::Form,
@@ -17,12 +16,13 @@ use crate::{
         response::{self, Empty, Response, Transport},
     },
 };
-use config::{CONTENT_TYPES, ConfigKey, Details, GrayRule, LabelRule, Outcome, Reply, Request};
+use config::{CONTENT_TYPES, ConfigKey, Details, GrayRule, LabelRule};
+use edge::ask::config::{NotPublished, Publish, PublishGray, PublishWithMessage, Published};
 use http::StatusCode;
 use std::{collections::BTreeMap, sync::Arc};
 
 #[derive(Debug)]
-pub(crate) struct PublishConfig {
+struct PublishConfig {
     key: ConfigKey,
     content: Arc<str>,
     cas_md5: Option<Arc<str>>,
@@ -49,66 +49,90 @@ request_of_config! {
 /// Maximum length of the author name that the client sends.
 const SOURCE_USER_CHARS_MAX: usize = 128;
 
+pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+    let mut body: Body = json.read()?;
+    let fields = body.config();
+    fields.filter()?;
+    let key = fields.key_or_error()?;
+    let Some(content) = body.content else {
+        return Err(ApiError::caused("content is blank : null"));
+    };
+    let get = |name: &str| body.addition_map.get(name).map(|text| &**text);
+    Ok(PublishConfig::validate(key, &content, body.cas_md5.as_deref(), get)?.into_operation())
+}
+
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    if form.flag("import", false)? {
+        return import::from_http(form);
+    }
+    if form.flag("clone", false)? {
+        return clone::from_http(form);
+    }
+    from_http_v2(form)
+}
+
+pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
+    let key = key_of_form(form)?;
+    let content = form.get("content").ok_or_else(|| ApiError::missing("content"))?;
+    // The editor of the 2.x console sends `betaIps` as a header to publish a beta. It also
+    // sends `betaIps` as a parameter, even after the beta has ended. So the parameter is
+    // ignored in requests from the editor. Only the editor sends the parameter `md5`, which
+    // identifies these requests.
+    let is_editor = form.get("md5").is_some();
+    let get = |name: &str| match name {
+        "betaIps" => form.header(name).or_else(|| form.get(name).filter(|_| !is_editor)),
+        _ => form.get(name),
+    };
+    Ok(PublishConfig::validate(key, content, form.header("casMd5"), get)?.into_operation())
+}
+
+pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
+    let message = form.non_blank("changeMessage").unwrap_or_default().into();
+    Ok(PublishConfig { message, ..PublishConfig::read_v3(form)? }.into_operation())
+}
+
+/// Publishes a gray version for clients with certain labels.
+pub(crate) fn gray(form: &Form) -> Result<Operation, ApiError> {
+    let publish = PublishConfig::read_v3(form)?;
+    let (name, version) = (form.required("grayName")?.into(), form.required("grayVersion")?.into());
+    if form.non_blank("grayType").is_some_and(|kind| kind != version::LABELS_TYPE) {
+        let text =
+            "invalid grayType: only tagv2 is taken; publish other versions with betaIps or tag";
+        return Err(ApiError::caused(text).with_code(ErrorCode::GrayRuleInvalid));
+    }
+    let expression =
+        form.non_blank("grayMatchRuleExp").map_or_else(|| form.required("grayRuleExp"), Ok)?;
+    let priority = form.non_blank("grayPriority").map_or(Ok(0), str::parse);
+    let priority = priority
+        .map_err(|_| ApiError::caused("invalid grayPriority: a number of 32 bits is taken"))?;
+    let rule = LabelRule { name, version, expression: expression.into(), priority };
+    Ok(PublishConfig { gray: Some(GrayRule::Labels(rule.into())), ..publish }.into_operation())
+}
+
 impl PublishConfig {
-    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
-        let mut body: Body = json.read()?;
-        let fields = body.config();
-        fields.filter()?;
-        let key = fields.key_or_error()?;
-        let Some(content) = body.content else {
-            return Err(ApiError::caused("content is blank : null"));
-        };
-        let get = |name: &str| body.addition_map.get(name).map(|text| &**text);
-        Ok(Self::validate(key, &content, body.cas_md5.as_deref(), get)?.into())
+    fn into_operation(self) -> Operation {
+        Operation::new(Guard::write(resource(&self.key)), move |context| self.run(context))
     }
 
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        if form.flag("import", false)? {
-            return ImportConfigs::from_http(form);
+    fn run(self, context: &Context<'_>) -> Next {
+        let Self { key, content, cas_md5, details, gray, source_user, message } = self;
+        let (content, author) = (content.into(), author(context, &source_user));
+        match gray {
+            None if message.is_empty() => {
+                Step::ask(Publish { key, content, cas_md5, details, author }, confirm)
+            }
+            None => {
+                let details = Box::new(details);
+                Step::ask(
+                    PublishWithMessage { key, content, cas_md5, details, author, message },
+                    confirm,
+                )
+            }
+            Some(rule) => {
+                let details = Box::new(details);
+                Step::ask(PublishGray { key, rule, content, cas_md5, details, author }, confirm)
+            }
         }
-        if form.flag("clone", false)? {
-            return CloneConfigs::from_http(form);
-        }
-        Self::from_http_v2(form)
-    }
-
-    pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
-        let key = key_of_form(form)?;
-        let content = form.get("content").ok_or_else(|| ApiError::missing("content"))?;
-        // The editor of the 2.x console sends `betaIps` as a header to publish a beta. It also
-        // sends `betaIps` as a parameter, even after the beta has ended. So the parameter is
-        // ignored in requests from the editor. Only the editor sends the parameter `md5`, which
-        // identifies these requests.
-        let is_editor = form.get("md5").is_some();
-        let get = |name: &str| match name {
-            "betaIps" => form.header(name).or_else(|| form.get(name).filter(|_| !is_editor)),
-            _ => form.get(name),
-        };
-        Ok(Self::validate(key, content, form.header("casMd5"), get)?.into())
-    }
-
-    pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
-        let message = form.non_blank("changeMessage").unwrap_or_default().into();
-        Ok(Self { message, ..Self::read_v3(form)? }.into())
-    }
-
-    /// Publishes a gray version for clients with certain labels.
-    pub(crate) fn gray(form: &Form) -> Result<Operation, ApiError> {
-        let publish = Self::read_v3(form)?;
-        let (name, version) =
-            (form.required("grayName")?.into(), form.required("grayVersion")?.into());
-        if form.non_blank("grayType").is_some_and(|kind| kind != version::LABELS_TYPE) {
-            let text =
-                "invalid grayType: only tagv2 is taken; publish other versions with betaIps or tag";
-            return Err(ApiError::caused(text).with_code(ErrorCode::GrayRuleInvalid));
-        }
-        let expression =
-            form.non_blank("grayMatchRuleExp").map_or_else(|| form.required("grayRuleExp"), Ok)?;
-        let priority = form.non_blank("grayPriority").map_or(Ok(0), str::parse);
-        let priority = priority
-            .map_err(|_| ApiError::caused("invalid grayPriority: a number of 32 bits is taken"))?;
-        let rule = LabelRule { name, version, expression: expression.into(), priority };
-        Ok(Self { gray: Some(GrayRule::Labels(rule.into())), ..publish }.into())
     }
 
     fn read_v3(form: &Form) -> Result<Self, ApiError> {
@@ -175,62 +199,32 @@ impl PublishConfig {
     }
 }
 
-impl Operate for PublishConfig {
-    fn requirement(&self) -> Requirement {
-        Requirement::write(resource(&self.key))
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let (key, content) = (self.key.clone(), self.content.clone().into());
-        let (cas_md5, details) = (self.cas_md5.clone(), self.details.clone());
-        let author = author(context, &self.source_user);
-        Step::Request(edge::Request::Config(match self.gray.clone() {
-            None if self.message.is_empty() => {
-                Request::Publish { key, content, cas_md5, details, author }
-            }
-            None => {
-                let (details, message) = (Box::new(details), self.message.clone());
-                Request::PublishWithMessage { key, content, cas_md5, details, author, message }
-            }
-            Some(rule) => {
-                let details = Box::new(details);
-                Request::PublishGray { key, rule, content, cas_md5, details, author }
-            }
-        }))
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        outcome_step(context.transport, event)
-    }
+/// Last step of an operation that publishes.
+pub(super) fn confirm(context: &mut Context<'_>, published: Published) -> Next {
+    published.map_err(publish_error)?;
+    respond(success_response(context.transport))
 }
 
-/// Converts the outcome of a publish request into the final step of the operation.
-pub(crate) fn outcome_step(transport: &Transport, event: Event) -> Step {
-    match event {
-        Event::Reply(edge::Reply::Config(Reply::Outcome(
-            Outcome::Published(_) | Outcome::Unchanged,
-        ))) => Step::Respond(success_response(transport)),
-        Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Conflicts(_)))) => {
-            let status = StatusCode::INTERNAL_SERVER_ERROR;
-            let error = ApiError::new(ErrorFormat::Caused, status, 500, CAS_CONFLICT);
-            Step::Fail(error.with_code(ErrorCode::Conflict))
-        }
-        Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::QuotaExceeded { bytes_max }))) => {
+pub(crate) fn publish_error(reason: NotPublished) -> ApiError {
+    let error = |status, text: String| ApiError::new(ErrorFormat::Caused, status, 500, text);
+    match reason {
+        NotPublished::Missing => ApiError::not_found(NOT_FOUND_V3),
+        NotPublished::Conflicts(_) => error(StatusCode::INTERNAL_SERVER_ERROR, CAS_CONFLICT.into())
+            .with_code(ErrorCode::Conflict),
+        NotPublished::QuotaExceeded { bytes_max } => {
             let text = format!(
                 "the configs of the namespace would exceed its quota of {bytes_max} bytes: nothing was published; remove some"
             );
-            Step::Fail(ApiError::new(
-                ErrorFormat::Caused,
-                StatusCode::INSUFFICIENT_STORAGE,
-                500,
-                text,
-            ))
+            error(StatusCode::INSUFFICIENT_STORAGE, text)
         }
-        Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::TooManyVersions { limit }))) => {
+        NotPublished::TooManyVersions { limit } => {
             let text = format!("gray config version is over max count :{limit}");
-            Step::Fail(ApiError::caused(text).with_code(ErrorCode::TooManyGrays))
+            ApiError::caused(text).with_code(ErrorCode::TooManyGrays)
         }
-        event => fail(event),
+        // Only patches and rollouts are refused like this, and Nacos has neither.
+        NotPublished::KeyMissing(_) | NotPublished::RolloutRefused(_) => {
+            error(StatusCode::INTERNAL_SERVER_ERROR, format!("nothing was published: {reason:?}"))
+        }
     }
 }
 

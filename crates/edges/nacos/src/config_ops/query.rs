@@ -2,14 +2,14 @@
 //! `/v1/cs/configs/catalog`, `/v2/cs/config`, `/v3/client/cs/config`.
 
 use super::{
-    export::ExportConfigs,
+    export,
     fields::{self, key_of_form, request_of_config, resource},
     listen::STREAM_LISTENER,
-    search::SearchConfigs,
+    search,
     version::{self, Version},
 };
 use crate::{
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Context, Guard, Next, Operation, respond},
     wire::{
         dates,
         error::{ApiError, ErrorCode},
@@ -21,13 +21,12 @@ use crate::{
 };
 use base::Consistency;
 use config::{ConfigKey, Entry, GrayName};
-use edge::CallId;
 use http::StatusCode;
 use serde::Serialize;
 use std::{borrow::Cow, sync::Arc};
 
 #[derive(Debug)]
-pub(crate) struct QueryConfig {
+struct QueryConfig {
     /// `None` if the data id or the group is blank. In that case the config cannot exist.
     key: Option<ConfigKey>,
     part: ConfigPart,
@@ -35,9 +34,6 @@ pub(crate) struct QueryConfig {
     tag: Option<Arc<str>>,
     /// Namespace as the client wrote it.
     tenant: String,
-    /// Md5 of the content in the response. Only set if the client listens to this config. The method `release` then
-    /// reports to the config plane that the client has received this content.
-    received: Option<Arc<str>>,
     /// Md5 of the client's local copy. If it equals the md5 on the server, the response omits the
     /// content.
     local_md5: Option<String>,
@@ -66,119 +62,114 @@ request_of_config! {
     }
 }
 
-impl QueryConfig {
-    fn new(key: Option<ConfigKey>, part: ConfigPart, tag: Option<Arc<str>>) -> Self {
-        Self { key, part, tag, tenant: String::new(), received: None, local_md5: None }
-    }
-
-    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
-        let mut body: Body = json.read()?;
-        let fields = body.config();
-        fields.filter()?;
-        let (part, tag) = (ConfigPart::Content, version::tag(body.tag.as_deref())?);
-        Ok(Self { local_md5: body.local_md5, ..Self::new(fields.key(), part, tag) }.into())
-    }
-
-    /// Parses the request of a v3 client. As in Nacos, the group is checked first, and a missing parameter gets an error text
-    /// that is specific to this API.
-    pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
-        let required = |name| {
-            let text = format!("Required parameter '{name}' type String is not present");
-            form.non_blank(name).ok_or_else(|| ApiError::caused(text))
-        };
-        let (group, data_id) = (required("groupName")?.into(), required("dataId")?.into());
-        let namespace = form::canonical(form.get("namespaceId"));
-        let key = Some(ConfigKey { namespace, group, data_id });
-        Ok(Self::new(key, ConfigPart::V3Response, None).into())
-    }
-
-    /// Reads a config without its content.
-    pub(crate) fn catalog(form: &Form) -> Result<Operation, ApiError> {
-        let (key, part) = (Some(key_of_form(form)?), ConfigPart::Catalog);
-        Ok(Self::new(key, part, None).into())
-    }
-
-    /// Parses a v2 request. Unlike v1, v2 has no parameters that select a search, an export or the
-    /// details, so the request always reads the content.
-    pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
-        let (key, tag) = (key_of_form(form)?, version::tag(form.get("tag"))?);
-        Ok(Self::new(Some(key), ConfigPart::Content, tag).into())
-    }
-
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        if form.non_blank("search").is_some() {
-            return SearchConfigs::from_http(form);
-        }
-        if form.flag("export", false)? || form.flag("exportV2", false)? {
-            return ExportConfigs::from_http(form);
-        }
-        let part = if form.flag("beta", false)? {
-            ConfigPart::Beta
-        } else if form.non_blank("show") == Some("all") {
-            ConfigPart::Details
-        } else {
-            ConfigPart::Content
-        };
-        let tenant = fields::tenant_of_form(form).unwrap_or_default().to_owned();
-        let (key, tag) = (key_of_form(form)?, version::tag(form.get("tag"))?);
-        Ok(Self { tenant, ..Self::new(Some(key), part, tag) }.into())
-    }
+pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+    let mut body: Body = json.read()?;
+    let fields = body.config();
+    fields.filter()?;
+    let (part, tag) = (ConfigPart::Content, version::tag(body.tag.as_deref())?);
+    Ok(QueryConfig { local_md5: body.local_md5, ..QueryConfig::new(fields.key(), part, tag) }
+        .into_operation())
 }
 
-impl Operate for QueryConfig {
-    fn requirement(&self) -> Requirement {
-        match &self.key {
-            Some(key) => Requirement::read(resource(key), Consistency::Linearizable),
-            None => Requirement::Ready,
-        }
+/// Parses the request of a v3 client. As in Nacos, the group is checked first, and a missing parameter gets an error text
+/// that is specific to this API.
+pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
+    let required = |name| {
+        let text = format!("Required parameter '{name}' type String is not present");
+        form.non_blank(name).ok_or_else(|| ApiError::caused(text))
+    };
+    let (group, data_id) = (required("groupName")?.into(), required("dataId")?.into());
+    let namespace = form::canonical(form.get("namespaceId"));
+    let key = Some(ConfigKey { namespace, group, data_id });
+    Ok(QueryConfig::new(key, ConfigPart::V3Response, None).into_operation())
+}
+
+/// Reads a config without its content.
+pub(crate) fn catalog(form: &Form) -> Result<Operation, ApiError> {
+    let (key, part) = (Some(key_of_form(form)?), ConfigPart::Catalog);
+    Ok(QueryConfig::new(key, part, None).into_operation())
+}
+
+/// Parses a v2 request. Unlike v1, v2 has no parameters that select a search, an export or the
+/// details, so the request always reads the content.
+pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
+    let (key, tag) = (key_of_form(form)?, version::tag(form.get("tag"))?);
+    Ok(QueryConfig::new(Some(key), ConfigPart::Content, tag).into_operation())
+}
+
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    if form.non_blank("search").is_some() {
+        return search::from_http(form);
+    }
+    if form.flag("export", false)? || form.flag("exportV2", false)? {
+        return export::from_http(form);
+    }
+    let part = if form.flag("beta", false)? {
+        ConfigPart::Beta
+    } else if form.non_blank("show") == Some("all") {
+        ConfigPart::Details
+    } else {
+        ConfigPart::Content
+    };
+    let tenant = fields::tenant_of_form(form).unwrap_or_default().to_owned();
+    let (key, tag) = (key_of_form(form)?, version::tag(form.get("tag"))?);
+    Ok(QueryConfig { tenant, ..QueryConfig::new(Some(key), part, tag) }.into_operation())
+}
+
+impl QueryConfig {
+    fn into_operation(self) -> Operation {
+        let guard = match &self.key {
+            Some(key) => Guard::read(resource(key), Consistency::Linearizable),
+            None => Guard::Ready,
+        };
+        Operation::new(guard, move |context| self.run(context))
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
+    fn run(&self, context: &mut Context<'_>) -> Next {
         // If this node has not caught up, it does not answer "not found": the config may exist on other nodes, and clients
         // interpret "not found" as "deleted".
         if self.key.is_some() && !context.views.is_caught_up() && !self.exists(context) {
-            return Step::Fail(ApiError::starting());
+            return Err(ApiError::starting());
         }
         if self.part == ConfigPart::Beta {
-            return Step::Respond(self.beta(context));
+            return respond(self.beta(context));
         }
         if self.part == ConfigPart::Catalog {
             let entry = self.key.as_ref().and_then(|key| context.views.config(key));
-            return Step::Respond(catalog(entry.as_deref()));
+            return respond(catalog_response(entry.as_deref()));
         }
         let version = self.version(context);
         let bytes = version.as_ref().map_or(0, |version| version.entry().content.len());
         let Some(_room) = context.views.output().reserve(bytes) else {
-            return Step::Fail(ApiError::no_room());
+            return Err(ApiError::no_room());
         };
-        self.respond(context, version)
+        self.send(context, version)
     }
 
-    fn release(&self, _call: CallId) -> Option<edge::Request> {
-        let (key, md5) = (self.key.clone()?, self.received.clone()?);
-        let request = config::Request::Received { listener: STREAM_LISTENER, key, md5 };
-        Some(edge::Request::Config(request))
+    fn new(key: Option<ConfigKey>, part: ConfigPart, tag: Option<Arc<str>>) -> Self {
+        Self { key, part, tag, tenant: String::new(), local_md5: None }
     }
-}
 
-impl QueryConfig {
-    fn respond(&mut self, context: &Context<'_>, version: Option<Version>) -> Step {
+    fn send(&self, context: &mut Context<'_>, version: Option<Version>) -> Next {
         match (version, context.transport) {
-            (None, Transport::Grpc { .. }) => Step::Respond(context.transport.grpc_response(
+            (None, Transport::Grpc { .. }) => respond(context.transport.grpc_response(
                 500,
                 300,
                 Some(fields::NOT_FOUND),
                 NotFoundResponse { last_modified: 0, beta: false },
             )),
             (version, Transport::Http { .. }) if self.part == ConfigPart::V3Response => {
-                Step::Respond(v3_response(version.as_ref()))
+                respond(v3_response(version.as_ref()))
             }
-            (None, Transport::Http { .. }) => Step::Respond(not_found()),
+            (None, Transport::Http { .. }) => respond(not_found()),
             (Some(version), Transport::Grpc { .. }) => {
                 let entry = version.entry();
-                let listens = |key| context.client.listening.contains(key);
-                if self.tag.is_none() && self.key.as_ref().is_some_and(listens) {
-                    self.received = Some(Arc::clone(&entry.md5));
+                if let (None, Some(key)) = (&self.tag, &self.key)
+                    && context.client.listening.contains(key)
+                {
+                    // Reports to the config plane that the listening client has received this content.
+                    let (listener, key, md5) = (STREAM_LISTENER, key.clone(), entry.md5.clone());
+                    context.call.release = Some(config::Request::Received { listener, key, md5 });
                 }
                 let is_current = self.local_md5.as_deref() == Some(&entry.md5);
                 let fields = QueryResponse {
@@ -190,14 +181,14 @@ impl QueryConfig {
                     tag: version.tag(),
                     beta: version.is_beta(),
                 };
-                Step::Respond(if is_current {
+                respond(if is_current {
                     context.transport.grpc_response(500, 304, Some("config not modified"), fields)
                 } else {
                     context.transport.ok(fields)
                 })
             }
             (Some(version), Transport::Http { .. }) => {
-                Step::Respond(if self.part == ConfigPart::Details {
+                respond(if self.part == ConfigPart::Details {
                     details(version.entry(), &self.tenant)
                 } else {
                     content(&version, context.transport.has_envelope())
@@ -386,7 +377,7 @@ fn content(version: &Version, has_envelope: bool) -> Response {
 }
 
 /// Response with all fields except the content; null if the config does not exist.
-fn catalog(entry: Option<&Entry>) -> Response {
+fn catalog_response(entry: Option<&Entry>) -> Response {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
     struct Catalog<'a> {

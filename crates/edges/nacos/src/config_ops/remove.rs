@@ -4,11 +4,10 @@
 use super::{
     fields::{author, key_of_form, request_of_config, resource},
     publish::success_response,
-    remove_many::RemoveConfigs,
-    version,
+    remove_many, version,
 };
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    operation::{Context, Guard, Operation, Step, respond},
     wire::{
         error::ApiError,
         form::Form,
@@ -17,14 +16,8 @@ use crate::{
         response::{Response, RestResult},
     },
 };
-use config::{ConfigKey, GrayName, Outcome, Reply, Request};
-
-#[derive(Debug)]
-pub(crate) struct RemoveConfig {
-    key: ConfigKey,
-    /// If set, only this gray version is removed.
-    gray: Option<GrayName>,
-}
+use config::{ConfigKey, GrayName};
+use edge::ask;
 
 request_of_config! {
     struct Body {
@@ -33,67 +26,56 @@ request_of_config! {
     }
 }
 
-impl RemoveConfig {
-    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
-        let mut body: Body = json.read()?;
-        let fields = body.config();
-        fields.filter()?;
-        let gray = version::tag(body.tag.as_deref())?.map(GrayName::Tag);
-        Ok(Self { key: fields.key_or_error()?, gray }.into())
-    }
-
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        if form.non_blank("delType") == Some("ids") {
-            return RemoveConfigs::from_http(form);
-        }
-        Self::read(form, form.flag("beta", false)?)
-    }
-
-    pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
-        Self::read(form, false)
-    }
-
-    pub(crate) fn beta(form: &Form) -> Result<Operation, ApiError> {
-        Self::read(form, true)
-    }
-
-    pub(crate) fn gray(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self { key: key_of_form(form)?, gray: Some(version::gray_name(form)?) }.into())
-    }
-
-    fn read(form: &Form, beta: bool) -> Result<Operation, ApiError> {
-        let key = key_of_form(form)?;
-        let tag = version::tag(form.get("tag"))?.map(GrayName::Tag);
-        let gray = if beta { Some(GrayName::Beta) } else { tag };
-        Ok(Self { key, gray }.into())
-    }
+pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+    let mut body: Body = json.read()?;
+    let fields = body.config();
+    fields.filter()?;
+    let gray = version::tag(body.tag.as_deref())?.map(GrayName::Tag);
+    Ok(remove(fields.key_or_error()?, gray))
 }
 
-impl Operate for RemoveConfig {
-    fn requirement(&self) -> Requirement {
-        Requirement::write(resource(&self.key))
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    if form.non_blank("delType") == Some("ids") {
+        return remove_many::from_http(form);
     }
+    read(form, form.flag("beta", false)?)
+}
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let (key, author) = (self.key.clone(), author(context, ""));
-        Step::Request(edge::Request::Config(match self.gray.clone() {
-            None => Request::Remove { key, author },
-            Some(name) => Request::RemoveGray { key, name, author },
-        }))
-    }
+pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
+    read(form, false)
+}
 
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match event {
-            Event::Reply(edge::Reply::Config(Reply::Outcome(Outcome::Removed { existed: _ }))) => {
-                Step::Respond(match self.gray {
-                    Some(GrayName::Beta) if !context.transport.has_envelope() => {
-                        let message = Some("stop beta ok");
-                        Response::json_utf8(&RestResult { message, ..RestResult::ok(true) })
-                    }
-                    Some(_) | None => success_response(context.transport),
-                })
-            }
-            event => fail(event),
+pub(crate) fn beta(form: &Form) -> Result<Operation, ApiError> {
+    read(form, true)
+}
+
+pub(crate) fn gray(form: &Form) -> Result<Operation, ApiError> {
+    Ok(remove(key_of_form(form)?, Some(version::gray_name(form)?)))
+}
+
+fn read(form: &Form, beta: bool) -> Result<Operation, ApiError> {
+    let key = key_of_form(form)?;
+    let tag = version::tag(form.get("tag"))?.map(GrayName::Tag);
+    let gray = if beta { Some(GrayName::Beta) } else { tag };
+    Ok(remove(key, gray))
+}
+
+/// If `gray` is set, only this gray version is removed.
+fn remove(key: ConfigKey, gray: Option<GrayName>) -> Operation {
+    Operation::new(Guard::write(resource(&key)), |context| {
+        let author = author(context, "");
+        let is_v1_beta = gray == Some(GrayName::Beta) && !context.transport.has_envelope();
+        let confirm = move |context: &mut Context<'_>, _| {
+            respond(if is_v1_beta {
+                let message = Some("stop beta ok");
+                Response::json_utf8(&RestResult { message, ..RestResult::ok(true) })
+            } else {
+                success_response(context.transport)
+            })
+        };
+        match gray {
+            None => Step::ask(ask::config::Remove { key, author }, confirm),
+            Some(name) => Step::ask(ask::config::RemoveGray { key, name, author }, confirm),
         }
-    }
+    })
 }

@@ -6,7 +6,7 @@
 
 use super::{fields::tenant_of_form, v3_format::BasicInfo};
 use crate::{
-    operation::{Context, Operate, Operation, Requirement, Step, check, filter::Filter},
+    operation::{Context, Guard, Next, Operation, check, filter::Filter, respond},
     wire::{
         error::{ApiError, ErrorFormat},
         form::{self, Form},
@@ -14,7 +14,7 @@ use crate::{
         response::Response,
     },
 };
-use access::{Action, Resource};
+use access::Resource;
 use base::Consistency;
 use config::Entry;
 use http::StatusCode;
@@ -35,7 +35,7 @@ pub(crate) const NAMESPACE_CONFIGS_MAX: usize = 100_000;
 const CHOICES_MAX: usize = 100;
 
 #[derive(Debug)]
-pub(crate) struct SearchConfigs {
+struct SearchConfigs {
     namespace: Arc<str>,
     /// Namespace as the client wrote it.
     tenant: String,
@@ -60,85 +60,72 @@ enum ResultFormat {
     Names,
 }
 
-impl SearchConfigs {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let blurred = is_blurred(form.non_blank("search").unwrap_or("accurate"))?;
-        let required = |name| form.get(name).map(str::trim).ok_or_else(|| ApiError::missing(name));
-        Self::read(form, blurred, required("dataId")?, required("group")?)
-    }
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let blurred = is_blurred(form.non_blank("search").unwrap_or("accurate"))?;
+    let required = |name| form.get(name).map(str::trim).ok_or_else(|| ApiError::missing(name));
+    read(form, blurred, required("dataId")?, required("group")?)
+}
 
-    pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
-        check::namespace(tenant_of_form(form).unwrap_or_default().trim())?;
-        let blurred = is_blurred(form.non_blank("search").unwrap_or("blur"))?;
-        let text = |name| form.non_blank(name).unwrap_or_default();
-        Self::read(form, blurred, text("dataId"), text("groupName"))
-    }
+pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
+    check::namespace(tenant_of_form(form).unwrap_or_default().trim())?;
+    let blurred = is_blurred(form.non_blank("search").unwrap_or("blur"))?;
+    let text = |name| form.non_blank(name).unwrap_or_default();
+    read(form, blurred, text("dataId"), text("groupName"))
+}
 
-    fn read(form: &Form, blurred: bool, data_id: &str, group: &str) -> Result<Operation, ApiError> {
-        let paging = form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
-        let filter = if blurred { Filter::blurred } else { Filter::accurate };
-        let filter_of = |name| filter(form.non_blank(name).unwrap_or_default());
-        let list = |name| {
-            let joined = form.joined(name);
-            let texts = joined.split(',').map(str::trim).filter(|text| !text.is_empty());
-            let texts: Vec<String> = texts.take(CHOICES_MAX + 1).map(str::to_owned).collect();
-            let too_many = || ApiError::caused(format!("more than {CHOICES_MAX} values of {name}"));
-            if texts.len() > CHOICES_MAX { Err(too_many()) } else { Ok(texts) }
-        };
-        let or_all = |text: &str| if text.is_empty() { "*".into() } else { text.into() };
-        let namespace = form::canonical(tenant_of_form(form));
-        Ok(Self {
-            scope: Resource::Config {
-                namespace: namespace.clone(),
-                group: or_all(group),
-                data_id: or_all(data_id),
-            },
-            namespace,
-            tenant: tenant_of_form(form).unwrap_or_default().to_owned(),
-            group: filter(group),
-            data_id: filter(data_id),
-            app_name: filter_of("appName"),
-            content: match form.non_blank("configDetail") {
-                Some(part) if form.api.is_v3() => Filter::containing(part),
-                Some(_) | None => filter_of("config_detail"),
-            },
-            tags: list(form.api.name("config_tags", "configTags"))?,
-            types: list(form.api.name("types", "type"))?,
-            format: ResultFormat::Page { paging, blurred },
-        }
-        .into())
+fn read(form: &Form, blurred: bool, data_id: &str, group: &str) -> Result<Operation, ApiError> {
+    let paging = form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
+    let filter = if blurred { Filter::blurred } else { Filter::accurate };
+    let filter_of = |name| filter(form.non_blank(name).unwrap_or_default());
+    let list = |name| {
+        let joined = form.joined(name);
+        let texts = joined.split(',').map(str::trim).filter(|text| !text.is_empty());
+        let texts: Vec<String> = texts.take(CHOICES_MAX + 1).map(str::to_owned).collect();
+        let too_many = || ApiError::caused(format!("more than {CHOICES_MAX} values of {name}"));
+        if texts.len() > CHOICES_MAX { Err(too_many()) } else { Ok(texts) }
+    };
+    let or_all = |text: &str| if text.is_empty() { "*".into() } else { text.into() };
+    let namespace = form::canonical(tenant_of_form(form));
+    Ok(SearchConfigs {
+        scope: Resource::Config {
+            namespace: namespace.clone(),
+            group: or_all(group),
+            data_id: or_all(data_id),
+        },
+        namespace,
+        tenant: tenant_of_form(form).unwrap_or_default().to_owned(),
+        group: filter(group),
+        data_id: filter(data_id),
+        app_name: filter_of("appName"),
+        content: match form.non_blank("configDetail") {
+            Some(part) if form.api.is_v3() => Filter::containing(part),
+            Some(_) | None => filter_of("config_detail"),
+        },
+        tags: list(form.api.name("config_tags", "configTags"))?,
+        types: list(form.api.name("types", "type"))?,
+        format: ResultFormat::Page { paging, blurred },
     }
+    .into_operation())
+}
 
-    pub(crate) fn of_namespace(form: &Form) -> Result<Operation, ApiError> {
-        let missing = || ApiError::missing(form.api.name("tenant", "namespaceId"));
-        let tenant = tenant_of_form(form).ok_or_else(missing)?;
-        let namespace = form::canonical(Some(tenant));
-        let all = || "*".into();
-        Ok(Self {
-            scope: Resource::Config { namespace: namespace.clone(), group: all(), data_id: all() },
-            namespace,
-            tenant: tenant.to_owned(),
-            group: Filter::default(),
-            data_id: Filter::default(),
-            app_name: Filter::default(),
-            content: Filter::default(),
-            tags: Vec::new(),
-            types: Vec::new(),
-            format: ResultFormat::Names,
-        }
-        .into())
+pub(crate) fn of_namespace(form: &Form) -> Result<Operation, ApiError> {
+    let missing = || ApiError::missing(form.api.name("tenant", "namespaceId"));
+    let tenant = tenant_of_form(form).ok_or_else(missing)?;
+    let namespace = form::canonical(Some(tenant));
+    let all = || "*".into();
+    Ok(SearchConfigs {
+        scope: Resource::Config { namespace: namespace.clone(), group: all(), data_id: all() },
+        namespace,
+        tenant: tenant.to_owned(),
+        group: Filter::default(),
+        data_id: Filter::default(),
+        app_name: Filter::default(),
+        content: Filter::default(),
+        tags: Vec::new(),
+        types: Vec::new(),
+        format: ResultFormat::Names,
     }
-
-    fn matches(&self, entry: &Entry) -> bool {
-        let Entry { key, content, details, .. } = entry;
-        let has_tag = |tag: &String| details.tags.split(',').any(|own_tag| own_tag.trim() == tag);
-        self.data_id.matches(&key.data_id)
-            && self.group.matches(&key.group)
-            && self.app_name.matches(&details.app_name)
-            && (self.types.is_empty() || self.types.iter().any(|t| **t == *details.content_type))
-            && (self.tags.is_empty() || self.tags.iter().any(has_tag))
-            && self.content.matches(content)
-    }
+    .into_operation())
 }
 
 fn is_blurred(search: &str) -> Result<bool, ApiError> {
@@ -167,16 +154,13 @@ struct ConfigItem<'a> {
     last_modified: Option<u64>,
 }
 
-impl Operate for SearchConfigs {
-    fn requirement(&self) -> Requirement {
-        Requirement::Permission {
-            action: Action::Read,
-            resources: vec![self.scope.clone()],
-            consistency: Consistency::Linearizable,
-        }
+impl SearchConfigs {
+    fn into_operation(self) -> Operation {
+        let guard = Guard::read(self.scope.clone(), Consistency::Linearizable);
+        Operation::new(guard, move |context| self.run(context))
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
+    fn run(&self, context: &Context<'_>) -> Next {
         let (offset, limit) = match self.format {
             ResultFormat::Page { paging, .. } => (paging.offset(), paging.size),
             ResultFormat::Names => (0, NAMESPACE_CONFIGS_MAX),
@@ -187,42 +171,49 @@ impl Operate for SearchConfigs {
         let v3_items = found.items.iter().map(|entry| BasicInfo::of(entry));
         match self.format {
             ResultFormat::Page { paging, .. } if is_v3 => {
-                Step::Respond(Response::json(&paging.page(found.count, v3_items)))
+                respond(Response::json(&paging.page(found.count, v3_items)))
             }
             ResultFormat::Page { paging, blurred } => self.page(context, &found, paging, blurred),
             ResultFormat::Names if found.count > found.items.len() => {
-                Step::Fail(result_too_large(format!(
+                Err(result_too_large(format!(
                     "{} configs are more than the limit of {NAMESPACE_CONFIGS_MAX} in one answer: search page by page",
                     found.count
                 )))
             }
-            ResultFormat::Names if is_v3 => {
-                Step::Respond(Response::json(&v3_items.collect::<Vec<_>>()))
-            }
+            ResultFormat::Names if is_v3 => respond(Response::json(&v3_items.collect::<Vec<_>>())),
             ResultFormat::Names => {
                 let items: Vec<ConfigItem<'_>> = found.items.iter().map(|e| self.item(e)).collect();
-                Step::Respond(Response::json_utf8(&items))
+                respond(Response::json_utf8(&items))
             }
         }
     }
-}
 
-impl SearchConfigs {
+    fn matches(&self, entry: &Entry) -> bool {
+        let Entry { key, content, details, .. } = entry;
+        let has_tag = |tag: &String| details.tags.split(',').any(|own_tag| own_tag.trim() == tag);
+        self.data_id.matches(&key.data_id)
+            && self.group.matches(&key.group)
+            && self.app_name.matches(&details.app_name)
+            && (self.types.is_empty() || self.types.iter().any(|t| **t == *details.content_type))
+            && (self.tags.is_empty() || self.tags.iter().any(has_tag))
+            && self.content.matches(content)
+    }
+
     fn page(
         &self,
         context: &Context<'_>,
         found: &edge::Page<Arc<Entry>>,
         paging: Paging,
         blurred: bool,
-    ) -> Step {
+    ) -> Next {
         let bytes: usize = found.items.iter().map(|entry| entry.content.len()).sum();
         if bytes > PAGE_BYTES_MAX {
-            return Step::Fail(result_too_large(format!(
+            return Err(result_too_large(format!(
                 "a page with {bytes} bytes of content is over the limit of {PAGE_BYTES_MAX}: ask for smaller pages"
             )));
         }
         let Some(_room) = context.views.output().reserve(bytes) else {
-            return Step::Fail(ApiError::no_room());
+            return Err(ApiError::no_room());
         };
         let items = found.items.iter().map(|entry| {
             let key = &entry.details.encrypted_data_key;
@@ -230,7 +221,7 @@ impl SearchConfigs {
             let content = Some(&*entry.content);
             ConfigItem { content, encrypted_data_key, last_modified: None, ..self.item(entry) }
         });
-        Step::Respond(Response::json_utf8(&paging.page(found.count, items)))
+        respond(Response::json_utf8(&paging.page(found.count, items)))
     }
 
     fn item<'a>(&'a self, entry: &'a Entry) -> ConfigItem<'a> {

@@ -4,17 +4,14 @@
 //! counts a config as published if it was not written.
 
 use crate::{
-    operation::{Event, Step, fail},
+    operation::{Context, Nacos, Next, respond},
     wire::{
         api::Api,
         error::ApiError,
         response::{Response, RestResult},
     },
 };
-use config::Author;
-use edge::{
-    ConfigTransfer, TransferItem, TransferPolicy, Unavailable, UnpublishedConfig, Unrecognized,
-};
+use edge::{ConfigTransfer, TransferPolicy, UnpublishedConfig, Unrecognized};
 use serde::Serialize;
 
 /// Parses a policy. Blank means `Abort`.
@@ -88,96 +85,60 @@ pub(crate) fn unrecognized_name(unrecognized: &Unrecognized) -> String {
     }
 }
 
-#[derive(Debug)]
-pub(crate) struct Transfer {
+/// Publishes the configs, and responds with the result. `v1_message` is Nacos's text for a success before v3.
+pub(super) fn transfer(
+    context: &mut Context<'_>,
     configs: ConfigTransfer,
     unrecognized: Vec<Unrecognized>,
-    /// Envelope of a successful response. `result` fills in the data.
-    success: RestResult<()>,
-}
-
-impl Transfer {
-    pub(crate) fn new(
-        policy: TransferPolicy,
-        author: Author,
-        items: Vec<TransferItem>,
-        api: Api,
-        v1_message: &'static str,
-    ) -> Self {
-        let configs = ConfigTransfer::new(policy, author, items);
-        let success = if api.is_v3() {
+    v1_message: &'static str,
+) -> Next {
+    configs.try_run::<Nacos>(context, move |context, (configs, failure)| {
+        if let Some(error) = failure.map(ApiError::from) {
+            let text =
+                format!("{}; {} configs were published before", error.text, configs.published());
+            return Err(ApiError { text: text.into(), ..error });
+        }
+        let success = if context.transport.api().is_v3() {
             RestResult::success(())
         } else {
             RestResult { message: Some(v1_message), ..RestResult::ok(()) }
         };
-        Self { configs, unrecognized: Vec::new(), success }
-    }
+        respond(result(&configs, &unrecognized, success))
+    })
+}
 
-    pub(crate) fn with_unrecognized(self, unrecognized: Vec<Unrecognized>) -> Self {
-        Self { unrecognized, ..self }
+fn result(
+    configs: &ConfigTransfer,
+    unrecognized: &[Unrecognized],
+    success: RestResult<()>,
+) -> Response {
+    #[derive(Serialize)]
+    #[serde(rename_all = "camelCase")]
+    struct TransferResult<'a> {
+        succ_count: usize,
+        skip_count: usize,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        fail_data: Vec<Unpublished<'a>>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        skip_data: Vec<Unpublished<'a>>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        unrecognized_count: Option<usize>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        unrecognized_data: Vec<UnrecognizedItem>,
     }
-
-    /// Returns the next step. The first call tries to publish all configs in one batch. If that is not possible, each call
-    /// publishes one config. When no config remains, returns the response. `content` reads a file of the archive.
-    pub(crate) fn next(&mut self, content: impl Fn(usize) -> Option<String>) -> Step {
-        match self.configs.next(content) {
-            Some(request) => Step::Request(edge::Request::Config(request)),
-            None => Step::Respond(self.result()),
-        }
-    }
-
-    /// Processes the reply to the current request, and continues.
-    pub(crate) fn resume(
-        &mut self,
-        event: Event,
-        content: impl Fn(usize) -> Option<String>,
-    ) -> Step {
-        match event {
-            Event::Reply(edge::Reply::Config(reply)) => match self.configs.handle(reply) {
-                Ok(()) => self.next(content),
-                Err(reply) => fail(Event::Reply(edge::Reply::Config(reply))),
-            },
-            Event::Reply(edge::Reply::Unavailable(why)) => Step::Fail(self.interrupted_error(why)),
-            event => fail(event),
-        }
-    }
-
-    fn interrupted_error(&self, why: Unavailable) -> ApiError {
-        let error = ApiError::from(why);
-        let published = self.configs.published();
-        let text = format!("{}; {published} configs were published before", error.text);
-        ApiError { text: text.into(), ..error }
-    }
-
-    fn result(&self) -> Response {
-        #[derive(Serialize)]
-        #[serde(rename_all = "camelCase")]
-        struct TransferResult<'a> {
-            succ_count: usize,
-            skip_count: usize,
-            #[serde(skip_serializing_if = "Vec::is_empty")]
-            fail_data: Vec<Unpublished<'a>>,
-            #[serde(skip_serializing_if = "Vec::is_empty")]
-            skip_data: Vec<Unpublished<'a>>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            unrecognized_count: Option<usize>,
-            #[serde(skip_serializing_if = "Vec::is_empty")]
-            unrecognized_data: Vec<UnrecognizedItem>,
-        }
-        let (failed, skipped) = (self.configs.failed(), self.configs.skipped());
-        let count = self.unrecognized.len();
-        let item = |other| UnrecognizedItem { item_name: unrecognized_name(other) };
-        let data = TransferResult {
-            succ_count: self.configs.published(),
-            skip_count: skipped.len(),
-            fail_data: failed.iter().map(Unpublished::from).collect(),
-            skip_data: skipped.iter().map(Unpublished::from).collect(),
-            unrecognized_count: (count > 0).then_some(count),
-            unrecognized_data: self.unrecognized.iter().map(item).collect(),
-        };
-        let RestResult { code, message, data: () } = self.success;
-        Response::json_utf8(&RestResult { code, message, data })
-    }
+    let (failed, skipped) = (configs.failed(), configs.skipped());
+    let count = unrecognized.len();
+    let item = |other| UnrecognizedItem { item_name: unrecognized_name(other) };
+    let data = TransferResult {
+        succ_count: configs.published(),
+        skip_count: skipped.len(),
+        fail_data: failed.iter().map(Unpublished::from).collect(),
+        skip_data: skipped.iter().map(Unpublished::from).collect(),
+        unrecognized_count: (count > 0).then_some(count),
+        unrecognized_data: unrecognized.iter().map(item).collect(),
+    };
+    let RestResult { code, message, data: () } = success;
+    Response::json_utf8(&RestResult { code, message, data })
 }
 
 #[derive(Serialize)]

@@ -3,9 +3,9 @@
 //! A full beat contains the whole instance, and registers the instance if it is unknown. A light beat contains only the
 //! instance's address.
 
-use super::fields::resource;
+use super::fields::{read_address, write_guard};
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, check, fail},
+    operation::{Attempt, Nacos, Operation, Step, check, respond},
     wire::{
         error::{ApiError, ErrorCode, ErrorFormat},
         form::Form,
@@ -14,8 +14,10 @@ use crate::{
         service_info::cluster_or_default,
     },
 };
+use base::Duration;
+use edge::{Then, ask};
 use http::StatusCode;
-use naming::{ClientId, Instance, Reply, Request, ServiceKey};
+use naming::{ClientId, Instance, InstanceAddress, ServiceKey};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -24,22 +26,12 @@ const BEAT_ACCEPTED: u16 = 10_200;
 /// Code for an unknown instance, which the client must register again.
 const UNKNOWN_INSTANCE: u16 = 20_404;
 
-#[derive(Debug)]
-pub(crate) struct Beat {
-    pub(crate) service: ServiceKey,
-    pub(crate) full: Option<Instance>,
-    ip: Arc<str>,
-    port: u16,
-    cluster_name: Arc<str>,
-    format: BeatFormat,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum BeatFormat {
-    /// JSON object with a code.
-    Json,
-    /// The plain text `ok`, or an error in the format of the v3 API.
-    V3,
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct BeatResponse {
+    client_beat_interval: u128,
+    code: u16,
+    light_beat_enabled: bool,
 }
 
 /// JSON in the `beat` parameter.
@@ -58,40 +50,53 @@ struct Body {
     metadata: BTreeMap<Arc<str>, Arc<str>>,
 }
 
-impl Beat {
-    /// Like v1, but the service name must include the group.
-    pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
-        let name = form.non_blank("serviceName").ok_or_else(|| ApiError::missing("serviceName"))?;
-        if !name.contains("@@") {
-            return Err(ApiError::plain(
-                "Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'",
-            ));
-        }
-        Self::from_http(form)
+/// Like v1, but the service name must include the group.
+pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
+    let name = form.non_blank("serviceName").ok_or_else(|| ApiError::missing("serviceName"))?;
+    if !name.contains("@@") {
+        return Err(ApiError::plain(
+            "Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'",
+        ));
     }
+    from_http(form)
+}
 
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let service = form.service()?;
-        let full = form.non_blank("beat").map(read_beat).transpose()?;
-        let (ip, port, cluster_name) = match &full {
-            Some(instance) => (instance.ip.clone(), instance.port, instance.cluster_name.clone()),
-            None => {
-                // A light beat may lack the port. Using 0 instead is harmless, because a light beat
-                // registers nothing.
-                let port = form.non_blank("port").map_or(Some(0), |text| text.parse().ok());
-                let ip = form.non_blank("ip").unwrap_or_default();
-                (ip.into(), check::port(port)?, form.cluster_name()?)
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let service = form.service()?;
+    let full = form.non_blank("beat").map(read_beat).transpose()?;
+    let address = match &full {
+        Some(instance) => InstanceAddress::of(instance),
+        None => {
+            // A light beat may lack the port. Using 0 instead is harmless, because a light beat
+            // registers nothing.
+            let port = form.non_blank("port").map_or(Some(0), |text| text.parse().ok());
+            let ip = form.non_blank("ip").unwrap_or_default();
+            InstanceAddress {
+                ip: ip.into(),
+                port: check::port(port)?,
+                cluster_name: form.cluster_name()?,
             }
-        };
-        Ok(Self { service, full, ip, port, cluster_name, format: BeatFormat::Json }.into())
-    }
+        }
+    };
+    Ok(beat(service, address, full, |context, (known, interval)| {
+        respond(Response::json(&BeatResponse {
+            client_beat_interval: interval.as_millis(),
+            code: if known { BEAT_ACCEPTED } else { UNKNOWN_INSTANCE },
+            light_beat_enabled: context.views.switches().light_beat,
+        }))
+    }))
+}
 
-    /// Light beat of v3: `POST /v3/client/ns/instance` with `heartBeat=true`.
-    pub(crate) fn light(form: &Form) -> Result<Operation, ApiError> {
-        let (service, (ip, port)) = (form.service()?, form.address()?);
-        let cluster_name = form.cluster_name()?;
-        Ok(Self { service, full: None, ip, port, cluster_name, format: BeatFormat::V3 }.into())
-    }
+/// Light beat of v3: `POST /v3/client/ns/instance` with `heartBeat=true`.
+pub(crate) fn light(form: &Form) -> Result<Operation, ApiError> {
+    Ok(beat(form.service()?, read_address(form)?, None, |_, (known, _)| {
+        if known {
+            return respond(Response::text("ok"));
+        }
+        // As in Nacos, the HTTP status is 200. Clients check the `code` field of the body.
+        let error = ApiError::new(ErrorFormat::Plain, StatusCode::OK, 404, "");
+        Err(error.with_code(ErrorCode::InstanceNotFound))
+    }))
 }
 
 fn read_beat(text: &str) -> Result<Instance, ApiError> {
@@ -124,50 +129,20 @@ fn read_beat(text: &str) -> Result<Instance, ApiError> {
     })
 }
 
-impl Operate for Beat {
-    fn requirement(&self) -> Requirement {
-        Requirement::write(resource(&self.service))
-    }
-
-    fn run(&mut self, _: &mut Context<'_>) -> Step {
-        Step::Request(edge::Request::Naming(Request::Beat {
-            client: ClientId::Address { ip: self.ip.clone(), port: self.port },
-            service: self.service.clone(),
-            full: self.full.clone(),
-            ip: self.ip.clone(),
-            port: self.port,
-            cluster_name: self.cluster_name.clone(),
-        }))
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        #[derive(Serialize)]
-        #[serde(rename_all = "camelCase")]
-        struct BeatResponse {
-            client_beat_interval: u128,
-            code: u16,
-            light_beat_enabled: bool,
-        }
-        match event {
-            Event::Reply(edge::Reply::Naming(Reply::Beat { known, .. }))
-                if self.format == BeatFormat::V3 =>
-            {
-                if known {
-                    return Step::Respond(Response::text("ok"));
-                }
-                // As in Nacos, the HTTP status is 200. Clients check the `code` field of the body.
-                let (status, text) = (StatusCode::OK, "");
-                let error = ApiError::new(ErrorFormat::Plain, status, 404, text);
-                Step::Fail(error.with_code(ErrorCode::InstanceNotFound))
-            }
-            Event::Reply(edge::Reply::Naming(Reply::Beat { known, interval })) => {
-                Step::Respond(Response::json(&BeatResponse {
-                    client_beat_interval: interval.as_millis(),
-                    code: if known { BEAT_ACCEPTED } else { UNKNOWN_INSTANCE },
-                    light_beat_enabled: context.views.switches().light_beat,
-                }))
-            }
-            event => fail(event),
-        }
-    }
+fn beat(
+    service: ServiceKey,
+    address: InstanceAddress,
+    full: Option<Instance>,
+    then: impl Then<Nacos, (bool, Duration)>,
+) -> Operation {
+    let InstanceAddress { ip, port, cluster_name } = address;
+    let attempt = match full {
+        Some(_) => Attempt::Register(service.clone(), (ip.clone(), port)),
+        None => Attempt::Other,
+    };
+    let operation = Operation::new(write_guard(&service), move |_| {
+        let client = ClientId::Address { ip: ip.clone(), port };
+        Step::ask(ask::naming::Beat { client, service, full, ip, port, cluster_name }, then)
+    });
+    operation.reported_as(attempt)
 }

@@ -5,9 +5,9 @@
 //! Unlike the instance lists for SDKs, the catalog includes disabled instances and shows the true health status. A name
 //! matches if it contains the search text, in which `*` stands for any characters.
 
-use super::{fields::resource, service_detail::not_found};
+use super::{fields::read_guard, service_detail::not_found};
 use crate::{
-    operation::{Context, Operate, Operation, Requirement, Step, filter::Filter},
+    operation::{Context, Guard, Next, Operation, filter::Filter, respond},
     wire::{
         api::Api,
         error::{ApiError, ErrorCode},
@@ -50,36 +50,31 @@ impl ServiceFilter {
     }
 
     /// Requires the permission to read all services of the namespace, or of all namespaces.
-    fn requirement(&self) -> Requirement {
+    fn guard(&self) -> Guard {
         let all = || Arc::from("*");
         let namespace = self.namespace.clone().unwrap_or_else(all);
-        Requirement::read(
-            Resource::Service { namespace, group: all(), name: all() },
-            Consistency::Stale,
-        )
+        Guard::read(Resource::Service { namespace, group: all(), name: all() }, Consistency::Stale)
     }
 }
 
 #[derive(Debug)]
-pub(crate) struct CatalogServices {
+struct CatalogServices {
     filter: ServiceFilter,
     with_instances: bool,
     paging: Paging,
 }
 
-impl CatalogServices {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let filter_of = |name| Filter::containing(form.non_blank(name).unwrap_or_default());
-        let filter = ServiceFilter {
-            namespace: Some(form::canonical(form.get("namespaceId"))),
-            group: filter_of("groupNameParam"),
-            name: filter_of("serviceNameParam"),
-            non_empty: form.flag(form.api.name("hasIpCount", "ignoreEmptyService"), false)?,
-        };
-        let with_instances = form.flag("withInstances", !form.api.is_v3())?;
-        let paging = form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
-        Ok(Self { filter, with_instances, paging }.into())
-    }
+pub(crate) fn services(form: &Form) -> Result<Operation, ApiError> {
+    let filter_of = |name| Filter::containing(form.non_blank(name).unwrap_or_default());
+    let filter = ServiceFilter {
+        namespace: Some(form::canonical(form.get("namespaceId"))),
+        group: filter_of("groupNameParam"),
+        name: filter_of("serviceNameParam"),
+        non_empty: form.flag(form.api.name("hasIpCount", "ignoreEmptyService"), false)?,
+    };
+    let with_instances = form.flag("withInstances", !form.api.is_v3())?;
+    let paging = form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
+    Ok(CatalogServices { filter, with_instances, paging }.into_operation())
 }
 
 #[derive(Serialize)]
@@ -155,12 +150,12 @@ impl<'a> ServiceWithInstances<'a> {
     }
 }
 
-impl Operate for CatalogServices {
-    fn requirement(&self) -> Requirement {
-        self.filter.requirement()
+impl CatalogServices {
+    fn into_operation(self) -> Operation {
+        Operation::new(self.filter.guard(), move |context| self.run(context))
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
+    fn run(&self, context: &Context<'_>) -> Next {
         #[derive(Serialize)]
         #[serde(rename_all = "camelCase")]
         struct SummaryPage<'a> {
@@ -174,7 +169,7 @@ impl Operate for CatalogServices {
         let api = context.transport.api();
         if !self.with_instances {
             let summaries = page.items.iter().map(|view| ServiceSummary::of(view));
-            return Step::Respond(if api.is_v3() {
+            return respond(if api.is_v3() {
                 Response::json(&paging.page(page.count, summaries))
             } else {
                 Response::json(&SummaryPage {
@@ -187,7 +182,7 @@ impl Operate for CatalogServices {
             page.items.iter().map(|view| view.key.grouped_name()).collect();
         let services = page.items.iter().zip(&grouped_names);
         let services = services.map(|(view, name)| ServiceWithInstances::of(view, name, api));
-        Step::Respond(if api.is_v3() {
+        respond(if api.is_v3() {
             Response::json(&paging.page(page.count, services))
         } else {
             Response::json(&services.collect::<Vec<_>>())
@@ -196,40 +191,38 @@ impl Operate for CatalogServices {
 }
 
 #[derive(Debug)]
-pub(crate) struct CatalogInstances {
+struct CatalogInstances {
     service: ServiceKey,
     selection: Selection,
     /// Requested page. If it is `None`, the response is a plain list of all instances.
     paging: Option<Paging>,
 }
 
-impl CatalogInstances {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        Self::read(form, Some(form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?))
-    }
-
-    pub(crate) fn all(form: &Form) -> Result<Operation, ApiError> {
-        Self::read(form, None)
-    }
-
-    fn read(form: &Form, paging: Option<Paging>) -> Result<Operation, ApiError> {
-        let clusters = form::clusters(Some(&form.joined("clusterName")))?;
-        let healthy_only = form.api.is_v3() && form.flag("healthyOnly", false)?;
-        Ok(Self {
-            service: form.service()?,
-            selection: Selection { clusters, healthy_only },
-            paging,
-        }
-        .into())
-    }
+pub(crate) fn instances(form: &Form) -> Result<Operation, ApiError> {
+    read_instances(form, Some(form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?))
 }
 
-impl Operate for CatalogInstances {
-    fn requirement(&self) -> Requirement {
-        Requirement::read(resource(&self.service), Consistency::Stale)
+pub(crate) fn all_instances(form: &Form) -> Result<Operation, ApiError> {
+    read_instances(form, None)
+}
+
+fn read_instances(form: &Form, paging: Option<Paging>) -> Result<Operation, ApiError> {
+    let clusters = form::clusters(Some(&form.joined("clusterName")))?;
+    let healthy_only = form.api.is_v3() && form.flag("healthyOnly", false)?;
+    Ok(CatalogInstances {
+        service: form.service()?,
+        selection: Selection { clusters, healthy_only },
+        paging,
+    }
+    .into_operation())
+}
+
+impl CatalogInstances {
+    fn into_operation(self) -> Operation {
+        Operation::new(read_guard(&self.service), move |context| self.run(context))
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
+    fn run(&self, context: &Context<'_>) -> Next {
         #[derive(Serialize)]
         struct V1Page<'a> {
             list: Vec<Host<'a>>,
@@ -243,23 +236,23 @@ impl Operate for CatalogInstances {
         let api = context.transport.api();
         let Some(view) = context.views.service(&self.service) else {
             let code = api.is_v3().then_some(ErrorCode::ServerError);
-            return Step::Fail(ApiError { code, ..not_found(&self.service) });
+            return Err(ApiError { code, ..not_found(&self.service) });
         };
         let Some(paging) = self.paging else {
             let list =
                 service_info::encode_cached(context.views, &view, Format::V3Admin, &self.selection);
-            return Step::Respond(Response::encoded_json(list));
+            return respond(Response::encoded_json(list));
         };
         let grouped_name = self.service.grouped_name();
         let selected = self.selection.for_operators(&view);
         let (count, clusters) = (selected.clone().count(), &self.selection.clusters);
         if count == 0 && !clusters.is_empty() && !api.is_v3() {
             let text = format!("cluster {} is not found!", clusters.join(","));
-            return Step::Fail(ApiError::not_found(text));
+            return Err(ApiError::not_found(text));
         }
         let list: Vec<_> =
             paging.of(selected).map(|instance| host(&grouped_name, instance, api)).collect();
-        Step::Respond(if api.is_v3() {
+        respond(if api.is_v3() {
             Response::json(&paging.page(count, list))
         } else if context.transport.has_envelope() {
             Response::json(&V2Page { instances: list, count })
@@ -269,91 +262,64 @@ impl Operate for CatalogInstances {
     }
 }
 
-#[derive(Debug)]
-pub(crate) struct ServiceNames {
-    filter: ServiceFilter,
-    /// Matches services whose `group@@name` contains the search text.
-    part: Filter,
+pub(crate) fn names(form: &Form) -> Result<Operation, ApiError> {
+    let namespace = form.non_blank("namespaceId").map(|id| form::canonical(Some(id)));
+    let part = Filter::containing(form.non_blank("expr").unwrap_or_default());
+    let (group, name) = (Filter::default(), Filter::default());
+    let filter = ServiceFilter { namespace, group, name, non_empty: false };
+    Ok(Operation::new(filter.guard(), move |context| show_names(context, &filter, &part)))
 }
 
-impl ServiceNames {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let namespace = form.non_blank("namespaceId").map(|id| form::canonical(Some(id)));
-        let part = Filter::containing(form.non_blank("expr").unwrap_or_default());
-        let (group, name) = (Filter::default(), Filter::default());
-        let filter = ServiceFilter { namespace, group, name, non_empty: false };
-        Ok(Self { filter, part }.into())
+/// Lists the services whose `group@@name` matches `part`.
+fn show_names(context: &Context<'_>, filter: &ServiceFilter, part: &Filter) -> Next {
+    #[derive(Serialize)]
+    struct Names {
+        #[serde(rename = "META-INF/services")]
+        names: BTreeMap<Arc<str>, Vec<String>>,
+        count: usize,
     }
+    let namespace = filter.namespace.as_deref();
+    let matches = |view: &ServiceView| part.matches(&view.key.grouped_name());
+    let page = context.views.services(namespace, &matches, 0, PAGE_SIZE_MAX);
+    let mut names: BTreeMap<Arc<str>, Vec<String>> = BTreeMap::new();
+    names.extend(filter.namespace.clone().map(|namespace| (namespace, Vec::new())));
+    for view in &page.items {
+        let names = names.entry(view.key.namespace.clone()).or_default();
+        names.push(view.key.grouped_name());
+    }
+    respond(Response::json(&Names { names, count: page.count }))
 }
 
-impl Operate for ServiceNames {
-    fn requirement(&self) -> Requirement {
-        self.filter.requirement()
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        #[derive(Serialize)]
-        struct Names {
-            #[serde(rename = "META-INF/services")]
-            names: BTreeMap<Arc<str>, Vec<String>>,
-            count: usize,
-        }
-        let namespace = self.filter.namespace.as_deref();
-        let part = &self.part;
-        let matches = |view: &ServiceView| part.matches(&view.key.grouped_name());
-        let page = context.views.services(namespace, &matches, 0, PAGE_SIZE_MAX);
-        let mut names: BTreeMap<Arc<str>, Vec<String>> = BTreeMap::new();
-        names.extend(self.filter.namespace.clone().map(|namespace| (namespace, Vec::new())));
-        for view in &page.items {
-            let names = names.entry(view.key.namespace.clone()).or_default();
-            names.push(view.key.grouped_name());
-        }
-        Step::Respond(Response::json(&Names { names, count: page.count }))
-    }
+/// Parses the parameter `key`: `namespace##group@@name` or `group@@name`.
+pub(crate) fn statuses(form: &Form) -> Result<Operation, ApiError> {
+    let key = form.non_blank("key").ok_or_else(|| ApiError::required("key"))?;
+    statuses_of_key(key)
 }
 
-#[derive(Debug)]
-pub(crate) struct InstanceStatuses {
-    service: ServiceKey,
+pub(crate) fn statuses_of_key(key: &str) -> Result<Operation, ApiError> {
+    let (namespace, name) = match key.split_once("##") {
+        Some((namespace, name)) => (Some(namespace), name),
+        None => (None, key),
+    };
+    let (group, name) = form::split_grouped(name);
+    let namespace = form::canonical(namespace);
+    crate::operation::check::namespace(&namespace)?;
+    group.map_or(Ok(()), crate::operation::check::group)?;
+    crate::operation::check::service(name)?;
+    let group = group.filter(|group| !group.is_empty()).unwrap_or(form::DEFAULT_GROUP).into();
+    let service = ServiceKey { namespace, group, name: name.into() };
+    Ok(Operation::new(read_guard(&service), move |context| show_statuses(context, &service)))
 }
 
-impl InstanceStatuses {
-    /// Parses the parameter `key`: `namespace##group@@name` or `group@@name`.
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let key = form.non_blank("key").ok_or_else(|| ApiError::required("key"))?;
-        Self::of_key(key)
+fn show_statuses(context: &Context<'_>, service: &ServiceKey) -> Next {
+    #[derive(Serialize)]
+    struct Statuses {
+        ips: Vec<String>,
     }
-
-    pub(crate) fn of_key(key: &str) -> Result<Operation, ApiError> {
-        let (namespace, name) = match key.split_once("##") {
-            Some((namespace, name)) => (Some(namespace), name),
-            None => (None, key),
-        };
-        let (group, name) = form::split_grouped(name);
-        let namespace = form::canonical(namespace);
-        crate::operation::check::namespace(&namespace)?;
-        group.map_or(Ok(()), crate::operation::check::group)?;
-        crate::operation::check::service(name)?;
-        let group = group.filter(|group| !group.is_empty()).unwrap_or(form::DEFAULT_GROUP).into();
-        Ok(Self { service: ServiceKey { namespace, group, name: name.into() } }.into())
-    }
-}
-
-impl Operate for InstanceStatuses {
-    fn requirement(&self) -> Requirement {
-        Requirement::read(resource(&self.service), Consistency::Stale)
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        #[derive(Serialize)]
-        struct Statuses {
-            ips: Vec<String>,
-        }
-        let view = context.views.service(&self.service);
-        let instances = view.iter().flat_map(|view| view.instances.iter());
-        let status = |instance: &Arc<Instance>| {
-            format!("{}:{}_{}", instance.ip, instance.port, instance.healthy)
-        };
-        Step::Respond(Response::json(&Statuses { ips: instances.map(status).collect() }))
-    }
+    let view = context.views.service(service);
+    let instances = view.iter().flat_map(|view| view.instances.iter());
+    let status = |instance: &Arc<Instance>| {
+        format!("{}:{}_{}", instance.ip, instance.port, instance.healthy)
+    };
+    respond(Response::json(&Statuses { ips: instances.map(status).collect() }))
 }

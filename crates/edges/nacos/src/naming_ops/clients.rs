@@ -8,7 +8,7 @@
 //! connection.
 
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, all_nodes, fail},
+    operation::{Context, Guard, Next, Operation, Step, all_nodes, respond},
     wire::{
         error::{ApiError, ErrorFormat},
         form::Form,
@@ -17,9 +17,12 @@ use crate::{
 };
 use access::Resource;
 use base::NodeId;
-use edge::NodeResponse;
+use edge::{
+    NodeResponse,
+    ask::{self, Failure},
+};
 use http::StatusCode;
-use naming::{ClientName, InstanceAddress, Refusal, Reply, Request, ServiceKey, Subscriber};
+use naming::{ClientName, InstanceAddress, Refusal, ServiceKey, Subscriber};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
@@ -48,77 +51,43 @@ fn parse_client_id(text: &str) -> Option<ClientName> {
     }
 }
 
-#[derive(Debug)]
-pub(crate) struct ListClients {
-    /// Clients that this node knows.
-    clients: Vec<ClientName>,
+pub(crate) fn list(_: &Form) -> Result<Operation, ApiError> {
+    Ok(Operation::new(Guard::write(Resource::Server), |_| read_clients(Vec::new())))
 }
 
-impl ListClients {
-    pub(crate) fn from_http(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self { clients: Vec::new() }.into())
-    }
-
-    /// Returns the ids of this node's connections if `of_connections` is true, and otherwise the
-    /// ids of the clients of the form `ip:port`.
-    fn ids(&self, of_connections: bool) -> impl Iterator<Item = String> {
-        let is_selected = move |client: &&ClientName| {
-            matches!(client, ClientName::Connection(_)) == of_connections
-        };
-        self.clients.iter().filter(is_selected).map(format_client_id)
-    }
-
-    /// Continues after the last page of clients has been read from this node's registry.
-    fn finish(&self, context: &Context<'_>) -> Step {
-        if all_nodes::is_needed(context) {
-            return all_nodes::request(context, None, &context.transport.request_name(), &[]);
+/// Reads the pages of this node's registry that follow `clients`.
+fn read_clients(mut clients: Vec<ClientName>) -> Next {
+    let after = clients.last().cloned();
+    Step::ask(ask::naming::Clients { after }, |context, (page, more)| {
+        clients.extend(page);
+        // A request from another node (`is_node_read`) needs only the connections, and the
+        // registry lists them before all other clients. So paging can stop as soon as a
+        // page ends with a client that is not a connection.
+        let is_wanted = |last| !context.call.is_node_read() || is_connection(last);
+        if more && clients.len() < CLIENTS_MAX && clients.last().is_some_and(is_wanted) {
+            return read_clients(clients);
         }
-        let connections = self.ids(true).collect();
-        Step::Respond(if context.is_node_read {
-            Response::json(&connections)
-        } else {
-            self.response(connections)
-        })
-    }
-
-    fn response(&self, mut connections: Vec<String>) -> Response {
-        connections.extend(self.ids(false));
-        connections.truncate(CLIENTS_MAX);
-        Response::json(&connections)
-    }
+        list_clients(context, clients)
+    })
 }
 
-impl Operate for ListClients {
-    fn requirement(&self) -> Requirement {
-        Requirement::write(Resource::Server)
-    }
+fn is_connection(client: &ClientName) -> bool {
+    matches!(client, ClientName::Connection(_))
+}
 
-    fn run(&mut self, _: &mut Context<'_>) -> Step {
-        Step::Request(edge::Request::Naming(Request::Clients { after: None }))
+fn list_clients(context: &Context<'_>, clients: Vec<ClientName>) -> Next {
+    let (connections, others): (Vec<_>, Vec<_>) = clients.into_iter().partition(is_connection);
+    let response = move |mut ids: Vec<String>| {
+        ids.extend(others.iter().map(format_client_id));
+        ids.truncate(CLIENTS_MAX);
+        Response::json(&ids)
+    };
+    if all_nodes::is_needed(context) {
+        let request = all_nodes::read(context, &context.transport.request_name(), &[]);
+        return all_nodes::merge::<Vec<String>>(request, response);
     }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match event {
-            Event::Reply(edge::Reply::Naming(Reply::Clients { clients, more })) => {
-                self.clients.extend(clients);
-                // A request from another node (`is_node_read`) needs only the connections, and the
-                // registry lists them before all other clients. So paging can stop as soon as a
-                // page ends with a client that is not a connection.
-                let is_wanted = |last: &&ClientName| {
-                    !context.is_node_read || matches!(last, ClientName::Connection(_))
-                };
-                let has_room = self.clients.len() < CLIENTS_MAX;
-                match self.clients.last().filter(is_wanted).filter(|_| more && has_room).cloned() {
-                    None => self.finish(context),
-                    after => Step::Request(edge::Request::Naming(Request::Clients { after })),
-                }
-            }
-            Event::Reply(edge::Reply::Responses { responses, silent }) => {
-                all_nodes::respond::<Vec<String>>(responses, silent, |all| self.response(all))
-            }
-            event => fail(event),
-        }
-    }
+    let ids = connections.iter().map(format_client_id).collect();
+    respond(if context.call.is_node_read() { Response::json(&ids) } else { response(ids) })
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -129,103 +98,27 @@ enum ClientPage {
 }
 
 #[derive(Debug)]
-pub(crate) struct ShowClient {
+struct ShowClient {
     client_id: String,
     page: ClientPage,
-    registrations: Vec<(ServiceKey, InstanceAddress)>,
 }
 
-impl ShowClient {
-    pub(crate) fn details(form: &Form) -> Result<Operation, ApiError> {
-        Self::read(form, ClientPage::Details)
-    }
+pub(crate) fn details(form: &Form) -> Result<Operation, ApiError> {
+    read(form, ClientPage::Details)
+}
 
-    pub(crate) fn published(form: &Form) -> Result<Operation, ApiError> {
-        Self::read(form, ClientPage::Published)
-    }
+pub(crate) fn published(form: &Form) -> Result<Operation, ApiError> {
+    read(form, ClientPage::Published)
+}
 
-    pub(crate) fn subscribed(form: &Form) -> Result<Operation, ApiError> {
-        Self::read(form, ClientPage::Subscribed)
-    }
+pub(crate) fn subscribed(form: &Form) -> Result<Operation, ApiError> {
+    read(form, ClientPage::Subscribed)
+}
 
-    fn read(form: &Form, page: ClientPage) -> Result<Operation, ApiError> {
-        let client_id =
-            form.non_blank("clientId").ok_or_else(|| ApiError::missing("clientId"))?.to_owned();
-        Ok(Self { client_id, page, registrations: Vec::new() }.into())
-    }
-
-    fn request(&self, after: Option<ServiceKey>) -> Step {
-        let Some(client) = parse_client_id(&self.client_id) else { return self.not_found() };
-        Step::Request(edge::Request::Naming(match self.page {
-            ClientPage::Published => Request::PublishedBy { client, after },
-            ClientPage::Details | ClientPage::Subscribed => Request::SubscribedBy { client },
-        }))
-    }
-
-    /// Returns the member that holds the client's connection, if that member is another node and must be queried.
-    fn other_node(&self, context: &Context<'_>) -> Option<NodeId> {
-        let ClientName::Connection(id) = parse_client_id(&self.client_id)? else { return None };
-        let cluster = context.views.cluster().filter(|_| all_nodes::is_needed(context))?;
-        let member = cluster.members.iter().find(|member| member.node == id.node)?;
-        (!member.is_self && member.state != membership::State::Left).then_some(id.node)
-    }
-
-    /// Passes on the response of the node that holds the connection. `response` is `None` if that node did not respond.
-    fn relay(&self, response: Option<&NodeResponse>) -> Step {
-        if response.is_some_and(|response| response.status == StatusCode::NOT_FOUND) {
-            return self.not_found();
-        }
-        if let Some(data) = response.and_then(all_nodes::data::<Box<RawValue>>) {
-            return Step::Respond(Response::json(&data));
-        }
-        let text = format!(
-            "clientId [ {} ] belongs to another node, which has sent no data about it: try again, or ask that node",
-            self.client_id
-        );
-        Step::Fail(ApiError::new(ErrorFormat::Plain, StatusCode::SERVICE_UNAVAILABLE, 503, text))
-    }
-
-    fn not_found(&self) -> Step {
-        let text = format!("clientId [ {} ] not exist", self.client_id);
-        Step::Fail(ApiError::not_found(text))
-    }
-
-    /// Response with the details of the client. `subscriber` comes from one of the client's subscriptions. It provides the
-    /// application and the SDK version. If the client is a connection, it also provides the address.
-    fn details_response(&self, subscriber: Option<&Subscriber>) -> Response {
-        #[derive(Serialize)]
-        #[serde(rename_all = "camelCase")]
-        struct Client<'a> {
-            client_id: &'a str,
-            ephemeral: bool,
-            client_type: &'static str,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            connect_type: Option<&'static str>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            app_name: Option<&'a str>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            version: Option<&'a str>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            client_ip: Option<&'a str>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            client_port: Option<u16>,
-        }
-        let (address, client_type, connect_type) = match self.client_id.rsplit_once('#') {
-            Some((address, _)) => (Some(address), "ipPort", None),
-            None => (subscriber.map(|subscriber| &*subscriber.address), "connection", Some("GRPC")),
-        };
-        let address = address.and_then(|address| address.rsplit_once(':'));
-        Response::json(&Client {
-            client_id: &self.client_id,
-            ephemeral: !self.client_id.ends_with("#false"),
-            client_type,
-            connect_type,
-            app_name: subscriber.map(|subscriber| &*subscriber.application),
-            version: subscriber.map(|subscriber| &*subscriber.agent),
-            client_ip: address.map(|(ip, _)| ip),
-            client_port: address.and_then(|(_, port)| port.parse().ok()),
-        })
-    }
+fn read(form: &Form, page: ClientPage) -> Result<Operation, ApiError> {
+    let client_id =
+        form.non_blank("clientId").ok_or_else(|| ApiError::missing("clientId"))?.to_owned();
+    Ok(ShowClient { client_id, page }.into_operation())
 }
 
 fn published_response(registrations: &[(ServiceKey, InstanceAddress)]) -> Response {
@@ -344,51 +237,128 @@ impl<'a> SubscriberInfo<'a> {
     }
 }
 
-impl Operate for ShowClient {
-    fn requirement(&self) -> Requirement {
-        Requirement::write(Resource::Server)
+impl ShowClient {
+    fn into_operation(self) -> Operation {
+        Operation::new(Guard::write(Resource::Server), move |context| self.run(context))
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let Some(node) = self.other_node(context) else { return self.request(None) };
-        let path = context.transport.request_name();
-        all_nodes::request(context, Some(node), &path, &[("clientId", &self.client_id)])
+    fn run(self, context: &Context<'_>) -> Next {
+        let Some(client) = parse_client_id(&self.client_id) else { return Err(self.not_found()) };
+        if let Some(node) = other_node(context, &client) {
+            let path = context.transport.request_name();
+            let request = all_nodes::read(context, &path, &[("clientId", &self.client_id)]);
+            return Step::ask(ask::Read { from: Some(node), ..request }, move |_, responses| {
+                self.relay(responses.found.first().map(|(_, response)| response))
+            });
+        }
+        if self.page == ClientPage::Published {
+            return self
+                .read_published(ask::naming::PublishedBy { client, after: None }, Vec::new());
+        }
+        Step::try_ask(ask::naming::SubscribedBy { client }, move |context, all| {
+            let all = all.map_err(|failure| self.error(failure))?;
+            respond(if self.page == ClientPage::Details {
+                self.details_response(all.first().map(|(_, subscriber)| subscriber))
+            } else if context.transport.api().is_v3() {
+                Response::json(&all.iter().map(ClientService::subscribed).collect::<Vec<_>>())
+            } else {
+                subscribed_response(&all)
+            })
+        })
     }
 
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        let is_v3 = context.transport.api().is_v3();
-        match event {
-            Event::Reply(edge::Reply::Naming(Reply::Published { registrations, last })) => {
-                self.registrations.extend(registrations);
-                match last {
-                    Some(last) => self.request(Some(last)),
-                    None if is_v3 => {
-                        let services = self.registrations.iter().map(ClientService::published);
-                        Step::Respond(Response::json(&services.collect::<Vec<_>>()))
-                    }
-                    None => Step::Respond(published_response(&self.registrations)),
-                }
+    /// Reads the remaining pages of registrations. `all` has those of the earlier pages.
+    fn read_published(
+        self,
+        request: ask::naming::PublishedBy,
+        mut all: Vec<(ServiceKey, InstanceAddress)>,
+    ) -> Next {
+        let client = request.client.clone();
+        Step::try_ask(request, |context, page| {
+            let (registrations, after) = page.map_err(|failure| self.error(failure))?;
+            all.extend(registrations);
+            if after.is_some() {
+                return self.read_published(ask::naming::PublishedBy { client, after }, all);
             }
-            Event::Reply(edge::Reply::Naming(Reply::SubscribedBy(all))) => {
-                Step::Respond(match self.page {
-                    ClientPage::Details => {
-                        self.details_response(all.first().map(|(_, subscriber)| subscriber))
-                    }
-                    ClientPage::Published | ClientPage::Subscribed if is_v3 => Response::json(
-                        &all.iter().map(ClientService::subscribed).collect::<Vec<_>>(),
-                    ),
-                    ClientPage::Published | ClientPage::Subscribed => subscribed_response(&all),
-                })
-            }
-            Event::Reply(edge::Reply::Responses { responses, .. }) => {
-                self.relay(responses.first().map(|(_, response)| response))
-            }
-            Event::Reply(edge::Reply::Naming(Reply::Refused(Refusal::NoSuchClient))) => {
-                self.not_found()
-            }
-            event => fail(event),
+            respond(if context.transport.api().is_v3() {
+                Response::json(&all.iter().map(ClientService::published).collect::<Vec<_>>())
+            } else {
+                published_response(&all)
+            })
+        })
+    }
+
+    fn error(&self, failure: Failure) -> ApiError {
+        if failure == Failure::Naming(Refusal::NoSuchClient) {
+            self.not_found()
+        } else {
+            failure.into()
         }
     }
+
+    /// Passes on the response of the node that holds the connection. `response` is `None` if that node did not respond.
+    fn relay(&self, response: Option<&NodeResponse>) -> Next {
+        if response.is_some_and(|response| response.status == StatusCode::NOT_FOUND) {
+            return Err(self.not_found());
+        }
+        if let Some(data) = response.and_then(all_nodes::data::<Box<RawValue>>) {
+            return respond(Response::json(&data));
+        }
+        let text = format!(
+            "clientId [ {} ] belongs to another node, which has sent no data about it: try again, or ask that node",
+            self.client_id
+        );
+        Err(ApiError::new(ErrorFormat::Plain, StatusCode::SERVICE_UNAVAILABLE, 503, text))
+    }
+
+    fn not_found(&self) -> ApiError {
+        ApiError::not_found(format!("clientId [ {} ] not exist", self.client_id))
+    }
+
+    /// Response with the details of the client. `subscriber` comes from one of the client's subscriptions. It provides the
+    /// application and the SDK version. If the client is a connection, it also provides the address.
+    fn details_response(&self, subscriber: Option<&Subscriber>) -> Response {
+        #[derive(Serialize)]
+        #[serde(rename_all = "camelCase")]
+        struct Client<'a> {
+            client_id: &'a str,
+            ephemeral: bool,
+            client_type: &'static str,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            connect_type: Option<&'static str>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            app_name: Option<&'a str>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            version: Option<&'a str>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            client_ip: Option<&'a str>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            client_port: Option<u16>,
+        }
+        let (address, client_type, connect_type) = match self.client_id.rsplit_once('#') {
+            Some((address, _)) => (Some(address), "ipPort", None),
+            None => (subscriber.map(|subscriber| &*subscriber.address), "connection", Some("GRPC")),
+        };
+        let address = address.and_then(|address| address.rsplit_once(':'));
+        Response::json(&Client {
+            client_id: &self.client_id,
+            ephemeral: !self.client_id.ends_with("#false"),
+            client_type,
+            connect_type,
+            app_name: subscriber.map(|subscriber| &*subscriber.application),
+            version: subscriber.map(|subscriber| &*subscriber.agent),
+            client_ip: address.map(|(ip, _)| ip),
+            client_port: address.and_then(|(_, port)| port.parse().ok()),
+        })
+    }
+}
+
+/// Returns the member that holds the client's connection, if that member is another node and must be queried.
+fn other_node(context: &Context<'_>, client: &ClientName) -> Option<NodeId> {
+    let ClientName::Connection(id) = client else { return None };
+    let cluster = context.views.cluster().filter(|_| all_nodes::is_needed(context))?;
+    let member = cluster.members.iter().find(|member| member.node == id.node)?;
+    (!member.is_self && member.state != membership::State::Left).then_some(id.node)
 }
 
 #[cfg(test)]

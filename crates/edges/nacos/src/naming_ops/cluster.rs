@@ -4,36 +4,29 @@
 //! The health checker applies to persistent instances. Each instance is checked by one node (see the `naming` crate). The
 //! health status can be set through the API only if the checker is `NONE` (see module `health`).
 
-use super::fields::{outcome, resource, success_response};
+use super::fields::{apply, write_guard};
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, check},
+    operation::{Operation, check},
     wire::{error::ApiError, form::Form, json},
 };
-use naming::{Checker, ClusterSettings, Request, ServiceKey};
+use edge::ask;
+use naming::{Checker, ClusterSettings};
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
 
-#[derive(Debug)]
-pub(crate) struct UpdateCluster {
-    service: ServiceKey,
-    cluster_name: Arc<str>,
-    settings: ClusterSettings,
-}
-
-impl UpdateCluster {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let required = |name| form.non_blank(name).ok_or_else(|| ApiError::required(name));
-        required("clusterName")?;
-        let cluster_name = form.cluster_name()?;
-        let service = form.service()?;
-        let check_port = check::port(required("checkPort")?.parse().ok())?;
-        required("useInstancePort4Check")?;
-        let checks_instance_port = form.flag("useInstancePort4Check", true)?;
-        let checker = checker(required("healthChecker")?)?;
-        let metadata = form.metadata()?.unwrap_or_default();
-        let settings = ClusterSettings { checker, check_port, checks_instance_port, metadata };
-        Ok(Self { service, cluster_name, settings }.into())
-    }
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let required = |name| form.non_blank(name).ok_or_else(|| ApiError::required(name));
+    required("clusterName")?;
+    let cluster_name = form.cluster_name()?;
+    let service = form.service()?;
+    let check_port = check::port(required("checkPort")?.parse().ok())?;
+    required("useInstancePort4Check")?;
+    let checks_instance_port = form.flag("useInstancePort4Check", true)?;
+    let checker = checker(required("healthChecker")?)?;
+    let metadata = form.metadata()?.unwrap_or_default();
+    let settings = ClusterSettings { checker, check_port, checks_instance_port, metadata };
+    Ok(Operation::new(write_guard(&service), move |_| {
+        apply(ask::naming::UpdateCluster { service, cluster_name, settings }, "")
+    }))
 }
 
 fn checker(text: &str) -> Result<Checker, ApiError> {
@@ -71,27 +64,6 @@ fn checker(text: &str) -> Result<Checker, ApiError> {
         Some(_) | None => Err(ApiError::plain(
             "Param 'healthChecker' is illegal: its type is one of HTTP, NONE, TCP.",
         )),
-    }
-}
-
-impl Operate for UpdateCluster {
-    fn requirement(&self) -> Requirement {
-        Requirement::write(resource(&self.service))
-    }
-
-    fn run(&mut self, _: &mut Context<'_>) -> Step {
-        Step::Request(edge::Request::Naming(Request::UpdateCluster {
-            service: self.service.clone(),
-            cluster_name: self.cluster_name.clone(),
-            settings: self.settings.clone(),
-        }))
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match outcome(event) {
-            Ok(()) => Step::Respond(success_response(context.transport, "")),
-            Err(error) => Step::Fail(error),
-        }
     }
 }
 

@@ -1,78 +1,44 @@
 //! Deregisters an instance: gRPC `InstanceRequest` and `PersistentInstanceRequest` (`deregisterInstance`), `DELETE
 //! /v1/ns/instance`.
 
-use super::fields::{outcome, resource, success_response};
+use super::fields::{apply, client_id, read_address, write_guard};
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
-    wire::{error::ApiError, form::Form, response::Transport},
+    operation::Operation,
+    wire::{error::ApiError, form::Form},
 };
-use naming::{ClientId, Request, ServiceKey};
-use std::sync::Arc;
+use edge::ask;
+use naming::{InstanceAddress, ServiceKey};
 
-#[derive(Debug)]
-pub(crate) struct Deregister {
-    pub(crate) service: ServiceKey,
-    pub(crate) ip: Arc<str>,
-    pub(crate) port: u16,
-    pub(crate) cluster_name: Arc<str>,
-    /// False for a persistent instance.
-    pub(crate) ephemeral: bool,
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    read(form, form.flag("ephemeral", true)?)
 }
 
-impl Deregister {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        Self::read(form, form.flag("ephemeral", true)?)
+/// Parses a request of the console, which can deregister only persistent instances.
+pub(crate) fn persistent(form: &Form) -> Result<Operation, ApiError> {
+    if form.flag("ephemeral", false)? {
+        return Err(ApiError::plain(
+            "an ephemeral instance cannot be removed here, because its client would register it again: disable it",
+        ));
     }
-
-    /// Parses a request of the console, which can deregister only persistent instances.
-    pub(crate) fn persistent(form: &Form) -> Result<Operation, ApiError> {
-        if form.flag("ephemeral", false)? {
-            return Err(ApiError::plain(
-                "an ephemeral instance cannot be removed here, because its client would register it again: disable it",
-            ));
-        }
-        Self::read(form, false)
-    }
-
-    fn read(form: &Form, ephemeral: bool) -> Result<Operation, ApiError> {
-        let service = form.service()?;
-        let (ip, port) = form.address()?;
-        let cluster_name = form.cluster_name()?;
-        Ok(Self { service, ip, port, cluster_name, ephemeral }.into())
-    }
+    read(form, false)
 }
 
-impl Operate for Deregister {
-    fn requirement(&self) -> Requirement {
-        Requirement::write(resource(&self.service))
-    }
+fn read(form: &Form, ephemeral: bool) -> Result<Operation, ApiError> {
+    Ok(deregister(form.service()?, read_address(form)?, ephemeral))
+}
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        if !self.ephemeral {
-            let (service, ip, port) = (self.service.clone(), self.ip.clone(), self.port);
-            return Step::Request(edge::Request::Naming(Request::DeregisterPersistent {
-                service,
-                ip,
-                port,
-            }));
+pub(super) fn deregister(
+    service: ServiceKey,
+    address: InstanceAddress,
+    ephemeral: bool,
+) -> Operation {
+    const KIND: &str = "deregisterInstance";
+    let InstanceAddress { ip, port, cluster_name } = address;
+    Operation::new(write_guard(&service), move |context| {
+        if !ephemeral {
+            return apply(ask::naming::DeregisterPersistent { service, ip, port }, KIND);
         }
-        let client = match context.transport {
-            Transport::Grpc { .. } => ClientId::Connection(context.facts.connection),
-            Transport::Http { .. } => ClientId::Address { ip: self.ip.clone(), port: self.port },
-        };
-        Step::Request(edge::Request::Naming(Request::Deregister {
-            client,
-            service: self.service.clone(),
-            ip: self.ip.clone(),
-            port: self.port,
-            cluster_name: self.cluster_name.clone(),
-        }))
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match outcome(event) {
-            Ok(()) => Step::Respond(success_response(context.transport, "deregisterInstance")),
-            Err(error) => Step::Fail(error),
-        }
-    }
+        let client = client_id(context, &ip, port);
+        apply(ask::naming::Deregister { client, service, ip, port, cluster_name }, KIND)
+    })
 }

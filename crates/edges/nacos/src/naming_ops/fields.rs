@@ -1,8 +1,8 @@
 //! Common parameters of registry operations: fields of gRPC requests, and HTTP parameters.
 
-use super::{Deregister, Register, refusal_text::refusal_text};
+use super::{deregister::deregister, refusal_text::refusal_text, register::register};
 use crate::{
-    operation::{Event, Operation, check, failure},
+    operation::{Context, Guard, Next, Operation, Step, check, respond},
     wire::{
         error::{ApiError, ErrorCode, ErrorFormat},
         form::{self, Form},
@@ -13,8 +13,10 @@ use crate::{
     },
 };
 use access::Resource;
+use base::Consistency;
+use edge::ask::Ask;
 use http::StatusCode;
-use naming::{Instance, LimitedText, Outcome, Refusal, Reply, ServiceKey, ServiceKind};
+use naming::{ClientId, Instance, InstanceAddress, LimitedText, Refusal, ServiceKey, ServiceKind};
 use serde::Deserialize;
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -184,17 +186,10 @@ fn instance_operation(
         return Err(ApiError::plain("Param 'ip' is required."));
     }
     match request.r#type.as_deref() {
-        Some("registerInstance") => {
-            Ok(Register { service, instance: Instance { ephemeral, ..instance } }.into())
+        Some("registerInstance") => Ok(register(service, Instance { ephemeral, ..instance })),
+        Some("deregisterInstance") => {
+            Ok(deregister(service, InstanceAddress::of(&instance), ephemeral))
         }
-        Some("deregisterInstance") => Ok(Deregister {
-            service,
-            ip: instance.ip,
-            port: instance.port,
-            cluster_name: instance.cluster_name,
-            ephemeral,
-        }
-        .into()),
         Some(other) => refuse(format!("Unsupported request type {other}")),
         None => refuse("Unsupported request type null".to_owned()),
     }
@@ -246,13 +241,31 @@ pub(crate) fn success_response(transport: &Transport, kind: &'static str) -> Res
     }
 }
 
-pub(crate) fn outcome(event: Event) -> Result<(), ApiError> {
-    match event {
-        Event::Reply(edge::Reply::Naming(
-            Reply::Done | Reply::Outcome(Outcome::Done | Outcome::Edited(_)),
-        )) => Ok(()),
-        event => Err(failure(event)),
+/// Sends a change to the registry, and confirms it with [`success_response`].
+pub(super) fn apply<A: Ask>(change: A, kind: &'static str) -> Next {
+    Step::ask(change, move |context, _| respond(success_response(context.transport, kind)))
+}
+
+/// Owner of an ephemeral instance: its gRPC connection, or else its address.
+pub(super) fn client_id(context: &Context<'_>, ip: &Arc<str>, port: u16) -> ClientId {
+    match context.transport {
+        Transport::Grpc { .. } => ClientId::Connection(context.facts.connection),
+        Transport::Http { .. } => ClientId::Address { ip: ip.clone(), port },
     }
+}
+
+/// Reads the address of an instance from HTTP parameters.
+pub(super) fn read_address(form: &Form) -> Result<InstanceAddress, ApiError> {
+    let (ip, port) = form.address()?;
+    Ok(InstanceAddress { ip, port, cluster_name: form.cluster_name()? })
+}
+
+pub(super) fn read_guard(service: &ServiceKey) -> Guard {
+    Guard::read(resource(service), Consistency::Stale)
+}
+
+pub(super) fn write_guard(service: &ServiceKey) -> Guard {
+    Guard::write(resource(service))
 }
 
 /// Converts a refusal by the registry to an error.

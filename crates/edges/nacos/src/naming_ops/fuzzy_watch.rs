@@ -5,7 +5,7 @@
 
 use super::refusal_text::refusal_text;
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, check, fail},
+    operation::{Context, Guard, Next, Operation, Step, check, respond},
     session::fuzzy_watch::{HELD_NAMES_MAX, WATCHED_NAMES_MAX, read_service_key},
     wire::{
         error::{ApiError, ErrorFormat},
@@ -16,8 +16,9 @@ use crate::{
 };
 use access::Resource;
 use base::Consistency;
+use edge::ask::{self, Failure};
 use http::StatusCode;
-use naming::{Pattern, Refusal, Reply, Request, ServiceKey};
+use naming::{Pattern, Refusal, ServiceKey};
 use serde::Deserialize;
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -25,15 +26,6 @@ use std::{collections::BTreeSet, sync::Arc};
 const TOO_MANY_PATTERNS: u16 = 50_310;
 /// Error code for a pattern that matches too many names.
 const TOO_MANY_MATCHES: u16 = 50_311;
-
-#[derive(Debug)]
-pub(crate) struct WatchServices {
-    /// Pattern as the client wrote it. The client identifies its watch by this text.
-    text: Arc<str>,
-    pattern: Pattern,
-    /// State that the client sent to start the watch; `None` if the request cancels the watch.
-    watch: Option<ClientState>,
-}
 
 /// State of a watching client: the service names that it already knows, and whether it still waits for the initial list.
 #[derive(Debug)]
@@ -54,32 +46,35 @@ struct Body {
     received_group_keys: Option<Vec<String>>,
 }
 
-impl WatchServices {
-    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
-        let body: Body = json.read()?;
-        let text = body.group_key_pattern.unwrap_or_default();
-        let pattern = read(&text)?;
-        let watch = match body.watch_type.as_deref() {
-            None | Some("WATCH") => {
-                // In an initial request, `receivedGroupKeys` is ignored, so the client is sent all names.
-                let is_initial = body.initializing.unwrap_or(true);
-                let received = body.received_group_keys.filter(|_| !is_initial).unwrap_or_default();
-                let received = received.iter().take(HELD_NAMES_MAX);
-                let names = received.filter_map(|text| read_service_key(text));
-                Some(ClientState {
-                    names: names.filter(|key| pattern.matches(key)).collect(),
-                    is_initial,
-                })
-            }
-            Some("CANCEL_WATCH") => None,
-            Some(other) => {
-                let format = ErrorFormat::ErrorResponse { result_code: 400 };
-                let text = format!("Unsupported request type {other}");
-                return Err(ApiError::new(format, StatusCode::BAD_REQUEST, 400, text));
-            }
-        };
-        Ok(Self { text: text.into(), pattern, watch }.into())
-    }
+pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+    let body: Body = json.read()?;
+    let text = body.group_key_pattern.unwrap_or_default();
+    let pattern = read(&text)?;
+    let watch = match body.watch_type.as_deref() {
+        None | Some("WATCH") => {
+            // In an initial request, `receivedGroupKeys` is ignored, so the client is sent all names.
+            let is_initial = body.initializing.unwrap_or(true);
+            let received = body.received_group_keys.filter(|_| !is_initial).unwrap_or_default();
+            let received = received.iter().take(HELD_NAMES_MAX);
+            let names = received.filter_map(|text| read_service_key(text));
+            Some(ClientState {
+                names: names.filter(|key| pattern.matches(key)).collect(),
+                is_initial,
+            })
+        }
+        Some("CANCEL_WATCH") => None,
+        Some(other) => {
+            let format = ErrorFormat::ErrorResponse { result_code: 400 };
+            let text = format!("Unsupported request type {other}");
+            return Err(ApiError::new(format, StatusCode::BAD_REQUEST, 400, text));
+        }
+    };
+    let Pattern { namespace, group, .. } = pattern.clone();
+    let names = Resource::Service { namespace, group, name: "*".into() };
+    Ok(Operation::new(Guard::read(names, Consistency::Stale), move |context| match watch {
+        Some(known) => start(text.into(), pattern, known),
+        None => cancel(context, &text),
+    }))
 }
 
 /// Parses `namespace>>group>>name`. The last two parts can contain `*`.
@@ -103,70 +98,36 @@ fn read(text: &str) -> Result<Pattern, ApiError> {
     })
 }
 
-impl Operate for WatchServices {
-    fn requirement(&self) -> Requirement {
-        let Pattern { namespace, group, .. } = self.pattern.clone();
-        let names = Resource::Service { namespace, group, name: "*".into() };
-        Requirement::read(names, Consistency::Stale)
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let pattern = self.pattern.clone();
-        if self.watch.is_some() {
-            return Step::Request(edge::Request::Naming(Request::Watch { pattern }));
+/// `text` is the pattern as the client wrote it. The client identifies its watch by this text.
+fn start(text: Arc<str>, pattern: Pattern, known: ClientState) -> Next {
+    Step::try_ask(ask::naming::Watch { pattern: pattern.clone() }, move |context, watching| {
+        let refuse = |code, text: &str| {
+            respond(context.transport.grpc_response(500, code, Some(text), Empty {}))
+        };
+        if let Err(Failure::Naming(refusal @ Refusal::TooManyPatterns { .. })) = &watching {
+            return refuse(TOO_MANY_PATTERNS, &refusal_text(refusal));
         }
+        watching?;
+        let matches = |view: &naming::ServiceView| pattern.matches(&view.key);
+        let found =
+            context.views.services(Some(&pattern.namespace), &matches, 0, WATCHED_NAMES_MAX + 1);
+        let found: Vec<ServiceKey> = found.items.iter().map(|view| view.key.clone()).collect();
         let watched = &mut context.client.watched_services;
-        match watched.cancel(&self.text) {
-            Some(pattern) if !watched.watches(&pattern) => {
-                Step::Request(edge::Request::Naming(Request::Unwatch { pattern }))
-            }
-            Some(_) | None => Step::Respond(context.transport.ok(Empty {})),
+        if watched.watch(text, pattern, &found, known.names, known.is_initial) {
+            return refuse(TOO_MANY_MATCHES, "fuzzy watch pattern matched count over limit");
         }
-    }
+        respond(context.transport.ok(Empty {}))
+    })
+}
 
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        let transport = context.transport;
-        match (event, self.watch.take()) {
-            (Event::Reply(edge::Reply::Naming(Reply::Done)), None) => {
-                Step::Respond(transport.ok(Empty {}))
-            }
-            (
-                Event::Reply(edge::Reply::Naming(Reply::Done)),
-                Some(ClientState { names, is_initial }),
-            ) => {
-                let pattern = &self.pattern;
-                let matches = |view: &naming::ServiceView| pattern.matches(&view.key);
-                let (namespace, limit) = (Some(&*pattern.namespace), WATCHED_NAMES_MAX + 1);
-                let found = context.views.services(namespace, &matches, 0, limit);
-                let found: Vec<ServiceKey> = found.items.iter().map(|v| v.key.clone()).collect();
-                let (text, pattern) = (self.text.clone(), pattern.clone());
-                let watched = &mut context.client.watched_services;
-                if watched.watch(text, pattern, &found, names, is_initial) {
-                    let text = "fuzzy watch pattern matched count over limit";
-                    return Step::Respond(transport.grpc_response(
-                        500,
-                        TOO_MANY_MATCHES,
-                        Some(text),
-                        Empty {},
-                    ));
-                }
-                Step::Respond(transport.ok(Empty {}))
-            }
-            (
-                Event::Reply(edge::Reply::Naming(Reply::Refused(
-                    refusal @ Refusal::TooManyPatterns { .. },
-                ))),
-                _,
-            ) => {
-                let text = refusal_text(&refusal);
-                Step::Respond(transport.grpc_response(
-                    500,
-                    TOO_MANY_PATTERNS,
-                    Some(&text),
-                    Empty {},
-                ))
-            }
-            (event, _) => fail(event),
+fn cancel(context: &mut Context<'_>, text: &str) -> Next {
+    let watched = &mut context.client.watched_services;
+    match watched.cancel(text) {
+        Some(pattern) if !watched.watches(&pattern) => {
+            Step::ask(ask::naming::Unwatch { pattern }, |context, ()| {
+                respond(context.transport.ok(Empty {}))
+            })
         }
+        Some(_) | None => respond(context.transport.ok(Empty {})),
     }
 }

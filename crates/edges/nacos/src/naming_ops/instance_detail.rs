@@ -1,8 +1,8 @@
 //! Shows one instance: `GET /v1/ns/instance`, `/v2/ns/instance`, `/v3/admin/ns/instance`.
 
-use super::fields::resource;
+use super::fields::{read_address, read_guard};
 use crate::{
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Context, Next, Operation, respond},
     wire::{
         error::ApiError,
         form::Form,
@@ -10,74 +10,50 @@ use crate::{
         service_info::{self, Host},
     },
 };
-use base::Consistency;
 use edge::Views;
 use naming::{Instance, InstanceAddress, ServiceKey};
 use serde::Serialize;
 use std::{collections::BTreeMap, sync::Arc};
 
-#[derive(Debug)]
-pub(crate) struct ShowInstance {
-    service: ServiceKey,
-    ip: Arc<str>,
-    port: u16,
-    cluster_name: Arc<str>,
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let (service, address) = (form.service()?, read_address(form)?);
+    Ok(Operation::new(read_guard(&service), move |context| show(context, &service, &address)))
 }
 
-impl ShowInstance {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let service = form.service()?;
-        let (ip, port) = form.address()?;
-        Ok(Self { service, ip, port, cluster_name: form.cluster_name()? }.into())
+fn show(context: &Context<'_>, service: &ServiceKey, address: &InstanceAddress) -> Next {
+    #[derive(Serialize)]
+    #[serde(rename_all = "camelCase")]
+    struct InstanceInfo<'a> {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        service: Option<&'a str>,
+        /// Same value as `service`, under the field name that v2 uses.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        service_name: Option<&'a str>,
+        ip: &'a str,
+        port: u16,
+        cluster_name: &'a str,
+        weight: f64,
+        healthy: bool,
+        instance_id: &'a str,
+        metadata: &'a BTreeMap<Arc<str>, Arc<str>>,
     }
-}
-
-impl Operate for ShowInstance {
-    fn requirement(&self) -> Requirement {
-        Requirement::read(resource(&self.service), Consistency::Stale)
+    let instance = find_instance(context.views, service, address)?;
+    let grouped_name = service.grouped_name();
+    if context.transport.api().is_v3() {
+        let host = Host::with_client_id(&grouped_name, &instance, instance.healthy);
+        return respond(Response::json(&host));
     }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        #[derive(Serialize)]
-        #[serde(rename_all = "camelCase")]
-        struct InstanceInfo<'a> {
-            #[serde(skip_serializing_if = "Option::is_none")]
-            service: Option<&'a str>,
-            /// Same value as `service`, under the field name that v2 uses.
-            #[serde(skip_serializing_if = "Option::is_none")]
-            service_name: Option<&'a str>,
-            ip: &'a str,
-            port: u16,
-            cluster_name: &'a str,
-            weight: f64,
-            healthy: bool,
-            instance_id: &'a str,
-            metadata: &'a BTreeMap<Arc<str>, Arc<str>>,
-        }
-        let Self { service, ip, port, cluster_name } = self;
-        let address =
-            InstanceAddress { ip: ip.clone(), port: *port, cluster_name: cluster_name.clone() };
-        let instance = match find_instance(context.views, service, &address) {
-            Ok(instance) => instance,
-            Err(error) => return Step::Fail(error),
-        };
-        let grouped_name = service.grouped_name();
-        if context.transport.api().is_v3() {
-            let host = Host::with_client_id(&grouped_name, &instance, instance.healthy);
-            return Step::Respond(Response::json(&host));
-        }
-        Step::Respond(Response::json(&InstanceInfo {
-            service: Some(&*grouped_name).filter(|_| !context.transport.has_envelope()),
-            service_name: Some(&*grouped_name).filter(|_| context.transport.has_envelope()),
-            ip: &instance.ip,
-            port: instance.port,
-            cluster_name: &instance.cluster_name,
-            weight: instance.weight,
-            healthy: instance.healthy,
-            instance_id: &service_info::instance_id(&grouped_name, &instance),
-            metadata: &instance.metadata,
-        }))
-    }
+    respond(Response::json(&InstanceInfo {
+        service: Some(&*grouped_name).filter(|_| !context.transport.has_envelope()),
+        service_name: Some(&*grouped_name).filter(|_| context.transport.has_envelope()),
+        ip: &instance.ip,
+        port: instance.port,
+        cluster_name: &instance.cluster_name,
+        weight: instance.weight,
+        healthy: instance.healthy,
+        instance_id: &service_info::instance_id(&grouped_name, &instance),
+        metadata: &instance.metadata,
+    }))
 }
 
 /// Finds the instance at an address. If there is none, returns an error with Nacos's text.

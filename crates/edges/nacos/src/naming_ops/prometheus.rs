@@ -3,7 +3,7 @@
 
 use super::fields::resource;
 use crate::{
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Context, Guard, Next, Operation, respond},
     wire::{
         error::ApiError,
         form::{self, Form},
@@ -22,7 +22,7 @@ const CLUSTER_LABEL: &str = "__meta_clusterName";
 /// Lists all instances of the selected services that the caller may read. Unhealthy ones are included, because
 /// Prometheus must monitor them too.
 #[derive(Debug)]
-pub(crate) struct ListTargets {
+struct ListTargets {
     /// `None` means all namespaces.
     namespace: Option<Arc<str>>,
     /// Name of the service, in any group; `None` means all services.
@@ -55,42 +55,38 @@ fn label(name: &str) -> String {
     if is_valid { label } else { format!("_{label}") }
 }
 
-impl ListTargets {
-    pub(crate) fn all(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self { namespace: None, service: None }.into())
-    }
-
-    /// Parses the end of the path: the id of the namespace, optionally followed by `/service/` and a name.
-    pub(crate) fn within(below: &str) -> Result<Operation, ApiError> {
-        let (namespace, service) = match below.split_once("/service/") {
-            Some((namespace, service)) => (namespace, Some(service.to_owned())),
-            None => (below, None),
-        };
-        Ok(Self { namespace: Some(form::canonical(Some(namespace))), service }.into())
-    }
+pub(crate) fn all(_: &Form) -> Result<Operation, ApiError> {
+    Ok(ListTargets { namespace: None, service: None }.into_operation())
 }
 
-impl Operate for ListTargets {
+/// Parses the end of the path: the id of the namespace, optionally followed by `/service/` and a name.
+pub(crate) fn within(below: &str) -> Result<Operation, ApiError> {
+    let (namespace, service) = match below.split_once("/service/") {
+        Some((namespace, service)) => (namespace, Some(service.to_owned())),
+        None => (below, None),
+    };
+    Ok(ListTargets { namespace: Some(form::canonical(Some(namespace))), service }.into_operation())
+}
+
+impl ListTargets {
     /// Requires only a login, because the services are not known yet. `run` returns only services that the caller may read.
-    fn requirement(&self) -> Requirement {
-        Requirement::Permission {
-            action: Action::Read,
-            resources: Vec::new(),
-            consistency: Consistency::Stale,
-        }
+    fn into_operation(self) -> Operation {
+        let guard = Guard::all(Action::Read, Vec::new(), Consistency::Stale);
+        Operation::new(guard, move |context| self.run(context))
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
+    fn run(&self, context: &Context<'_>) -> Next {
         let access = context.views.access();
         let matches = |view: &ServiceView| {
             let has_name = self.service.as_ref().is_none_or(|name| **name == *view.key.name);
-            let may_read =
-                || access.allows(context.principal, Action::Read, &resource(&view.key)).is_ok();
+            let may_read = || {
+                access.allows(&context.call.principal, Action::Read, &resource(&view.key)).is_ok()
+            };
             has_name && may_read()
         };
         let found = context.views.services(self.namespace.as_deref(), &matches, 0, usize::MAX);
         let instances = found.items.iter().flat_map(|view| view.instances.iter());
         let targets: Vec<Target<'_>> = instances.map(|instance| Target::of(instance)).collect();
-        Step::Respond(Response::json(&targets))
+        respond(Response::json(&targets))
     }
 }

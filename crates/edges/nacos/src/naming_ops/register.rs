@@ -2,61 +2,34 @@
 //! /v1/ns/instance`.
 
 use super::{
-    Beat,
-    fields::{self, outcome, resource, success_response},
+    beat,
+    fields::{self, apply, client_id, write_guard},
 };
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
-    wire::{error::ApiError, form::Form, response::Transport},
+    operation::{Attempt, Operation},
+    wire::{error::ApiError, form::Form},
 };
-use naming::{ClientId, Instance, Request, ServiceKey};
+use edge::ask;
+use naming::{Instance, ServiceKey};
 
-#[derive(Debug)]
-pub(crate) struct Register {
-    pub(crate) service: ServiceKey,
-    pub(crate) instance: Instance,
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    Ok(register(form.service()?, fields::read_instance(form)?))
 }
 
-impl Register {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let (service, instance) = (form.service()?, fields::read_instance(form)?);
-        Ok(Self { service, instance }.into())
-    }
+/// Request of v3. With `heartBeat=true` it is a beat and registers nothing.
+pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
+    if form.flag("heartBeat", false)? { beat::light(form) } else { from_http(form) }
 }
 
-impl Register {
-    /// Request of v3. With `heartBeat=true` it is a beat and registers nothing.
-    pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
-        if form.flag("heartBeat", false)? { Beat::light(form) } else { Self::from_http(form) }
-    }
-}
-
-impl Operate for Register {
-    fn requirement(&self) -> Requirement {
-        Requirement::write(resource(&self.service))
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let (service, instance) = (self.service.clone(), self.instance.clone());
+pub(super) fn register(service: ServiceKey, instance: Instance) -> Operation {
+    const KIND: &str = "registerInstance";
+    let attempt = Attempt::Register(service.clone(), (instance.ip.clone(), instance.port));
+    let operation = Operation::new(write_guard(&service), |context| {
         if !instance.ephemeral {
-            return Step::Request(edge::Request::Naming(Request::RegisterPersistent {
-                service,
-                instance,
-            }));
+            return apply(ask::naming::RegisterPersistent { service, instance }, KIND);
         }
-        let client = match context.transport {
-            Transport::Grpc { .. } => ClientId::Connection(context.facts.connection),
-            Transport::Http { .. } => {
-                ClientId::Address { ip: instance.ip.clone(), port: instance.port }
-            }
-        };
-        Step::Request(edge::Request::Naming(Request::Register { client, service, instance }))
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match outcome(event) {
-            Ok(()) => Step::Respond(success_response(context.transport, "registerInstance")),
-            Err(error) => Step::Fail(error),
-        }
-    }
+        let client = client_id(context, &instance.ip, instance.port);
+        apply(ask::naming::Register { client, service, instance }, KIND)
+    });
+    operation.reported_as(attempt)
 }

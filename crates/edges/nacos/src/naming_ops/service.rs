@@ -1,68 +1,60 @@
 //! Creates, updates and removes a service: `POST`, `PUT` and `DELETE /v1/ns/service`. The module
 //! `service_detail` serves `GET`.
 
-use super::fields::{outcome, resource, success_response};
+use super::fields::{apply, write_guard};
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
+    operation::Operation,
     wire::{error::ApiError, form::Form, json},
 };
-use naming::{Request, Selector, ServiceKey, ServiceKind, ServiceMetadata};
+use edge::ask::{
+    Ask,
+    naming::{CreateService, RemoveService, UpdateService},
+};
+use naming::{Selector, ServiceKey, ServiceKind, ServiceMetadata};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-#[derive(Debug)]
-pub(crate) struct ManageService {
-    service: ServiceKey,
-    action: Action,
+/// Parses a v1 request to create a service. The parameter `ephemeral` is ignored, and the first
+/// registration decides whether the service is ephemeral or persistent. This is needed because
+/// some clients create a service as ephemeral and then register persistent instances, which
+/// Nacos accepts.
+pub(crate) fn create(form: &Form) -> Result<Operation, ApiError> {
+    let service = form.service()?;
+    let metadata = read_metadata(form, form.non_blank("protectThreshold").unwrap_or("0"))?;
+    Ok(change(&service, CreateService { service: service.clone(), metadata }))
 }
 
-#[derive(Clone, Debug, PartialEq)]
-enum Action {
-    Create(ServiceMetadata),
-    Update(ServiceMetadata),
-    Remove,
+pub(crate) fn create_v2(form: &Form) -> Result<Operation, ApiError> {
+    let service = form.service()?;
+    let mut metadata = read_metadata(form, form.non_blank("protectThreshold").unwrap_or("0"))?;
+    // The parameter `ephemeral` decides the kind of the service; if it is absent, the first registration decides.
+    // Official Nacos 2.5.1 instead always creates a persistent service, and then refuses ephemeral instances.
+    metadata.kind = form.boolean("ephemeral")?.map(|ephemeral| match ephemeral {
+        true => ServiceKind::Ephemeral,
+        false => ServiceKind::Persistent,
+    });
+    Ok(change(&service, CreateService { service: service.clone(), metadata }))
 }
 
-impl ManageService {
-    /// Parses a v1 request to create a service. The parameter `ephemeral` is ignored, and the first
-    /// registration decides whether the service is ephemeral or persistent. This is needed because
-    /// some clients create a service as ephemeral and then register persistent instances, which
-    /// Nacos accepts.
-    pub(crate) fn create(form: &Form) -> Result<Operation, ApiError> {
-        let service = form.service()?;
-        let metadata = read_metadata(form, form.non_blank("protectThreshold").unwrap_or("0"))?;
-        Ok(Self { service, action: Action::Create(metadata) }.into())
-    }
+pub(crate) fn update(form: &Form) -> Result<Operation, ApiError> {
+    let service = form.service()?;
+    let threshold = form.non_blank("protectThreshold");
+    let threshold = threshold.ok_or_else(|| ApiError::required("protectThreshold"))?;
+    let metadata = read_metadata(form, threshold)?;
+    Ok(change(&service, UpdateService { service: service.clone(), metadata }))
+}
 
-    pub(crate) fn create_v2(form: &Form) -> Result<Operation, ApiError> {
-        let service = form.service()?;
-        let mut metadata = read_metadata(form, form.non_blank("protectThreshold").unwrap_or("0"))?;
-        // The parameter `ephemeral` decides the kind of the service; if it is absent, the first registration decides.
-        // Official Nacos 2.5.1 instead always creates a persistent service, and then refuses ephemeral instances.
-        metadata.kind = form.boolean("ephemeral")?.map(|ephemeral| match ephemeral {
-            true => ServiceKind::Ephemeral,
-            false => ServiceKind::Persistent,
-        });
-        Ok(Self { service, action: Action::Create(metadata) }.into())
-    }
+/// Like v1, but the protect threshold is optional.
+pub(crate) fn update_v2(form: &Form) -> Result<Operation, ApiError> {
+    let service = form.service()?;
+    let threshold = form.non_blank("protectThreshold").unwrap_or("0");
+    let metadata = read_metadata(form, threshold)?;
+    Ok(change(&service, UpdateService { service: service.clone(), metadata }))
+}
 
-    pub(crate) fn update(form: &Form) -> Result<Operation, ApiError> {
-        let service = form.service()?;
-        let threshold = form.non_blank("protectThreshold");
-        let threshold = threshold.ok_or_else(|| ApiError::required("protectThreshold"))?;
-        Ok(Self { service, action: Action::Update(read_metadata(form, threshold)?) }.into())
-    }
-
-    /// Like v1, but the protect threshold is optional.
-    pub(crate) fn update_v2(form: &Form) -> Result<Operation, ApiError> {
-        let service = form.service()?;
-        let threshold = form.non_blank("protectThreshold").unwrap_or("0");
-        Ok(Self { service, action: Action::Update(read_metadata(form, threshold)?) }.into())
-    }
-
-    pub(crate) fn remove(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self { service: form.service()?, action: Action::Remove }.into())
-    }
+pub(crate) fn remove(form: &Form) -> Result<Operation, ApiError> {
+    let service = form.service()?;
+    Ok(change(&service, RemoveService { service: service.clone() }))
 }
 
 /// JSON format of a selector.
@@ -121,25 +113,6 @@ fn selector(text: &str) -> Result<Selector, ApiError> {
     }
 }
 
-impl Operate for ManageService {
-    fn requirement(&self) -> Requirement {
-        Requirement::write(resource(&self.service))
-    }
-
-    fn run(&mut self, _: &mut Context<'_>) -> Step {
-        let service = self.service.clone();
-        let request = match self.action.clone() {
-            Action::Create(metadata) => Request::CreateService { service, metadata },
-            Action::Update(metadata) => Request::UpdateService { service, metadata },
-            Action::Remove => Request::RemoveService { service },
-        };
-        Step::Request(edge::Request::Naming(request))
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match outcome(event) {
-            Ok(()) => Step::Respond(success_response(context.transport, "")),
-            Err(error) => Step::Fail(error),
-        }
-    }
+fn change(service: &ServiceKey, request: impl Ask + Send) -> Operation {
+    Operation::new(write_guard(service), |_| apply(request, ""))
 }

@@ -5,19 +5,19 @@
 
 use super::{
     clients::{SubscriberInfo, format_client_id},
-    fields::resource,
+    fields::read_guard,
 };
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, all_nodes, fail},
+    operation::{Context, Next, Operation, Step, all_nodes, respond},
     wire::{error::ApiError, form::Form, response::Response},
 };
-use base::Consistency;
-use naming::{ClientName, Reply, Request, ServiceKey, SubscribingClient};
+use edge::ask;
+use naming::{ClientName, ServiceKey, SubscribingClient};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 #[derive(Debug)]
-pub(crate) struct ListServiceClients {
+struct ListServiceClients {
     service: ServiceKey,
     publishers: bool,
     /// Includes only clients or instances with this IP address.
@@ -26,38 +26,19 @@ pub(crate) struct ListServiceClients {
     port: Option<u16>,
 }
 
-impl ListServiceClients {
-    pub(crate) fn publishers(form: &Form) -> Result<Operation, ApiError> {
-        Self::read(form, true)
-    }
+pub(crate) fn publishers(form: &Form) -> Result<Operation, ApiError> {
+    read(form, true)
+}
 
-    pub(crate) fn subscribers(form: &Form) -> Result<Operation, ApiError> {
-        Self::read(form, false)
-    }
+pub(crate) fn subscribers(form: &Form) -> Result<Operation, ApiError> {
+    read(form, false)
+}
 
-    fn read(form: &Form, publishers: bool) -> Result<Operation, ApiError> {
-        let (ip, port) = (form.non_blank("ip").map(str::to_owned), form.non_blank("port"));
-        // The parameter filter has already checked the port.
-        let port = port.and_then(|port| port.parse().ok());
-        Ok(Self { service: form.service()?, publishers, ip, port }.into())
-    }
-
-    /// Passes this request to all nodes.
-    fn request_all_nodes(&self, context: &Context<'_>) -> Step {
-        let (service, port) = (self.service.grouped_name(), self.port.map(|port| port.to_string()));
-        let parameters = [
-            ("namespaceId", &*self.service.namespace),
-            ("serviceName", &service),
-            ("ip", self.ip.as_deref().unwrap_or_default()),
-            ("port", port.as_deref().unwrap_or_default()),
-        ];
-        all_nodes::request(context, None, &context.transport.request_name(), &parameters)
-    }
-
-    fn matches(&self, ip: &str, port: Option<u16>) -> bool {
-        self.ip.as_deref().is_none_or(|selected| selected == ip)
-            && self.port.is_none_or(|selected| Some(selected) == port)
-    }
+fn read(form: &Form, publishers: bool) -> Result<Operation, ApiError> {
+    let (ip, port) = (form.non_blank("ip").map(str::to_owned), form.non_blank("port"));
+    // The parameter filter has already checked the port.
+    let port = port.and_then(|port| port.parse().ok());
+    Ok(ListServiceClients { service: form.service()?, publishers, ip, port }.into_operation())
 }
 
 #[derive(Serialize)]
@@ -73,32 +54,16 @@ struct ServiceClient<'a> {
     subscriber: Option<SubscriberInfo<'a>>,
 }
 
-impl Operate for ListServiceClients {
-    fn requirement(&self) -> Requirement {
-        Requirement::read(resource(&self.service), Consistency::Stale)
+impl ListServiceClients {
+    fn into_operation(self) -> Operation {
+        Operation::new(read_guard(&self.service), move |context| {
+            if self.publishers { self.list_publishers() } else { self.list_subscribers(context) }
+        })
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        if !self.publishers && all_nodes::is_needed(context) {
-            return self.request_all_nodes(context);
-        }
-        let service = self.service.clone();
-        Step::Request(edge::Request::Naming(if self.publishers {
-            Request::PublishersOf { service }
-        } else {
-            Request::SubscribingClients { service }
-        }))
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        if let Event::Reply(edge::Reply::Responses { responses, silent }) = event {
-            return all_nodes::respond::<Vec<Box<RawValue>>>(responses, silent, |all| {
-                Response::json(&all)
-            });
-        }
-        let is_v3 = context.transport.api().is_v3();
-        let clients: Vec<ServiceClient<'_>> = match &event {
-            Event::Reply(edge::Reply::Naming(Reply::Publishers(all))) => all
+    fn list_publishers(self) -> Next {
+        Step::ask(ask::naming::PublishersOf { service: self.service.clone() }, move |_, all| {
+            let clients = all
                 .iter()
                 .filter(|(_, address)| self.matches(&address.ip, Some(address.port)))
                 .map(|(client, address)| ServiceClient {
@@ -107,12 +72,19 @@ impl Operate for ListServiceClients {
                     port: address.port,
                     cluster_name: Some(address.cluster_name.to_string()),
                     subscriber: None,
-                })
-                .collect(),
-            Event::Reply(edge::Reply::Naming(Reply::SubscribingClients(all))) => all
-                .clients
-                .iter()
-                .filter_map(|SubscribingClient { connection, subscriber, .. }| {
+                });
+            respond(Response::json(&clients.collect::<Vec<_>>()))
+        })
+    }
+
+    fn list_subscribers(self, context: &Context<'_>) -> Next {
+        if all_nodes::is_needed(context) {
+            return self.request_all_nodes(context);
+        }
+        let (service, is_v3) = (self.service.clone(), context.transport.api().is_v3());
+        Step::ask(ask::naming::SubscribingClients { service }, move |_, all| {
+            let clients = all.clients.iter().filter_map(
+                |SubscribingClient { connection, subscriber, .. }| {
                     let (ip, port) = subscriber.address.rsplit_once(':').unwrap_or_default();
                     let port = port.parse().ok();
                     // A request with `port=0` matches any port. Users may search for port 0 because
@@ -124,10 +96,27 @@ impl Operate for ListServiceClients {
                         cluster_name: None,
                         subscriber: is_v3.then(|| SubscriberInfo::of(subscriber)),
                     })
-                })
-                .collect(),
-            _ => return fail(event),
-        };
-        Step::Respond(Response::json(&clients))
+                },
+            );
+            respond(Response::json(&clients.collect::<Vec<_>>()))
+        })
+    }
+
+    /// Passes this request to all nodes.
+    fn request_all_nodes(&self, context: &Context<'_>) -> Next {
+        let (service, port) = (self.service.grouped_name(), self.port.map(|port| port.to_string()));
+        let parameters = [
+            ("namespaceId", &*self.service.namespace),
+            ("serviceName", &service),
+            ("ip", self.ip.as_deref().unwrap_or_default()),
+            ("port", port.as_deref().unwrap_or_default()),
+        ];
+        let request = all_nodes::read(context, &context.transport.request_name(), &parameters);
+        all_nodes::merge::<Vec<Box<RawValue>>>(request, |all| Response::json(&all))
+    }
+
+    fn matches(&self, ip: &str, port: Option<u16>) -> bool {
+        self.ip.as_deref().is_none_or(|selected| selected == ip)
+            && self.port.is_none_or(|selected| Some(selected) == port)
     }
 }

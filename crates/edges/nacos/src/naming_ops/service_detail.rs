@@ -1,24 +1,24 @@
 //! Shows the properties of a service: `GET /v1/ns/service`, `/v2/ns/service`, `/v1/ns/catalog/service`, and
 //! `ns/service` of v3.
 
-use super::{cluster::CheckerInfo, fields::resource, service::SelectorInfo};
+use super::{cluster::CheckerInfo, fields::read_guard, service::SelectorInfo};
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    operation::{Context, Next, Operation, Step, respond},
     wire::{
         error::{ApiError, ErrorCode},
         form::Form,
         response::{Response, Transport},
     },
 };
-use base::Consistency;
-use naming::{ClusterSettings, Reply, Request, ServiceKey, ServiceKind, ServiceView};
+use edge::ask;
+use naming::{ClusterSettings, ServiceKey, ServiceKind, ServiceView};
 use serde::Serialize;
 use std::{collections::BTreeMap, sync::Arc};
 
 type Metadata = BTreeMap<Arc<str>, Arc<str>>;
 
 #[derive(Debug)]
-pub(crate) struct ShowService {
+struct ShowService {
     service: ServiceKey,
     api: Api,
 }
@@ -30,90 +30,12 @@ enum Api {
     Catalog,
 }
 
-impl ShowService {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self { service: form.service()?, api: Api::Service }.into())
-    }
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    Ok(ShowService { service: form.service()?, api: Api::Service }.into_operation())
+}
 
-    pub(crate) fn catalog(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self { service: form.service()?, api: Api::Catalog }.into())
-    }
-
-    fn service_unknown(&self) -> ApiError {
-        let ServiceKey { namespace, .. } = &self.service;
-        let grouped_name = self.service.grouped_name();
-        match self.api {
-            Api::Service => ApiError::plain(format!(
-                "service not found, namespace: {namespace}, serviceName: {grouped_name}"
-            ))
-            .with_code(ErrorCode::ServiceUnknown),
-            Api::Catalog => not_found(&self.service),
-        }
-    }
-
-    fn response(
-        &self,
-        view: &ServiceView,
-        clusters: &BTreeMap<Arc<str>, Arc<ClusterSettings>>,
-        transport: &Transport,
-    ) -> Response {
-        let service_metadata = view.metadata.as_deref().cloned().unwrap_or_default();
-        let selector = SelectorInfo::of(&service_metadata.selector);
-        let ServiceKey { namespace, group, name } = &self.service;
-        let grouped_name = self.service.grouped_name();
-        // Names of all clusters that have instances or settings.
-        let mut all: BTreeMap<&str, ClusterSettings> = BTreeMap::new();
-        for instance in &*view.instances {
-            all.entry(&instance.cluster_name).or_default();
-        }
-        for (name, settings) in clusters {
-            all.insert(name, ClusterSettings::clone(settings));
-        }
-        match self.api {
-            Api::Service if transport.has_envelope() => Response::json(&V2 {
-                namespace: if transport.api().is_v3() {
-                    Namespace::V3(namespace)
-                } else {
-                    Namespace::V2(namespace)
-                },
-                service_name: name,
-                group_name: group,
-                cluster_map: all
-                    .iter()
-                    .map(|(name, settings)| (*name, V2Cluster::of(name, settings)))
-                    .collect(),
-                metadata: &service_metadata.metadata,
-                protect_threshold: view.protect_threshold,
-                selector,
-                ephemeral: is_ephemeral(view),
-            }),
-            Api::Service => Response::json(&V1 {
-                namespace_id: namespace,
-                group_name: group,
-                name,
-                protect_threshold: view.protect_threshold,
-                metadata: &service_metadata.metadata,
-                selector,
-                clusters: all
-                    .iter()
-                    .map(|(name, settings)| V1Cluster::of(name, settings))
-                    .collect(),
-            }),
-            Api::Catalog => Response::json(&Catalog {
-                service: CatalogService {
-                    name,
-                    group_name: group,
-                    protect_threshold: view.protect_threshold,
-                    selector,
-                    metadata: &service_metadata.metadata,
-                },
-                clusters: all
-                    .iter()
-                    .map(|(name, settings)| CatalogCluster::of(&grouped_name, name, settings))
-                    .collect(),
-            }),
-        }
-    }
+pub(crate) fn catalog(form: &Form) -> Result<Operation, ApiError> {
+    Ok(ShowService { service: form.service()?, api: Api::Catalog }.into_operation())
 }
 
 /// Error of the catalog for a service that does not exist.
@@ -247,27 +169,94 @@ impl<'a> CatalogCluster<'a> {
     }
 }
 
-impl Operate for ShowService {
-    fn requirement(&self) -> Requirement {
-        Requirement::read(resource(&self.service), Consistency::Stale)
+impl ShowService {
+    fn into_operation(self) -> Operation {
+        Operation::new(read_guard(&self.service), move |context| self.run(context))
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        if context.views.service(&self.service).is_none() {
-            return Step::Fail(self.service_unknown());
+    fn run(self, context: &Context<'_>) -> Next {
+        context.views.service(&self.service).ok_or_else(|| self.service_unknown())?;
+        let service = self.service.clone();
+        Step::ask(ask::naming::Clusters { service }, move |context, clusters| {
+            let view =
+                context.views.service(&self.service).ok_or_else(|| self.service_unknown())?;
+            respond(self.response(&view, &clusters, context.transport))
+        })
+    }
+
+    fn service_unknown(&self) -> ApiError {
+        let ServiceKey { namespace, .. } = &self.service;
+        let grouped_name = self.service.grouped_name();
+        match self.api {
+            Api::Service => ApiError::plain(format!(
+                "service not found, namespace: {namespace}, serviceName: {grouped_name}"
+            ))
+            .with_code(ErrorCode::ServiceUnknown),
+            Api::Catalog => not_found(&self.service),
         }
-        Step::Request(edge::Request::Naming(Request::Clusters { service: self.service.clone() }))
     }
 
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match event {
-            Event::Reply(edge::Reply::Naming(Reply::Clusters(clusters))) => {
-                match context.views.service(&self.service) {
-                    Some(view) => Step::Respond(self.response(&view, &clusters, context.transport)),
-                    None => Step::Fail(self.service_unknown()),
-                }
-            }
-            event => fail(event),
+    fn response(
+        &self,
+        view: &ServiceView,
+        clusters: &BTreeMap<Arc<str>, Arc<ClusterSettings>>,
+        transport: &Transport,
+    ) -> Response {
+        let service_metadata = view.metadata.as_deref().cloned().unwrap_or_default();
+        let selector = SelectorInfo::of(&service_metadata.selector);
+        let ServiceKey { namespace, group, name } = &self.service;
+        let grouped_name = self.service.grouped_name();
+        // Names of all clusters that have instances or settings.
+        let mut all: BTreeMap<&str, ClusterSettings> = BTreeMap::new();
+        for instance in &*view.instances {
+            all.entry(&instance.cluster_name).or_default();
+        }
+        for (name, settings) in clusters {
+            all.insert(name, ClusterSettings::clone(settings));
+        }
+        match self.api {
+            Api::Service if transport.has_envelope() => Response::json(&V2 {
+                namespace: if transport.api().is_v3() {
+                    Namespace::V3(namespace)
+                } else {
+                    Namespace::V2(namespace)
+                },
+                service_name: name,
+                group_name: group,
+                cluster_map: all
+                    .iter()
+                    .map(|(name, settings)| (*name, V2Cluster::of(name, settings)))
+                    .collect(),
+                metadata: &service_metadata.metadata,
+                protect_threshold: view.protect_threshold,
+                selector,
+                ephemeral: is_ephemeral(view),
+            }),
+            Api::Service => Response::json(&V1 {
+                namespace_id: namespace,
+                group_name: group,
+                name,
+                protect_threshold: view.protect_threshold,
+                metadata: &service_metadata.metadata,
+                selector,
+                clusters: all
+                    .iter()
+                    .map(|(name, settings)| V1Cluster::of(name, settings))
+                    .collect(),
+            }),
+            Api::Catalog => Response::json(&Catalog {
+                service: CatalogService {
+                    name,
+                    group_name: group,
+                    protect_threshold: view.protect_threshold,
+                    selector,
+                    metadata: &service_metadata.metadata,
+                },
+                clusters: all
+                    .iter()
+                    .map(|(name, settings)| CatalogCluster::of(&grouped_name, name, settings))
+                    .collect(),
+            }),
         }
     }
 }

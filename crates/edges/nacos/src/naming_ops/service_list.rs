@@ -2,7 +2,7 @@
 
 use super::fields::request_of_service;
 use crate::{
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Context, Guard, Next, Operation, respond},
     wire::{
         error::ApiError,
         form::{self, Form},
@@ -22,7 +22,7 @@ const PAGE_SIZE_DEFAULT: usize = 20;
 pub(crate) const PAGE_SIZE_MAX: usize = 5_000;
 
 #[derive(Debug)]
-pub(crate) struct ListServices {
+struct ListServices {
     namespace: Arc<str>,
     group: Arc<str>,
     paging: Paging,
@@ -37,33 +37,32 @@ request_of_service! {
     }
 }
 
-impl ListServices {
-    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
-        let mut body: Body = json.read()?;
-        let fields = body.service();
-        fields.filter()?;
-        // Casts from float to integer saturate, so an absurd number results in an empty page.
-        let (page, page_size) = (body.page_no.unwrap_or(1.0), body.page_size.unwrap_or(10.0));
-        let paging = Paging::new(page as usize, (page_size as usize).min(PAGE_SIZE_MAX));
-        let (namespace, group) = (fields.namespace(), fields.group());
-        Ok(Self { namespace, group, paging }.into())
-    }
-
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let paging = form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
-        let namespace = form::canonical(form.get("namespaceId"));
-        Ok(Self { namespace, group: form.group(None), paging }.into())
-    }
+pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+    let mut body: Body = json.read()?;
+    let fields = body.service();
+    fields.filter()?;
+    // Casts from float to integer saturate, so an absurd number results in an empty page.
+    let (page, page_size) = (body.page_no.unwrap_or(1.0), body.page_size.unwrap_or(10.0));
+    let paging = Paging::new(page as usize, (page_size as usize).min(PAGE_SIZE_MAX));
+    let (namespace, group) = (fields.namespace(), fields.group());
+    Ok(ListServices { namespace, group, paging }.into_operation())
 }
 
-impl Operate for ListServices {
-    fn requirement(&self) -> Requirement {
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let paging = form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
+    let namespace = form::canonical(form.get("namespaceId"));
+    Ok(ListServices { namespace, group: form.group(None), paging }.into_operation())
+}
+
+impl ListServices {
+    fn into_operation(self) -> Operation {
         let (namespace, group) = (self.namespace.clone(), self.group.clone());
         let resource = Resource::Service { namespace, group, name: "*".into() };
-        Requirement::read(resource, Consistency::Stale)
+        let guard = Guard::read(resource, Consistency::Stale);
+        Operation::new(guard, move |context| self.run(context))
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
+    fn run(&self, context: &Context<'_>) -> Next {
         #[derive(Serialize)]
         #[serde(rename_all = "camelCase")]
         struct Grpc<'a> {
@@ -83,7 +82,7 @@ impl Operate for ListServices {
         let (offset, limit) = (self.paging.offset(), self.paging.size);
         let page = context.views.service_names(&self.namespace, &self.group, offset, limit);
         let (count, names) = (page.count, page.items.as_slice());
-        Step::Respond(match context.transport {
+        respond(match context.transport {
             Transport::Grpc { .. } => context.transport.ok(Grpc { count, service_names: names }),
             transport @ Transport::Http { .. } if transport.has_envelope() => {
                 Response::json(&V2 { count, services: names })

@@ -1,13 +1,13 @@
 //! Lists the subscribers of a service: `GET /v1/ns/service/subscribers`, and `ns/service/subscribers` of v3. With
 //! `aggregation=false`, only those of this node.
 
-use super::fields::resource;
+use super::fields::read_guard;
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step, all_nodes, fail},
+    operation::{Context, Next, Operation, Step, all_nodes, respond},
     wire::{api::Api, error::ApiError, form::Form, paging::Paging, response::Response},
 };
-use base::Consistency;
-use naming::{PushTransport, Reply, Request, ServiceKey, Subscriber};
+use edge::ask;
+use naming::{PushTransport, ServiceKey, Subscriber};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeSet,
@@ -16,7 +16,7 @@ use std::{
 };
 
 #[derive(Debug)]
-pub(crate) struct ListSubscribers {
+struct ListSubscribers {
     service: ServiceKey,
     paging: Paging,
     of_all_nodes: bool,
@@ -99,11 +99,31 @@ struct V3Subscriber<'a> {
     app_name: &'a str,
 }
 
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let paging = form.paging(1_000, usize::MAX)?;
+    let of_all_nodes = form.flag("aggregation", true)?;
+    Ok(ListSubscribers { service: form.service()?, paging, of_all_nodes }.into_operation())
+}
+
 impl ListSubscribers {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let paging = form.paging(1_000, usize::MAX)?;
-        let of_all_nodes = form.flag("aggregation", true)?;
-        Ok(Self { service: form.service()?, paging, of_all_nodes }.into())
+    fn into_operation(self) -> Operation {
+        Operation::new(read_guard(&self.service), move |context| self.run(context))
+    }
+
+    fn run(self, context: &Context<'_>) -> Next {
+        let api = context.transport.api();
+        if self.of_all_nodes && all_nodes::is_needed(context) {
+            let ServiceKey { namespace, group, name } = &self.service;
+            let request =
+                all_nodes::read_list(context, "services", [namespace, group, name], "subscribers");
+            return all_nodes::merge::<Vec<RemoteSubscriber>>(request, move |all| {
+                self.response(&all.into_iter().map(Subscriber::from).collect::<Vec<_>>(), api)
+            });
+        }
+        let service = self.service.clone();
+        Step::ask(ask::naming::Subscribers { service }, move |_, all| {
+            respond(self.response(&all, api))
+        })
     }
 
     fn response(&self, all: &[Subscriber], api: Api) -> Response {
@@ -136,39 +156,5 @@ impl ListSubscribers {
             cluster: "",
         });
         Response::json(&V1Page { subscribers: subscribers.collect(), count })
-    }
-}
-
-impl Operate for ListSubscribers {
-    fn requirement(&self) -> Requirement {
-        Requirement::read(resource(&self.service), Consistency::Stale)
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        if self.of_all_nodes && all_nodes::is_needed(context) {
-            let ServiceKey { namespace, group, name } = &self.service;
-            return all_nodes::request_list(
-                context,
-                "services",
-                [namespace, group, name],
-                "subscribers",
-            );
-        }
-        Step::Request(edge::Request::Naming(Request::Subscribers { service: self.service.clone() }))
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        let api = context.transport.api();
-        match event {
-            Event::Reply(edge::Reply::Naming(Reply::Subscribers(all))) => {
-                Step::Respond(self.response(&all, api))
-            }
-            Event::Reply(edge::Reply::Responses { responses, silent }) => {
-                all_nodes::respond::<Vec<RemoteSubscriber>>(responses, silent, |all| {
-                    self.response(&all.into_iter().map(Subscriber::from).collect::<Vec<_>>(), api)
-                })
-            }
-            event => fail(event),
-        }
     }
 }

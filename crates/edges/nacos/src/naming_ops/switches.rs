@@ -4,9 +4,9 @@
 //! The response contains all switches of Nacos. A switch that Trine does not support is shown with Nacos's default value, and a
 //! request to change it is refused.
 
-use super::fields::{outcome, success_response};
+use super::fields::apply;
 use crate::{
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
+    operation::{Guard, Operation, respond},
     wire::{
         api::Api,
         error::ApiError,
@@ -16,8 +16,9 @@ use crate::{
 };
 use access::Resource;
 use base::Consistency;
+use edge::ask;
 use http::StatusCode;
-use naming::{Request, ServerStatus, Switch, Switches};
+use naming::{ServerStatus, Switch, Switches};
 
 /// Switches of Nacos that Trine does not have.
 const UNSUPPORTED_SWITCHES: &[&str] = &[
@@ -62,24 +63,11 @@ pub(crate) fn status_text(status: ServerStatus) -> &'static str {
     found.expect("the table has all of them").0
 }
 
-#[derive(Debug)]
-pub(crate) struct ShowSwitches;
-
-impl ShowSwitches {
-    pub(crate) fn from_http(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self.into())
-    }
-}
-
-impl Operate for ShowSwitches {
-    fn requirement(&self) -> Requirement {
-        Requirement::read(Resource::Server, Consistency::Stale)
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
+pub(crate) fn show(_: &Form) -> Result<Operation, ApiError> {
+    Ok(Operation::new(Guard::read(Resource::Server, Consistency::Stale), |context| {
         let json = encode_switches(context.views.switches(), context.transport.api());
-        Step::Respond(Response::Http(response::http(StatusCode::OK, Some(JSON), json)))
-    }
+        respond(Response::Http(response::http(StatusCode::OK, Some(JSON), json)))
+    }))
 }
 
 fn encode_switches(switches: Switches, api: Api) -> String {
@@ -107,39 +95,34 @@ fn encode_switches(switches: Switches, api: Api) -> String {
     .concat()
 }
 
-#[derive(Debug)]
-pub(crate) struct SetSwitch {
-    switch: Switch,
-}
-
-impl SetSwitch {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let entry = form.non_blank("entry").ok_or_else(|| ApiError::required("entry"))?;
-        let value = form.get("value").ok_or_else(|| ApiError::required("value"))?.trim();
-        if form.flag("debug", false)? {
-            let text = "not served yet: a switch of one node; leave `debug` out to turn it on all";
-            return Err(ApiError::unsupported(text));
-        }
-        let enabled = || {
-            form::boolean(value).ok_or_else(|| {
-                ApiError::plain(format!("Param 'value' is illegal: {entry} is true or false."))
-            })
-        };
-        let switch = match entry {
-            "overriddenServerStatus" => Switch::Status(status(value)?),
-            "pushEnabled" => Switch::Push(enabled()?),
-            "check" | "healthCheckEnabled" => Switch::HealthCheck(enabled()?),
-            "autoChangeHealthCheckEnabled" => Switch::AutoChangeHealthCheck(enabled()?),
-            "lightBeatEnabled" => Switch::LightBeat(enabled()?),
-            // A value that is not a number becomes 0, which is then refused as out of range.
-            "clientBeatInterval" => Switch::BeatInterval(value.parse().unwrap_or(0)),
-            other if UNSUPPORTED_SWITCHES.contains(&other) => {
-                return Err(ApiError::unsupported(format!("not served yet: the switch {other}")));
-            }
-            other => return Err(ApiError::plain(format!("there is no switch {other}"))),
-        };
-        Ok(Self { switch }.into())
+pub(crate) fn set(form: &Form) -> Result<Operation, ApiError> {
+    let entry = form.non_blank("entry").ok_or_else(|| ApiError::required("entry"))?;
+    let value = form.get("value").ok_or_else(|| ApiError::required("value"))?.trim();
+    if form.flag("debug", false)? {
+        let text = "not served yet: a switch of one node; leave `debug` out to turn it on all";
+        return Err(ApiError::unsupported(text));
     }
+    let enabled = || {
+        form::boolean(value).ok_or_else(|| {
+            ApiError::plain(format!("Param 'value' is illegal: {entry} is true or false."))
+        })
+    };
+    let switch = match entry {
+        "overriddenServerStatus" => Switch::Status(status(value)?),
+        "pushEnabled" => Switch::Push(enabled()?),
+        "check" | "healthCheckEnabled" => Switch::HealthCheck(enabled()?),
+        "autoChangeHealthCheckEnabled" => Switch::AutoChangeHealthCheck(enabled()?),
+        "lightBeatEnabled" => Switch::LightBeat(enabled()?),
+        // A value that is not a number becomes 0, which is then refused as out of range.
+        "clientBeatInterval" => Switch::BeatInterval(value.parse().unwrap_or(0)),
+        other if UNSUPPORTED_SWITCHES.contains(&other) => {
+            return Err(ApiError::unsupported(format!("not served yet: the switch {other}")));
+        }
+        other => return Err(ApiError::plain(format!("there is no switch {other}"))),
+    };
+    Ok(Operation::new(Guard::write(Resource::Server), move |_| {
+        apply(ask::naming::Switch { switch }, "")
+    }))
 }
 
 fn status(value: &str) -> Result<Option<ServerStatus>, ApiError> {
@@ -154,21 +137,4 @@ fn status(value: &str) -> Result<Option<ServerStatus>, ApiError> {
             all.join(", ")
         ))
     })
-}
-
-impl Operate for SetSwitch {
-    fn requirement(&self) -> Requirement {
-        Requirement::write(Resource::Server)
-    }
-
-    fn run(&mut self, _: &mut Context<'_>) -> Step {
-        Step::Request(edge::Request::Naming(Request::Switch(self.switch)))
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match outcome(event) {
-            Ok(()) => Step::Respond(success_response(context.transport, "")),
-            Err(error) => Step::Fail(error),
-        }
-    }
 }

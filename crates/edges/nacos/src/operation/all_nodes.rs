@@ -5,11 +5,14 @@
 //! both cases, each node reports only its own clients.
 
 use crate::{
-    operation::{Context, Step},
+    operation::{Context, Next, Step, respond},
     wire::response::{self, Response},
 };
-use base::{LogIndex, NodeId};
-use edge::{NodeRead, NodeResponse};
+use base::LogIndex;
+use edge::{
+    NodeRead, NodeResponse,
+    ask::{self, Gathered},
+};
 use form_urlencoded::{Serializer, byte_serialize};
 use serde::{Deserialize, de::DeserializeOwned};
 
@@ -27,33 +30,28 @@ struct Part<T> {
 /// Whether other nodes must be queried to answer the request. False if the cluster has only one
 /// member, or if the request itself is such a query from another node.
 pub(crate) fn is_needed(context: &Context<'_>) -> bool {
-    !context.is_node_read
+    !context.call.is_node_read()
         && context.views.cluster().is_some_and(|cluster| cluster.members.len() > 1)
 }
 
-/// Requests `/v1/{collection}/{name}/{list}` from all nodes, including this one.
-pub(crate) fn request_list(
+/// Request to all nodes, including this one, for `/v1/{collection}/{name}/{list}`.
+pub(crate) fn read_list(
     context: &Context<'_>,
     collection: &str,
     [namespace, group, name]: [&str; 3],
     list: &str,
-) -> Step {
+) -> ask::Read {
     let name: String = byte_serialize(name.as_bytes()).collect();
     let path = format!("/v1/{collection}/{}/{list}", name.replace('+', "%20"));
-    request(context, None, &path, &[("namespace", namespace), ("group", group)])
+    read(context, &path, &[("namespace", namespace), ("group", group)])
 }
 
-/// Requests `path` from the node `from`. If `from` is `None`, requests it from all nodes, including this one.
-pub(crate) fn request(
-    context: &Context<'_>,
-    from: Option<NodeId>,
-    path: &str,
-    parameters: &[(&str, &str)],
-) -> Step {
+/// Request to all nodes, including this one, for `path`.
+pub(crate) fn read(context: &Context<'_>, path: &str, parameters: &[(&str, &str)]) -> ask::Read {
     let query = Serializer::new(String::new()).extend_pairs(parameters).finish();
     let uri = format!("{path}?{query}").into();
-    let read = NodeRead { uri, principal: context.principal.clone(), seen: LogIndex(0) };
-    Step::Request(edge::Request::Read { by: context.quota_owner(), from, read })
+    let read = NodeRead { uri, principal: context.call.principal.clone(), seen: LogIndex(0) };
+    ask::Read { by: context.quota_owner(), from: None, read }
 }
 
 /// Data of a node's response; `None` if the node has sent an error.
@@ -62,28 +60,30 @@ pub(crate) fn data<T: DeserializeOwned>(response: &NodeResponse) -> Option<T> {
     (response.status == 200).then_some(part.data)
 }
 
-/// Merges the items of all nodes into one response. Nodes that sent no valid list are reported in `SILENT_HEADER`.
-pub(crate) fn respond<List: DeserializeOwned + IntoIterator>(
-    mut responses: Vec<(NodeId, NodeResponse)>,
-    mut silent: Vec<NodeId>,
-    encode: impl FnOnce(Vec<List::Item>) -> Response,
-) -> Step {
-    // Sorts by node, so that every node merges the lists into the same result.
-    responses.sort_by_key(|(node, _)| *node);
-    let mut all = Vec::new();
-    for (node, response) in responses {
-        match data::<List>(&response) {
-            Some(items) => all.extend(items),
-            None => silent.push(node),
+/// Sends the request, and merges the items of all nodes into one response. Nodes that sent no valid list are reported in
+/// `SILENT_HEADER`.
+pub(crate) fn merge<List: DeserializeOwned + IntoIterator>(
+    request: ask::Read,
+    encode: impl FnOnce(Vec<List::Item>) -> Response + Send + 'static,
+) -> Next {
+    Step::ask(request, |_, Gathered { found: mut responses, mut silent }| {
+        // Sorts by node, so that every node merges the lists into the same result.
+        responses.sort_by_key(|(node, _)| *node);
+        let mut all = Vec::new();
+        for (node, response) in responses {
+            match data::<List>(&response) {
+                Some(items) => all.extend(items),
+                None => silent.push(node),
+            }
         }
-    }
-    let mut response = encode(all);
-    if let Response::Http(response) = &mut response
-        && !silent.is_empty()
-    {
-        silent.sort_unstable();
-        let names: Vec<String> = silent.iter().map(ToString::to_string).collect();
-        response::add_header(response, SILENT_HEADER, &names.join(","));
-    }
-    Step::Respond(response)
+        let mut response = encode(all);
+        if let Response::Http(response) = &mut response
+            && !silent.is_empty()
+        {
+            silent.sort_unstable();
+            let names: Vec<String> = silent.iter().map(ToString::to_string).collect();
+            response::add_header(response, SILENT_HEADER, &names.join(","));
+        }
+        respond(response)
+    })
 }

@@ -3,11 +3,11 @@
 //! `/v3/admin/core/cluster`, and `/v3/console/core/cluster/nodes`.
 
 use super::{
-    NACOS_VERSION,
     members::{self, Member},
+    server_state::NACOS_VERSION,
 };
 use crate::{
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Context, Guard, Next, Operation, respond},
     wire::{
         error::{ApiError, ErrorCode},
         form::Form,
@@ -32,7 +32,7 @@ const GROUPS: [&str; 4] = [
 const STATES: [&str; 5] = ["STARTING", "UP", "SUSPICIOUS", "DOWN", "ISOLATION"];
 
 #[derive(Debug)]
-pub(crate) enum ClusterNodes {
+enum ClusterNodes {
     List(NodeFilter),
     ThisNode,
     Health,
@@ -47,33 +47,32 @@ pub(crate) struct NodeFilter {
     state: Option<&'static str>,
 }
 
-impl ClusterNodes {
-    pub(crate) fn list(form: &Form) -> Result<Operation, ApiError> {
-        let prefix =
-            form.non_blank("keyword").or_else(|| form.non_blank("address")).unwrap_or_default();
-        let state = form.non_blank("state").map(|name| {
-            STATES.into_iter().find(|state| state.eq_ignore_ascii_case(name)).ok_or_else(|| {
-                ApiError::plain(format!("Illegal state: {name}")).with_code(ErrorCode::StateIllegal)
-            })
-        });
-        Ok(Self::List(NodeFilter { prefix: prefix.to_owned(), state: state.transpose()? }).into())
-    }
+pub(crate) fn list(form: &Form) -> Result<Operation, ApiError> {
+    let prefix =
+        form.non_blank("keyword").or_else(|| form.non_blank("address")).unwrap_or_default();
+    let state = form.non_blank("state").map(|name| {
+        STATES.into_iter().find(|state| state.eq_ignore_ascii_case(name)).ok_or_else(|| {
+            ApiError::plain(format!("Illegal state: {name}")).with_code(ErrorCode::StateIllegal)
+        })
+    });
+    Ok(ClusterNodes::List(NodeFilter { prefix: prefix.to_owned(), state: state.transpose()? })
+        .into_operation())
+}
 
-    pub(crate) fn this_node(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::ThisNode.into())
-    }
+pub(crate) fn this_node(_: &Form) -> Result<Operation, ApiError> {
+    Ok(ClusterNodes::ThisNode.into_operation())
+}
 
-    pub(crate) fn health(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::Health.into())
-    }
+pub(crate) fn health(_: &Form) -> Result<Operation, ApiError> {
+    Ok(ClusterNodes::Health.into_operation())
+}
 
-    pub(crate) fn addresses(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::Addresses.into())
-    }
+pub(crate) fn addresses(_: &Form) -> Result<Operation, ApiError> {
+    Ok(ClusterNodes::Addresses.into_operation())
+}
 
-    pub(crate) fn servers(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::Servers { healthy: form.flag("healthy", false)? }.into())
-    }
+pub(crate) fn servers(form: &Form) -> Result<Operation, ApiError> {
+    Ok(ClusterNodes::Servers { healthy: form.flag("healthy", false)? }.into_operation())
 }
 
 #[derive(Serialize)]
@@ -144,27 +143,28 @@ struct NamingAbility {
     support_jraft: bool,
 }
 
-impl Operate for ClusterNodes {
-    fn requirement(&self) -> Requirement {
-        match self {
+impl ClusterNodes {
+    fn into_operation(self) -> Operation {
+        let guard = match self {
             // As in Nacos, these requests need no login. Scripts use `Health` as a health check,
             // and `Addresses` reveals no more than `/serverlist`, which needs no login either.
-            Self::Health | Self::Addresses => Requirement::Ready,
+            Self::Health | Self::Addresses => Guard::Ready,
             // These require a login, unlike in Nacos, because the response reveals the leader and the nodes' internal addresses.
             Self::List(_) | Self::ThisNode | Self::Servers { .. } => {
-                Requirement::read(Resource::Server, Consistency::Stale)
+                Guard::read(Resource::Server, Consistency::Stale)
             }
-        }
+        };
+        Operation::new(guard, move |context| self.run(context))
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
+    fn run(&self, context: &Context<'_>) -> Next {
         let members = members::list(context);
         let raft_metadata = raft_metadata(&members);
         let now_ms = context.now.unix_ms;
         let node_info = |member: &Member| node_info(member, &raft_metadata, now_ms);
         let this_node =
             || members.iter().find(|member| member.is_self).expect("this node is listed");
-        Step::Respond(match self {
+        respond(match self {
             Self::List(filter) => {
                 let selected = members.iter().filter(|member| filter.matches(member));
                 context.transport.data(selected.map(node_info).collect::<Vec<_>>())

@@ -2,25 +2,10 @@
 //! under `/v3/console`. Trine always returns an empty notice, which the consoles hide.
 
 use crate::{
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Guard, Operation, respond},
     wire::{error::ApiError, form::Form},
 };
 
-#[derive(Debug)]
-pub(crate) struct ConsoleNotice;
-
-impl ConsoleNotice {
-    pub(crate) fn from_http(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self.into())
-    }
-}
-
-impl Operate for ConsoleNotice {
-    fn requirement(&self) -> Requirement {
-        Requirement::None
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        Step::Respond(context.transport.data(""))
-    }
+pub(crate) fn from_http(_: &Form) -> Result<Operation, ApiError> {
+    Ok(Operation::new(Guard::None, |context| respond(context.transport.data(""))))
 }

@@ -11,8 +11,8 @@
 
 use super::members;
 use crate::{
-    naming_ops::CLIENTS_MAX,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    naming_ops::clients::CLIENTS_MAX,
+    operation::{Context, Guard, Next, Operation, Step, respond},
     wire::{
         dates,
         error::{ApiError, ErrorFormat},
@@ -22,52 +22,45 @@ use crate::{
 };
 use access::Resource;
 use base::NodeId;
-use edge::{ConnectedClient, HostPort, MoveClients};
+use edge::{
+    ConnectedClient, HostPort, MoveClients,
+    ask::{self, Gathered},
+};
 use http::StatusCode;
 use membership::{ClientCount, TOLERANCE};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-#[derive(Debug)]
-pub(crate) enum Loader {
-    Current,
-    Cluster,
-    Reload(MoveClients),
-    Balance {
-        /// Fraction by which a node may exceed its share of the clients, in thousandths.
-        tolerance: u32,
-        silent: Vec<NodeId>,
-    },
+pub(crate) fn current(_: &Form) -> Result<Operation, ApiError> {
+    Ok(Operation::new(guard(), |_| {
+        let request = ask::host::Clients { limit: CLIENTS_MAX };
+        Step::ask(request, |_, clients| respond(connections(&clients)))
+    }))
 }
 
-impl Loader {
-    pub(crate) fn current(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::Current.into())
-    }
+pub(crate) fn cluster(_: &Form) -> Result<Operation, ApiError> {
+    Ok(Operation::new(guard(), |context| {
+        let request = ask::CountClients { by: context.quota_owner() };
+        Step::ask(request, |context, counts| respond(cluster_load(context, &counts.found)))
+    }))
+}
 
-    pub(crate) fn cluster(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::Cluster.into())
-    }
+pub(crate) fn reload(form: &Form) -> Result<Operation, ApiError> {
+    let count = form.non_blank("count").ok_or_else(|| ApiError::required("count"))?;
+    let stay = count.parse().ok().filter(|count| *count > 0).ok_or_else(|| {
+        ApiError::plain("Param 'count' is illegal, the value should be a number above 0.")
+    })?;
+    Ok(move_clients(MoveClients::AllBut { stay, to: redirect_address(form)? }))
+}
 
-    pub(crate) fn reload(form: &Form) -> Result<Operation, ApiError> {
-        let count = form.non_blank("count").ok_or_else(|| ApiError::required("count"))?;
-        let stay = count.parse().ok().filter(|count| *count > 0).ok_or_else(|| {
-            ApiError::plain("Param 'count' is illegal, the value should be a number above 0.")
-        })?;
-        Ok(Self::Reload(MoveClients::AllBut { stay, to: redirect_address(form)? }).into())
-    }
+pub(crate) fn reload_client(form: &Form) -> Result<Operation, ApiError> {
+    let name = form.non_blank("connectionId").ok_or_else(|| ApiError::required("connectionId"))?;
+    Ok(move_clients(MoveClients::One { name: name.to_owned(), to: redirect_address(form)? }))
+}
 
-    pub(crate) fn reload_client(form: &Form) -> Result<Operation, ApiError> {
-        let name =
-            form.non_blank("connectionId").ok_or_else(|| ApiError::required("connectionId"))?;
-        Ok(Self::Reload(MoveClients::One { name: name.to_owned(), to: redirect_address(form)? })
-            .into())
-    }
-
-    pub(crate) fn balance(form: &Form) -> Result<Operation, ApiError> {
-        let tolerance = form.non_blank("loaderFactor").map_or(Ok(TOLERANCE), parse_factor)?;
-        Ok(Self::Balance { tolerance, silent: Vec::new() }.into())
-    }
+pub(crate) fn balance(form: &Form) -> Result<Operation, ApiError> {
+    let tolerance = form.non_blank("loaderFactor").map_or(Ok(TOLERANCE), parse_factor)?;
+    Ok(Operation::new(guard(), move |context| rebalance(context, tolerance)))
 }
 
 /// Parses a factor from 0 to 1 and returns it in thousandths. Accepts Java's suffixes `f` and `d`, because Nacos's own default
@@ -88,58 +81,32 @@ fn redirect_address(form: &Form) -> Result<Option<HostPort>, ApiError> {
     })
 }
 
-impl Operate for Loader {
-    /// Requires an administrator, because the requests show clients of all namespaces and move them.
-    fn requirement(&self) -> Requirement {
-        Requirement::write(Resource::Server)
-    }
+/// Requires an administrator, because the requests show clients of all namespaces and move them.
+fn guard() -> Guard {
+    Guard::write(Resource::Server)
+}
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        match self {
-            Self::Current => {
-                Step::Request(edge::HostRequest::Clients { limit: CLIENTS_MAX }.into())
-            }
-            Self::Cluster | Self::Balance { .. } => {
-                Step::Request(edge::Request::CountClients { by: context.quota_owner() })
-            }
-            Self::Reload(clients) => Step::Request(edge::HostRequest::Move(clients.clone()).into()),
-        }
-    }
+fn move_clients(clients: MoveClients) -> Operation {
+    Operation::new(guard(), |_| {
+        Step::ask(ask::host::Move { clients }, |context, _| {
+            respond(success_response(context, "success"))
+        })
+    })
+}
 
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match (&mut *self, event) {
-            (Self::Current, Event::Reply(edge::Reply::Host(edge::HostReply::Clients(clients)))) => {
-                Step::Respond(connections(&clients))
-            }
-            (Self::Cluster, Event::Reply(edge::Reply::ClientCounts { counts, .. })) => {
-                Step::Respond(cluster_load(context, &counts))
-            }
-            (Self::Reload(_), Event::Reply(edge::Reply::Host(edge::HostReply::Moved(_)))) => {
-                Step::Respond(success_response(context, "success"))
-            }
-            (
-                Self::Balance { tolerance, silent },
-                Event::Reply(edge::Reply::ClientCounts { counts, silent: more_silent }),
-            ) => {
-                *silent = more_silent;
-                match membership::plan_rebalance(&counts, *tolerance) {
-                    moves if moves.is_empty() => rebalance_response(context, silent),
-                    moves => {
-                        let by = context.quota_owner();
-                        Step::Request(edge::Request::Rebalance { by, moves })
-                    }
-                }
-            }
-            (
-                Self::Balance { silent, .. },
-                Event::Reply(edge::Reply::Moved { silent: more_silent, .. }),
-            ) => {
-                silent.extend(more_silent);
-                rebalance_response(context, silent)
-            }
-            (_, event) => fail(event),
+/// `tolerance` is the fraction by which a node may exceed its share of the clients, in thousandths.
+fn rebalance(context: &Context<'_>, tolerance: u32) -> Next {
+    let count = ask::CountClients { by: context.quota_owner() };
+    Step::ask(count, move |context, Gathered { found: counts, mut silent }| {
+        let moves = membership::plan_rebalance(&counts, tolerance);
+        if moves.is_empty() {
+            return rebalance_response(context, &silent);
         }
-    }
+        Step::ask(ask::Rebalance { by: context.quota_owner(), moves }, move |context, moved| {
+            silent.extend(moved.silent);
+            rebalance_response(context, &silent)
+        })
+    })
 }
 
 /// Success response without data. In v3, the envelope's `data` is `null`. In v2, the body is the
@@ -150,23 +117,23 @@ fn success_response(context: &Context<'_>, text: &'static str) -> Response {
 
 /// Response to a rebalance. If nodes did not reply, the response is a failure that lists them.
 /// Official Nacos only answers `Fail` in v2.
-fn rebalance_response(context: &Context<'_>, silent: &[NodeId]) -> Step {
+fn rebalance_response(context: &Context<'_>, silent: &[NodeId]) -> Next {
     if silent.is_empty() {
-        return Step::Respond(success_response(context, "Ok"));
+        return respond(success_response(context, "Ok"));
     }
     let members = members::list(context);
     let names: Vec<String> =
         silent.iter().map(|node| members::address_of(&members, *node)).collect();
     let text = format!("{} did not answer: only the others were balanced", names.join(", "));
     if context.transport.has_envelope() {
-        return Step::Fail(ApiError::new(
+        return Err(ApiError::new(
             ErrorFormat::Plain,
             StatusCode::INTERNAL_SERVER_ERROR,
             500,
             text,
         ));
     }
-    Step::Respond(Response::text(format!("Fail: {text}")))
+    respond(Response::text(format!("Fail: {text}")))
 }
 
 fn connections(clients: &[ConnectedClient]) -> Response {

@@ -1,7 +1,7 @@
 //! Liveness and readiness under Nacos's paths. They need no login, and do not reveal the version.
 
 use crate::{
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Context, Guard, Next, Operation, respond},
     wire::{
         error::ApiError,
         form::Form,
@@ -11,33 +11,31 @@ use crate::{
 use http::StatusCode;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Probe {
+enum Probe {
     Liveness,
     Readiness,
     /// `actuator/health` of Spring.
     Actuator,
 }
 
-impl Probe {
-    pub(crate) fn liveness(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::Liveness.into())
-    }
-
-    pub(crate) fn readiness(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::Readiness.into())
-    }
-
-    pub(crate) fn actuator(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::Actuator.into())
-    }
+pub(crate) fn liveness(_: &Form) -> Result<Operation, ApiError> {
+    Ok(Probe::Liveness.into_operation())
 }
 
-impl Operate for Probe {
-    fn requirement(&self) -> Requirement {
-        Requirement::None
+pub(crate) fn readiness(_: &Form) -> Result<Operation, ApiError> {
+    Ok(Probe::Readiness.into_operation())
+}
+
+pub(crate) fn actuator(_: &Form) -> Result<Operation, ApiError> {
+    Ok(Probe::Actuator.into_operation())
+}
+
+impl Probe {
+    fn into_operation(self) -> Operation {
+        Operation::new(Guard::None, move |context| self.run(context))
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
+    fn run(&self, context: &Context<'_>) -> Next {
         let mut checks = context.views.readiness().into_iter();
         let unmet = checks.find(|check| !check.passed);
         let ok_text = if context.transport.has_envelope() { "ok" } else { "OK" };
@@ -56,6 +54,6 @@ impl Operate for Probe {
                 response::http(status, Some(response::JSON), r#"{"status":"OUT_OF_SERVICE"}"#)
             }
         };
-        Step::Respond(Response::Http(response))
+        respond(Response::Http(response))
     }
 }

@@ -2,7 +2,7 @@
 //! `/v3/admin/core/state`.
 
 use crate::{
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Context, Guard, Next, Operation, respond},
     wire::{error::ApiError, form::Form, response::Response},
 };
 use edge::Login;
@@ -15,61 +15,49 @@ const NACOS_V3_VERSION: &str = "3.3.0";
 
 const SECONDS_PER_DAY: u64 = 24 * 3600;
 
-#[derive(Debug)]
-pub(crate) struct ServerState;
-
-impl ServerState {
-    pub(crate) fn from_http(_: &Form) -> Result<Operation, ApiError> {
-        Ok(Self.into())
-    }
+/// As in Nacos, this needs no login, because consoles read it first, and scripts use it as a health check.
+pub(crate) fn from_http(_: &Form) -> Result<Operation, ApiError> {
+    Ok(Operation::new(Guard::Ready, show))
 }
 
-impl Operate for ServerState {
-    /// As in Nacos, this needs no login, because consoles read it first, and scripts use it as a health check.
-    fn requirement(&self) -> Requirement {
-        Requirement::Ready
+fn show(context: &mut Context<'_>) -> Next {
+    #[derive(Serialize)]
+    struct State {
+        version: &'static str,
+        startup_mode: &'static str,
+        /// Null means both registry and config center.
+        function_mode: Option<&'static str>,
+        auth_system_type: &'static str,
+        auth_enabled: &'static str,
+        login_page_enabled: &'static str,
+        console_ui_enabled: &'static str,
+        auth_admin_request: &'static str,
+        config_retention_days: String,
+        #[serde(rename = "maxContent")]
+        max_content: String,
+        server_port: String,
     }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        #[derive(Serialize)]
-        struct State {
-            version: &'static str,
-            startup_mode: &'static str,
-            /// Null means both registry and config center.
-            function_mode: Option<&'static str>,
-            auth_system_type: &'static str,
-            auth_enabled: &'static str,
-            login_page_enabled: &'static str,
-            console_ui_enabled: &'static str,
-            auth_admin_request: &'static str,
-            config_retention_days: String,
-            #[serde(rename = "maxContent")]
-            max_content: String,
-            server_port: String,
-        }
-        let auth_enabled = match context.facts.login {
-            Login::Required | Login::Warn => "true",
-            Login::Open => "false",
-        };
-        // If this value is true, consoles offer to create the administrator. It stays false until
-        // the node has caught up, because an administrator may exist that the node has not
-        // replicated yet.
-        let needs_administrator = context.facts.login != Login::Open
-            && context.views.is_caught_up()
-            && context.views.access().administrators().next().is_none();
-        Step::Respond(Response::json(&State {
-            version: context.transport.api().name(NACOS_VERSION, NACOS_V3_VERSION),
-            startup_mode: "cluster",
-            function_mode: None,
-            auth_system_type: "nacos",
-            auth_enabled,
-            login_page_enabled: auth_enabled,
-            console_ui_enabled: "true",
-            auth_admin_request: if needs_administrator { "true" } else { "false" },
-            config_retention_days: (config::HISTORY_AGE_MAX.as_secs() / SECONDS_PER_DAY)
-                .to_string(),
-            max_content: context.facts.limits.config_content_bytes_max.to_string(),
-            server_port: context.facts.local.port().to_string(),
-        }))
-    }
+    let auth_enabled = match context.facts.login {
+        Login::Required | Login::Warn => "true",
+        Login::Open => "false",
+    };
+    // If this value is true, consoles offer to create the administrator. It stays false until
+    // the node has caught up, because an administrator may exist that the node has not
+    // replicated yet.
+    let needs_administrator = context.facts.login != Login::Open
+        && context.views.is_caught_up()
+        && context.views.access().administrators().next().is_none();
+    respond(Response::json(&State {
+        version: context.transport.api().name(NACOS_VERSION, NACOS_V3_VERSION),
+        startup_mode: "cluster",
+        function_mode: None,
+        auth_system_type: "nacos",
+        auth_enabled,
+        login_page_enabled: auth_enabled,
+        console_ui_enabled: "true",
+        auth_admin_request: if needs_administrator { "true" } else { "false" },
+        config_retention_days: (config::HISTORY_AGE_MAX.as_secs() / SECONDS_PER_DAY).to_string(),
+        max_content: context.facts.limits.config_content_bytes_max.to_string(),
+        server_port: context.facts.local.port().to_string(),
+    }))
 }

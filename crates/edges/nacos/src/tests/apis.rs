@@ -1,12 +1,7 @@
 //! Compares the list of all Nacos APIs (`apis.txt`) with the router, the tests and the documentation.
 
 use super::*;
-use crate::{
-    Metric,
-    operation::{Operate, Requirement},
-    routes::route,
-    wire::form::Form,
-};
+use crate::{Metric, operation::Guard, routes::route, wire::form::Form};
 use crate::{routes::grpc, wire::request_json};
 use access::{Action, Resource};
 use std::{collections::BTreeSet, path::Path};
@@ -63,11 +58,10 @@ fn path_of(target: &str) -> &str {
     target.split('?').next().unwrap()
 }
 
-/// Describes who may call an operation with this requirement, in the wording of `apis.txt`.
-fn permitted_users(need: &Requirement) -> String {
-    let (action, resources) = match need {
-        Requirement::None | Requirement::Ready => return "anyone".into(),
-        Requirement::Permission { action, resources, .. } => (action, resources),
+/// Describes who may call an operation with this guard, in the wording of `apis.txt`.
+fn permitted_users(guard: &Guard) -> String {
+    let (Some(action), resources) = (guard.right().action(), guard.right().resources()) else {
+        return "anyone".into();
     };
     let action = match action {
         Action::Read => "read",
@@ -103,7 +97,7 @@ fn routed(line: &Line) -> (String, String) {
         .unwrap();
     let form = Form::read(&request).unwrap();
     match route(request.method(), path, &form) {
-        Ok(operation) => ("served".into(), permitted_users(&operation.requirement())),
+        Ok(operation) => ("served".into(), permitted_users(&operation.guard)),
         Err(error) if error.status == http::StatusCode::NOT_IMPLEMENTED => {
             let known = http_api().any(|(verb, known, _)| verb == line.verb && known == path);
             (if known { "refused" } else { "later" }.into(), "–".into())
@@ -129,7 +123,7 @@ fn routed_grpc(kind: &str) -> (String, String) {
     let request = payload(&format!("{kind} {}", body_of(kind)));
     match grpc::route(kind, &mut request_json::RequestJson::of(&request), true) {
         Ok(parsed) => match parsed.operation {
-            Ok(operation) => ("served".into(), permitted_users(&operation.requirement())),
+            Ok(operation) => ("served".into(), permitted_users(&operation.guard)),
             Err(error) if error.grpc_code == 501 => ("refused".into(), "–".into()),
             Err(error) => (format!("{}", error.text), "–".into()),
         },
@@ -204,10 +198,7 @@ fn get_with_write_permission_is_marked_as_side_effect() {
             http::Request::get(format!("{path}?{SAMPLE}")).body(Bytes::new()).expect("a request");
         let form = Form::read(&request).expect("a form");
         let operation = route(request.method(), &path, &form).expect(&path);
-        let writes = matches!(
-            operation.requirement(),
-            Requirement::Permission { action: Action::Write, .. }
-        );
+        let writes = operation.guard.right().action() == Some(Action::Write);
         let acts = has_side_effects(request.method(), &path);
         assert!(writes || !acts, "{verb} {path} acts, and whoever may read may call it");
         if writes && !acts {
@@ -405,7 +396,7 @@ fn table() -> String {
 
 #[test]
 fn compatibility_page_shows_counts_of_api_list() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap();
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).unwrap();
     let path = root.join("docs/compatibility.md");
     let text = std::fs::read_to_string(&path).unwrap();
     let (before, rest) = text.split_once(BEGIN).expect("the page has a place for the table");

@@ -163,7 +163,7 @@ enum Action {
     Http(&'static str, &'static str, Vec<(&'static str, String)>, bool),
     Raw(&'static str, Vec<u8>),
     Opened,
-    Answer(u64, &'static str),
+    Answer(u64, usize),
     Push(u64),
     Notify(u64),
     Existence(bool),
@@ -172,36 +172,54 @@ enum Action {
     Drain,
 }
 
+/// Replies that the node can give to a request, besides `no-leader`.
+fn replies_to(request: &edge::Request) -> &'static [&'static str] {
+    use ::naming::Request as Naming;
+    use config::Request as Config;
+    use edge::{HostRequest, Request};
+    match request {
+        Request::Naming(Naming::Beat { .. }) => &["known no", "known yes", "persistent-service s"],
+        Request::Naming(Naming::Count) => &["counts"],
+        Request::Naming(Naming::EditInstances { .. }) => {
+            &["edited", "edited a:1/b", "no-such-service s", "full"]
+        }
+        Request::Naming(
+            Naming::Register { .. }
+            | Naming::RegisterBatch { .. }
+            | Naming::Deregister { .. }
+            | Naming::Subscribe { .. }
+            | Naming::Unsubscribe { .. }
+            | Naming::Watch { .. }
+            | Naming::Unwatch { .. },
+        ) => &["done", "persistent-service s"],
+        Request::Naming(
+            Naming::RegisterPersistent { .. }
+            | Naming::DeregisterPersistent { .. }
+            | Naming::CreateService { .. }
+            | Naming::UpdateService { .. }
+            | Naming::RemoveService { .. },
+        ) => &["agreed", "no-such-service s", "full"],
+        Request::Config(Config::Listen { .. } | Config::Unlisten { .. }) => {
+            &["listening", "listening public/G/a"]
+        }
+        Request::Config(Config::Watch { .. } | Config::Unwatch { .. }) => {
+            &["watching", "too-many-patterns"]
+        }
+        Request::Config(Config::Publish { .. } | Config::PublishGray { .. }) => {
+            &["published", "conflict", "too-large"]
+        }
+        Request::Config(Config::Remove { .. } | Config::RemoveGray { .. }) => &["removed"],
+        Request::Access(access::Request::Attempt(_)) => &["proceed", "wait"],
+        Request::Access(access::Request::Attempted { .. }) => &["attempt-recorded"],
+        Request::Access(access::Request::Change(_)) => &["changed", "exists"],
+        Request::Host(HostRequest::Verify { .. }) => &["verified yes", "verified no"],
+        Request::Host(HostRequest::Hash(_) | HostRequest::Rehash { .. }) => &["hashed"],
+        Request::Fresh(_) => &["fresh"],
+        _ => &[],
+    }
+}
+
 fn actions() -> impl Strategy<Value = Action> {
-    let answers = select(vec![
-        "done",
-        "known no",
-        "counts",
-        "agreed",
-        "edited",
-        "edited a:1/b",
-        "persistent-service s",
-        "no-such-service s",
-        "full",
-        "listening",
-        "watching",
-        "too-many-patterns",
-        "listening public/G/a",
-        "published",
-        "removed",
-        "conflict",
-        "too-large",
-        "no-leader",
-        "fresh",
-        "proceed",
-        "wait",
-        "attempt-recorded",
-        "changed",
-        "exists",
-        "verified yes",
-        "verified no",
-        "hashed",
-    ]);
     prop_oneof![
         4 => (select(&TYPES[..]), json()).prop_map(|(kind, json)| Action::Unary(kind, json)),
         2 => (select(&TYPES[..]), json()).prop_map(|(kind, json)| Action::Stream(kind, json)),
@@ -214,7 +232,7 @@ fn actions() -> impl Strategy<Value = Action> {
             .prop_map(|(verb, path, pairs, long)| Action::Http(verb, path, pairs, long)),
         1 => (select(&PATHS[..]), vec(any::<u8>(), 0..64)).prop_map(|(path, body)| Action::Raw(path, body)),
         1 => Just(Action::Opened),
-        5 => (1_u64..8, answers).prop_map(|(id, answer)| Action::Answer(id, answer)),
+        5 => (1_u64..8, 0_usize..60).prop_map(|(id, answer)| Action::Answer(id, answer)),
         1 => (1_u64..9).prop_map(Action::Push),
         1 => (0_u64..9).prop_map(Action::Notify),
         1 => any::<bool>().prop_map(Action::Existence),
@@ -224,7 +242,7 @@ fn actions() -> impl Strategy<Value = Action> {
     ]
 }
 
-fn execute(test: &mut TestSession, step: &Action) {
+fn execute(test: &mut TestSession, requests: &BTreeMap<RequestId, edge::Request>, step: &Action) {
     let grpc = |kind: &str, json: &str| Payload {
         metadata: Some(Metadata { r#type: kind.into(), ..Metadata::default() }),
         body: Some(Any { type_url: String::new(), value: json.to_owned().into() }),
@@ -255,7 +273,9 @@ fn execute(test: &mut TestSession, step: &Action) {
             test.step(Input::Http { call, forwarded: None, request });
         }
         Action::Opened => test.step(Input::StreamOpened),
-        Action::Answer(id, what) => {
+        Action::Answer(id, choice) => {
+            let replies = requests.get(&RequestId(*id)).map_or(&[][..], replies_to);
+            let what = replies.get(choice % (replies.len() + 1)).unwrap_or(&"no-leader");
             test.step(SessionEvent::Reply { id: RequestId(*id), reply: parse_reply(what) });
         }
         Action::Push(version) => test.command(&format!("push s@{version} 1.1.1.1:1")),
@@ -283,8 +303,9 @@ proptest! {
             test.command("setup");
         }
         let mut answered = std::collections::BTreeSet::new();
+        let mut requests = BTreeMap::new();
         for step in &steps {
-            execute(&mut test, step);
+            execute(&mut test, &requests, step);
             while let Some(output) = test.session.poll() {
                 match output {
                     Output::Http { call, response } => {
@@ -310,8 +331,8 @@ proptest! {
                         prop_assert!(json["headers"].is_object() && json["requestId"].is_string());
                         prop_assert!(json["module"].is_string());
                     }
-                    Output::Request { .. }
-                    | Output::Opened { .. }
+                    Output::Request { id, request } => drop(requests.insert(id, request)),
+                    Output::Opened { .. }
                     | Output::Activity
                     | Output::Moving
                     | Output::Acknowledged { .. }

@@ -58,6 +58,9 @@ impl TransferDriver {
                 author,
             }) => {
                 let data_id = &*key.data_id;
+                if data_id == "no-leader" {
+                    return parse_reply("no-leader");
+                }
                 if self.refused.contains(&data_id) {
                     return parse_reply("too-large");
                 }
@@ -281,6 +284,14 @@ fn import_reads_policy_and_author_from_form() {
     let told = mover.import_with("", &fields, &archive(&[("G/a", "1")]));
     assert!(told.contains(r#""succCount":1"#), "{told}");
     assert_eq!(mover.published, ["public/G/a = 1 [,,,,] by ann"]);
+}
+
+#[test]
+fn interrupted_import_counts_published_configs() {
+    let mut driver = open();
+    driver.refused = vec!["b"];
+    let told = driver.import("", &archive(&[("g/a", "1"), ("g/b", "2"), ("g/no-leader", "3")]));
+    assert!(told.contains("or another node; 1 configs were published before"), "{told}");
 }
 
 #[test]

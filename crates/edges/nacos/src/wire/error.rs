@@ -186,6 +186,10 @@ impl ApiError {
             .with_denial(Denial::NoRight)
     }
 
+    pub(crate) fn no_right() -> Self {
+        Self::forbidden("authorization failed!")
+    }
+
     pub(crate) fn with_denial(self, denial: Denial) -> Self {
         Self { denial: Some(denial), ..self }
     }

@@ -3,13 +3,13 @@
 
 use super::{model::ServiceRef, server::Target};
 use crate::{
-    ai_ops::store,
-    naming_ops::fields::{outcome, resource, success_response},
-    operation::{Context, Event, Operate, Operation, Requirement, Step, check},
+    naming_ops::fields::{resource, success_response},
+    operation::{Context, Next, Operation, Step, check, respond},
     wire::{error::ApiError, form::DEFAULT_CLUSTER, request_json::RequestJson},
 };
 use access::Action;
-use naming::{ClientId, Instance, Request, ServiceKey};
+use edge::ask;
+use naming::{ClientId, Instance, ServiceKey};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,14 +17,12 @@ const REGISTER: &str = "registerEndpoint";
 const DEREGISTER: &str = "deregisterEndpoint";
 
 #[derive(Debug)]
-pub(crate) struct ChangeMcpEndpoint {
+struct ChangeMcpEndpoint {
     target: Target,
     /// `REGISTER` or `DEREGISTER`.
     kind: &'static str,
     version: Option<String>,
     instance: Instance,
-    /// Services in which the endpoint still has to be registered or deregistered.
-    remaining: BTreeSet<ServiceKey>,
 }
 
 /// Whether `address` has only characters of a host name or IP address. Others, such as `/`, could change the meaning of a URL.
@@ -54,27 +52,51 @@ pub(super) fn instance(ip: &str, port: Option<i64>, ephemeral: bool) -> Result<I
     })
 }
 
+pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Body {
+        namespace_id: Option<String>,
+        mcp_name: Option<String>,
+        version: Option<String>,
+        address: Option<String>,
+        port: Option<i64>,
+        r#type: Option<String>,
+    }
+    let body: Body = json.read()?;
+    let target = Target::named(body.namespace_id.as_deref(), body.mcp_name.as_deref())?;
+    let kind = [REGISTER, DEREGISTER].into_iter().find(|it| body.r#type.as_deref() == Some(it));
+    let kind = kind.ok_or_else(|| {
+        ApiError::plain(format!("the type is unknown: use {REGISTER} or {DEREGISTER}"))
+    })?;
+    let instance = instance(body.address.unwrap_or_default().trim(), body.port, true)?;
+    let version = body.version.filter(|version| !version.is_empty());
+    Ok(ChangeMcpEndpoint { target, kind, version, instance }.into_operation())
+}
+
 impl ChangeMcpEndpoint {
-    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
-        #[derive(Deserialize)]
-        #[serde(rename_all = "camelCase")]
-        struct Body {
-            namespace_id: Option<String>,
-            mcp_name: Option<String>,
-            version: Option<String>,
-            address: Option<String>,
-            port: Option<i64>,
-            r#type: Option<String>,
+    /// Requires only read permission for the MCP server, because the service that holds its endpoints is not known yet. Write
+    /// permission for that service is checked later, in the method `services`.
+    fn into_operation(self) -> Operation {
+        Operation::new(self.target.guard(Action::Read), move |context| {
+            let services = self.services(context)?;
+            self.change_each(context, services)
+        })
+    }
+
+    /// Registers or deregisters the endpoint in each of the services.
+    fn change_each(self, context: &Context<'_>, mut services: BTreeSet<ServiceKey>) -> Next {
+        let Some(service) = services.pop_first() else {
+            return respond(success_response(context.transport, self.kind));
+        };
+        let client = ClientId::Connection(context.facts.connection);
+        let (instance, registers) = (self.instance.clone(), self.kind == REGISTER);
+        let next = |context: &mut Context<'_>, ()| self.change_each(context, services);
+        if registers {
+            return Step::ask(ask::naming::Register { client, service, instance }, next);
         }
-        let body: Body = json.read()?;
-        let target = Target::named(body.namespace_id.as_deref(), body.mcp_name.as_deref())?;
-        let kind = [REGISTER, DEREGISTER].into_iter().find(|it| body.r#type.as_deref() == Some(it));
-        let kind = kind.ok_or_else(|| {
-            ApiError::plain(format!("the type is unknown: use {REGISTER} or {DEREGISTER}"))
-        })?;
-        let instance = instance(body.address.unwrap_or_default().trim(), body.port, true)?;
-        let version = body.version.filter(|version| !version.is_empty());
-        Ok(Self { target, kind, version, instance, remaining: BTreeSet::new() }.into())
+        let Instance { ip, port, cluster_name, .. } = instance;
+        Step::ask(ask::naming::Deregister { client, service, ip, port, cluster_name }, next)
     }
 
     fn services(&self, context: &Context<'_>) -> Result<BTreeSet<ServiceKey>, ApiError> {
@@ -95,7 +117,7 @@ impl ChangeMcpEndpoint {
             services.insert(service.ok_or_else(|| ApiError::plain(text))?);
         }
         for service in &services {
-            store::authorize(context, Action::Write, &resource(service))?;
+            context.authorize(Action::Write, &resource(service))?;
         }
         Ok(services)
     }
@@ -104,39 +126,5 @@ impl ChangeMcpEndpoint {
         let Instance { ip, port, .. } = &self.instance;
         let view = context.views.service(service);
         view.is_some_and(|view| view.instances.iter().any(|it| it.ip == *ip && it.port == *port))
-    }
-
-    fn next(&mut self, context: &Context<'_>) -> Step {
-        let Some(service) = self.remaining.pop_first() else {
-            return Step::Respond(success_response(context.transport, self.kind));
-        };
-        let client = ClientId::Connection(context.facts.connection);
-        let instance = self.instance.clone();
-        Step::Request(edge::Request::Naming(if self.kind == REGISTER {
-            Request::Register { client, service, instance }
-        } else {
-            let Instance { ip, port, cluster_name, .. } = instance;
-            Request::Deregister { client, service, ip, port, cluster_name }
-        }))
-    }
-}
-
-impl Operate for ChangeMcpEndpoint {
-    /// Requires only read permission for the MCP server, because the service that holds its endpoints is not known yet. Write
-    /// permission for that service is checked later, in the method `services`.
-    fn requirement(&self) -> Requirement {
-        self.target.requirement(Action::Read)
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        match self.services(context) {
-            Ok(services) => self.remaining = services,
-            Err(error) => return Step::Fail(error),
-        }
-        self.next(context)
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        outcome(event).map_or_else(Step::Fail, |()| self.next(context))
     }
 }

@@ -6,18 +6,17 @@ use super::{
 };
 use crate::{
     ai_ops::search::Search,
-    operation::{Context, Operate, Operation, Requirement, Step, filter::Filter},
+    operation::{Operation, filter::Filter, respond},
     wire::{error::ApiError, form::Form},
 };
 use serde_json::json;
 
-#[derive(Debug)]
-pub(crate) struct ListMcpServers(Search);
-
-impl ListMcpServers {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self(Search::from_http(form, "mcpName", Filter::accurate)?).into())
-    }
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let search = Search::from_http(form, "mcpName", Filter::accurate)?;
+    Ok(Operation::new(Server::list_guard(&search.namespace), move |context| {
+        let servers = Server::all(context, &search.namespace)?;
+        respond(search.page(servers, |server| &server.index.name, item))
+    }))
 }
 
 fn item(server: &Server) -> Object {
@@ -29,16 +28,4 @@ fn item(server: &Server) -> Object {
         "versionDetail": latest,
     })));
     item
-}
-
-impl Operate for ListMcpServers {
-    fn requirement(&self) -> Requirement {
-        Server::list_requirement(&self.0.namespace)
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let servers = Server::all(context, &self.0.namespace);
-        let page = servers.map(|all| self.0.page(all, |server| &server.index.name, item));
-        page.map_or_else(Step::Fail, Step::Respond)
-    }
 }

@@ -8,11 +8,11 @@ use super::{
 };
 use crate::{
     ai_ops::{
-        commit::{Commit, Plan},
+        commit::{Plan, RegistryChange, commit},
         store,
     },
     naming_ops::fields::resource,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, check},
+    operation::{Context, Operation, check},
     routes::reason,
     wire::{
         dates,
@@ -25,7 +25,8 @@ use crate::{
 };
 use access::Action;
 use config::Change;
-use naming::{Instance, Request};
+use edge::ask;
+use naming::Instance;
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::json;
 use std::{
@@ -68,13 +69,12 @@ struct EndpointSpecification {
 }
 
 #[derive(Debug)]
-pub(crate) struct PublishMcpServer {
+struct PublishMcpServer {
     mode: Mode,
     target: Target,
     version: String,
-    specification: Box<Specification>,
-    body: Box<Body>,
-    commit: Commit,
+    specification: Specification,
+    body: Body,
 }
 
 fn json_parameter<T: DeserializeOwned>(form: &Form, name: &str) -> Result<Option<T>, ApiError> {
@@ -83,57 +83,61 @@ fn json_parameter<T: DeserializeOwned>(form: &Form, name: &str) -> Result<Option
         .map_err(|error| ApiError::plain(format!("Param '{name}' is illegal: {error}")))
 }
 
+pub(crate) fn create(form: &Form) -> Result<Operation, ApiError> {
+    from_http(form, Mode::Create)
+}
+
+pub(crate) fn update(form: &Form) -> Result<Operation, ApiError> {
+    let is_latest = form.flag("latest", true)?;
+    let overrides = form.flag("overrideExisting", false)?;
+    from_http(form, Mode::Update { is_latest, overrides })
+}
+
+pub(crate) fn from_client(form: &Form) -> Result<Operation, ApiError> {
+    from_http(form, Mode::Release)
+}
+
+pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+    from_body(json.read()?, Mode::Release)
+}
+
+fn from_http(form: &Form, mode: Mode) -> Result<Operation, ApiError> {
+    let body = Body {
+        namespace_id: form.get("namespaceId").map(str::to_owned),
+        server_specification: json_parameter(form, "serverSpecification")?,
+        tool_specification: json_parameter(form, "toolSpecification")?,
+        resource_specification: json_parameter(form, "resourceSpecification")?,
+        endpoint_specification: json_parameter(form, "endpointSpecification")?,
+        create_draft: form.boolean("createDraft")?,
+    };
+    from_body(body, mode)
+}
+
+fn from_body(mut body: Body, mode: Mode) -> Result<Operation, ApiError> {
+    if body.create_draft == Some(true) {
+        let text = format!("not supported: createDraft: {}", reason::AI_LIFECYCLE);
+        return Err(ApiError::unsupported(text));
+    }
+    let specification = body.server_specification.take();
+    let specification = specification.ok_or_else(|| ApiError::required("serverSpecification"))?;
+    let target = Target::named(body.namespace_id.as_deref(), Some(&specification.name))?;
+    let detailed = specification.version_detail.as_ref().map(|detail| &detail.version);
+    let version = detailed.filter(|it| !it.is_empty()).or(specification.version.as_ref());
+    let version = version.ok_or_else(|| ApiError::required("versionDetail.version"))?.clone();
+    store::check_version(&version)?;
+    check::service(&format!("{}::{version}", specification.name))?;
+    if !PROTOCOLS.contains(&specification.protocol.as_deref().unwrap_or(STDIO)) {
+        let text = format!("the protocol is unknown: use one of {}", PROTOCOLS.join(", "));
+        return Err(ApiError::plain(text));
+    }
+    Ok(PublishMcpServer { mode, target, version, specification, body }.into_operation())
+}
+
 impl PublishMcpServer {
-    pub(crate) fn create(form: &Form) -> Result<Operation, ApiError> {
-        Self::from_http(form, Mode::Create)
-    }
-
-    pub(crate) fn update(form: &Form) -> Result<Operation, ApiError> {
-        let is_latest = form.flag("latest", true)?;
-        let overrides = form.flag("overrideExisting", false)?;
-        Self::from_http(form, Mode::Update { is_latest, overrides })
-    }
-
-    pub(crate) fn from_client(form: &Form) -> Result<Operation, ApiError> {
-        Self::from_http(form, Mode::Release)
-    }
-
-    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
-        Self::from_body(json.read()?, Mode::Release)
-    }
-
-    fn from_http(form: &Form, mode: Mode) -> Result<Operation, ApiError> {
-        let body = Body {
-            namespace_id: form.get("namespaceId").map(str::to_owned),
-            server_specification: json_parameter(form, "serverSpecification")?,
-            tool_specification: json_parameter(form, "toolSpecification")?,
-            resource_specification: json_parameter(form, "resourceSpecification")?,
-            endpoint_specification: json_parameter(form, "endpointSpecification")?,
-            create_draft: form.boolean("createDraft")?,
-        };
-        Self::from_body(body, mode)
-    }
-
-    fn from_body(mut body: Body, mode: Mode) -> Result<Operation, ApiError> {
-        if body.create_draft == Some(true) {
-            let text = format!("not supported: createDraft: {}", reason::AI_LIFECYCLE);
-            return Err(ApiError::unsupported(text));
-        }
-        let specification = body.server_specification.take();
-        let specification =
-            Box::new(specification.ok_or_else(|| ApiError::required("serverSpecification"))?);
-        let target = Target::named(body.namespace_id.as_deref(), Some(&specification.name))?;
-        let detailed = specification.version_detail.as_ref().map(|detail| &detail.version);
-        let version = detailed.filter(|it| !it.is_empty()).or(specification.version.as_ref());
-        let version = version.ok_or_else(|| ApiError::required("versionDetail.version"))?.clone();
-        store::check_version(&version)?;
-        check::service(&format!("{}::{version}", specification.name))?;
-        if !PROTOCOLS.contains(&specification.protocol.as_deref().unwrap_or(STDIO)) {
-            let text = format!("the protocol is unknown: use one of {}", PROTOCOLS.join(", "));
-            return Err(ApiError::plain(text));
-        }
-        let (body, commit) = (Box::new(body), Commit::default());
-        Ok(Self { mode, target, version, specification, body, commit }.into())
+    fn into_operation(self) -> Operation {
+        Operation::new(self.target.guard(Action::Write), move |context| {
+            commit(context, move |context| self.plan(context))
+        })
     }
 
     /// Returns the stored server, or a new server if none is stored. Fails if `mode` does not allow the change.
@@ -263,20 +267,21 @@ impl PublishMcpServer {
         if server.index.version(Some(&self.version)).is_none() {
             store::check_version_count(server.index.version_details.len())?;
         }
-        let mut specification = Specification::clone(&self.specification);
+        let mut specification = self.specification.clone();
         let mut instances = VecDeque::new();
         if let Some((reference, direct)) = self.backend(&server)? {
             if reference.key() != server.own_service(&self.version).key() {
-                store::authorize(context, Action::Read, &resource(&reference.key()))?;
+                context.authorize(Action::Read, &resource(&reference.key()))?;
             }
             if let Some(instance) = direct {
                 let service = reference.key();
-                store::authorize(context, Action::Write, &resource(&service))?;
+                context.authorize(Action::Write, &resource(&service))?;
                 if matches!(self.mode, Mode::Update { overrides: true, .. }) {
                     let kept = Some((&*instance.ip, instance.port));
                     instances.extend(server::deregistrations(context, &service, kept)?);
                 }
-                instances.push_front(Request::RegisterPersistent { service, instance });
+                let request = ask::naming::RegisterPersistent { service, instance };
+                instances.push_front(RegistryChange::Register(request));
             }
             specification.remote_server_config.get_or_insert_default().service_ref =
                 Some(reference);
@@ -292,20 +297,5 @@ impl PublishMcpServer {
             (Transport::Http { .. }, _) => Response::text(server.index.id),
         };
         Ok(Plan { changes, instances, response })
-    }
-}
-
-impl Operate for PublishMcpServer {
-    fn requirement(&self) -> Requirement {
-        self.target.requirement(Action::Write)
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let plan = self.plan(context);
-        self.commit.begin(context, plan)
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        self.commit.resume(context, event).unwrap_or_else(|| self.run(context))
     }
 }

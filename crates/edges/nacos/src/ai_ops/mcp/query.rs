@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     ai_ops::store,
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Context, Next, Operation, respond},
     wire::{
         error::ApiError,
         form::Form,
@@ -20,29 +20,41 @@ use serde::Deserialize;
 use serde_json::json;
 
 #[derive(Debug)]
-pub(crate) struct QueryMcpServer {
+struct QueryMcpServer {
     target: Target,
     /// Requested version; `None` means the latest version.
     version: Option<String>,
 }
 
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let version = form.non_blank("version").map(str::to_owned);
+    Ok(QueryMcpServer { target: Target::from_http(form)?, version }.into_operation())
+}
+
+pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Body {
+        namespace_id: Option<String>,
+        mcp_name: Option<String>,
+        version: Option<String>,
+    }
+    let Body { namespace_id, mcp_name, version } = json.read()?;
+    let target = Target::named(namespace_id.as_deref(), mcp_name.as_deref())?;
+    Ok(QueryMcpServer { target, version }.into_operation())
+}
+
 impl QueryMcpServer {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let version = form.non_blank("version").map(str::to_owned);
-        Ok(Self { target: Target::from_http(form)?, version }.into())
+    fn into_operation(self) -> Operation {
+        Operation::new(self.target.guard(Action::Read), move |context| self.run(context))
     }
 
-    pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiError> {
-        #[derive(Deserialize)]
-        #[serde(rename_all = "camelCase")]
-        struct Body {
-            namespace_id: Option<String>,
-            mcp_name: Option<String>,
-            version: Option<String>,
-        }
-        let Body { namespace_id, mcp_name, version } = json.read()?;
-        let target = Target::named(namespace_id.as_deref(), mcp_name.as_deref())?;
-        Ok(Self { target, version }.into())
+    fn run(&self, context: &Context<'_>) -> Next {
+        let detail = self.detail(context)?;
+        respond(match context.transport {
+            Transport::Http { .. } => Response::json(&detail),
+            Transport::Grpc { .. } => context.transport.ok(json!({"mcpServerDetailInfo": detail})),
+        })
     }
 
     /// Builds the details of the requested version, in the format of Nacos's `McpServerDetailInfo`.
@@ -69,19 +81,5 @@ impl QueryMcpServer {
             }
         }
         Ok(detail)
-    }
-}
-
-impl Operate for QueryMcpServer {
-    fn requirement(&self) -> Requirement {
-        self.target.requirement(Action::Read)
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let respond = |detail| match context.transport {
-            Transport::Http { .. } => Response::json(&detail),
-            Transport::Grpc { .. } => context.transport.ok(json!({"mcpServerDetailInfo": detail})),
-        };
-        self.detail(context).map(respond).map_or_else(Step::Fail, Step::Respond)
     }
 }

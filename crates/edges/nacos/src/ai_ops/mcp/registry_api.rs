@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     ai_ops::store::LATEST,
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Context, Next, Operation, respond},
     wire::{
         dates,
         error::ApiError,
@@ -30,9 +30,6 @@ const LIMIT_MAX: usize = 100;
 /// servers then ends early. A request for all versions of a server fails instead, unless that entry
 /// was the last one.
 const PAGE_BYTES_MAX: usize = 8 << 20;
-
-#[derive(Debug)]
-pub(crate) struct ReadMcpRegistry(Selection);
 
 #[derive(Debug)]
 enum Selection {
@@ -89,62 +86,35 @@ fn release_date(text: &str) -> Result<String, ApiError> {
     })
 }
 
-impl ReadMcpRegistry {
-    pub(crate) fn servers(form: &Form) -> Result<Operation, ApiError> {
-        let limit = form.non_blank("limit").map_or(Ok(LIMIT_DEFAULT), str::parse);
-        let limit = limit.ok().filter(|limit| *limit > 0).ok_or_else(|| {
-            ApiError::plain("Param 'limit' is illegal, it should be a positive number.")
-        })?;
-        let text = |name| form.non_blank(name).unwrap_or_default().to_owned();
-        let filter = ServerFilter {
-            namespace: form::canonical(form.get("namespaceId")),
-            search: text("search"),
-            version: form.non_blank("version").filter(|it| *it != LATEST).map(str::to_owned),
-            updated_since: form
-                .non_blank("updated_since")
-                .map_or(Ok(String::new()), release_date)?,
-            cursor: text("cursor"),
-            limit: limit.min(LIMIT_MAX),
-        };
-        Ok(Self(Selection::Servers(filter)).into())
-    }
+pub(crate) fn servers(form: &Form) -> Result<Operation, ApiError> {
+    let limit = form.non_blank("limit").map_or(Ok(LIMIT_DEFAULT), str::parse);
+    let limit = limit.ok().filter(|limit| *limit > 0).ok_or_else(|| {
+        ApiError::plain("Param 'limit' is illegal, it should be a positive number.")
+    })?;
+    let text = |name| form.non_blank(name).unwrap_or_default().to_owned();
+    let filter = ServerFilter {
+        namespace: form::canonical(form.get("namespaceId")),
+        search: text("search"),
+        version: form.non_blank("version").filter(|it| *it != LATEST).map(str::to_owned),
+        updated_since: form.non_blank("updated_since").map_or(Ok(String::new()), release_date)?,
+        cursor: text("cursor"),
+        limit: limit.min(LIMIT_MAX),
+    };
+    Ok(Selection::Servers(filter).into_operation())
+}
 
-    /// Parses the server name and version from `path`. Parsing starts at the end, because server names contain slashes. A
-    /// name without a version selects the latest version.
-    pub(crate) fn of_server(path: &str, form: &Form) -> Result<Operation, ApiError> {
-        let target = |name| Target::named(form.get("namespaceId"), Some(name));
-        let selection = match path.strip_suffix("/versions") {
-            Some(name) => Selection::Versions(target(name)?),
-            None => {
-                let (name, version) = path.rsplit_once("/versions/").unwrap_or((path, ""));
-                Selection::Version(target(name)?, version.to_owned())
-            }
-        };
-        Ok(Self(selection).into())
-    }
-
-    fn read(&self, context: &Context<'_>) -> Result<Response, ApiError> {
-        match &self.0 {
-            Selection::Servers(filter) => filter.read(context),
-            Selection::Versions(target) => {
-                let (mut page, server) = (Page::default(), target.read(context)?);
-                for version in &server.index.version_details {
-                    if page.bytes > PAGE_BYTES_MAX {
-                        return Err(ApiError::plain(
-                            "the versions are too large: read them one by one",
-                        ));
-                    }
-                    page.push(entry(context, &server, version)?);
-                }
-                Ok(page.into_response(None))
-            }
-            Selection::Version(target, version) => {
-                let server = target.read(context)?;
-                let entry = entry(context, &server, server.version(Some(version))?)?;
-                Ok(Response::json(&entry.ok_or_else(|| target.not_found())?))
-            }
+/// Parses the server name and version from `path`. Parsing starts at the end, because server names contain slashes. A
+/// name without a version selects the latest version.
+pub(crate) fn of_server(path: &str, form: &Form) -> Result<Operation, ApiError> {
+    let target = |name| Target::named(form.get("namespaceId"), Some(name));
+    let selection = match path.strip_suffix("/versions") {
+        Some(name) => Selection::Versions(target(name)?),
+        None => {
+            let (name, version) = path.rsplit_once("/versions/").unwrap_or((path, ""));
+            Selection::Version(target(name)?, version.to_owned())
         }
-    }
+    };
+    Ok(selection.into_operation())
 }
 
 /// Page of a response. Its entries are kept as JSON text, which needs much less memory than parsed values.
@@ -229,24 +199,46 @@ fn remote(specification: &Specification, endpoint: &Endpoint) -> Option<Value> {
     Some(object(&json!({"type": kind, "url": url, "headers": headers})).into())
 }
 
-impl Operate for ReadMcpRegistry {
-    fn requirement(&self) -> Requirement {
-        match &self.0 {
-            Selection::Servers(filter) => Server::list_requirement(&filter.namespace),
-            Selection::Versions(target) | Selection::Version(target, _) => {
-                target.requirement(Action::Read)
+impl Selection {
+    fn into_operation(self) -> Operation {
+        let guard = match &self {
+            Self::Servers(filter) => Server::list_guard(&filter.namespace),
+            Self::Versions(target) | Self::Version(target, _) => target.guard(Action::Read),
+        };
+        Operation::new(guard, move |context| self.run(context))
+    }
+
+    fn run(&self, context: &Context<'_>) -> Next {
+        match self.read(context) {
+            Ok(response) => respond(response),
+            Err(error) if error.status == StatusCode::NOT_FOUND => {
+                let (kind, body) = (Some(response::JSON), r#"{"error":"Server not found"}"#);
+                respond(Response::Http(response::http(error.status, kind, body)))
             }
+            Err(error) => Err(error),
         }
     }
 
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        match self.read(context) {
-            Ok(response) => Step::Respond(response),
-            Err(error) if error.status == StatusCode::NOT_FOUND => {
-                let (kind, body) = (Some(response::JSON), r#"{"error":"Server not found"}"#);
-                Step::Respond(Response::Http(response::http(error.status, kind, body)))
+    fn read(&self, context: &Context<'_>) -> Result<Response, ApiError> {
+        match self {
+            Self::Servers(filter) => filter.read(context),
+            Self::Versions(target) => {
+                let (mut page, server) = (Page::default(), target.read(context)?);
+                for version in &server.index.version_details {
+                    if page.bytes > PAGE_BYTES_MAX {
+                        return Err(ApiError::plain(
+                            "the versions are too large: read them one by one",
+                        ));
+                    }
+                    page.push(entry(context, &server, version)?);
+                }
+                Ok(page.into_response(None))
             }
-            Err(error) => Step::Fail(error),
+            Self::Version(target, version) => {
+                let server = target.read(context)?;
+                let entry = entry(context, &server, server.version(Some(version))?)?;
+                Ok(Response::json(&entry.ok_or_else(|| target.not_found())?))
+            }
         }
     }
 }

@@ -4,26 +4,32 @@
 use super::server::{RESOURCES, SPECIFICATION, TOOLS, Target, deregistrations};
 use crate::{
     ai_ops::{
-        commit::{Commit, Plan},
+        commit::{Plan, RegistryChange, commit},
         store,
     },
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
+    operation::{Context, Operation},
     wire::{error::ApiError, form::Form, response::Response},
 };
 use access::Action;
+use edge::ask;
 
 #[derive(Debug)]
-pub(crate) struct RemoveMcpServer {
+struct RemoveMcpServer {
     target: Target,
     /// `None` means all versions.
     version: Option<String>,
-    commit: Commit,
+}
+
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let version = form.non_blank("version").map(str::to_owned);
+    Ok(RemoveMcpServer { target: Target::from_http(form)?, version }.into_operation())
 }
 
 impl RemoveMcpServer {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let version = form.non_blank("version").map(str::to_owned);
-        Ok(Self { target: Target::from_http(form)?, version, commit: Commit::default() }.into())
+    fn into_operation(self) -> Operation {
+        Operation::new(self.target.guard(Action::Write), move |context| {
+            commit(context, move |context| self.plan(context))
+        })
     }
 
     fn plan(&self, context: &Context<'_>) -> Result<Plan, ApiError> {
@@ -51,25 +57,10 @@ impl RemoveMcpServer {
             // Also removes the service, which would otherwise remain as an empty persistent
             // service. That service would prevent a later server with the same name from
             // registering ephemeral endpoints.
-            let removal =
-                (!direct.is_empty()).then_some(naming::Request::RemoveService { service });
+            let removal = (!direct.is_empty())
+                .then_some(RegistryChange::RemoveService(ask::naming::RemoveService { service }));
             plan.instances.extend(direct.into_iter().chain(removal));
         }
         Ok(plan)
-    }
-}
-
-impl Operate for RemoveMcpServer {
-    fn requirement(&self) -> Requirement {
-        self.target.requirement(Action::Write)
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let plan = self.plan(context);
-        self.commit.begin(context, plan)
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        self.commit.resume(context, event).unwrap_or_else(|| self.run(context))
     }
 }

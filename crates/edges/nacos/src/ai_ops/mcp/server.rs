@@ -2,10 +2,10 @@
 
 use super::model::{Endpoint, FrontEndpoint, Index, ServiceRef, Specification, Version};
 use crate::{
-    ai_ops::store,
+    ai_ops::{commit::RegistryChange, store},
     config_ops,
     naming_ops::fields::resource,
-    operation::{Context, Requirement, check},
+    operation::{Context, Guard, check},
     wire::{
         error::{ApiError, ErrorCode},
         form::{self, Form},
@@ -13,8 +13,9 @@ use crate::{
 };
 use access::Action;
 use config::{Change, ConfigKey, Entry};
+use edge::ask;
 use md5::{Digest, Md5};
-use naming::{Request, ServiceKey};
+use naming::ServiceKey;
 use serde::Deserialize;
 use serde_json::Value;
 use std::sync::Arc;
@@ -82,8 +83,8 @@ impl Target {
         }
     }
 
-    pub(super) fn requirement(&self, action: Action) -> Requirement {
-        store::requirement(action, &index_key(&self.namespace, &self.id))
+    pub(super) fn guard(&self, action: Action) -> Guard {
+        store::guard(action, &index_key(&self.namespace, &self.id))
     }
 
     pub(super) fn find(&self, context: &Context<'_>) -> Result<Option<Server>, ApiError> {
@@ -102,7 +103,7 @@ impl Target {
     pub(super) fn read(&self, context: &Context<'_>) -> Result<Server, ApiError> {
         let server = self.find(context)?.ok_or_else(|| self.not_found())?;
         let key = index_key(&self.namespace, &server.index.id);
-        store::authorize(context, Action::Read, &config_ops::fields::resource(&key))?;
+        context.authorize(Action::Read, &config_ops::fields::resource(&key))?;
         Ok(server)
     }
 
@@ -147,8 +148,8 @@ impl Server {
     }
 
     /// Requires the permission to list the servers of a namespace.
-    pub(super) fn list_requirement(namespace: &Arc<str>) -> Requirement {
-        store::requirement(Action::Read, &store::key(namespace, INDEX_GROUP, "*"))
+    pub(super) fn list_guard(namespace: &Arc<str>) -> Guard {
+        store::guard(Action::Read, &store::key(namespace, INDEX_GROUP, "*"))
     }
 
     /// Servers of a namespace, ordered by id. Configs that are not a valid index are skipped.
@@ -221,15 +222,15 @@ pub(super) fn deregistrations(
     context: &Context<'_>,
     service: &ServiceKey,
     kept: Option<(&str, u16)>,
-) -> Result<Vec<Request>, ApiError> {
+) -> Result<Vec<RegistryChange>, ApiError> {
     let view = context.views.service(service);
     let instances = view.iter().flat_map(|view| view.instances.iter());
     let removed = instances.filter(|it| !it.ephemeral && kept != Some((&*it.ip, it.port)));
     removed
         .map(|instance| {
-            store::authorize(context, Action::Write, &resource(service))?;
+            context.authorize(Action::Write, &resource(service))?;
             let (service, ip, port) = (service.clone(), instance.ip.clone(), instance.port);
-            Ok(Request::DeregisterPersistent { service, ip, port })
+            Ok(RegistryChange::Deregister(ask::naming::DeregisterPersistent { service, ip, port }))
         })
         .collect()
 }
@@ -259,7 +260,7 @@ fn endpoints_of(
     budget: &mut Budget,
 ) -> Result<Vec<Endpoint>, ApiError> {
     let key = service.key();
-    store::authorize(context, Action::Read, &resource(&key))?;
+    context.authorize(Action::Read, &resource(&key))?;
     let view = context.views.service(&key);
     let instances = view.as_ref().map_or(0, |view| view.instances.len());
     budget.spend(instances, &(&service.transport_protocol, path))?;

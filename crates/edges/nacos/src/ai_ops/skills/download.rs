@@ -4,7 +4,7 @@
 use super::index::{self, Index};
 use crate::{
     ai_ops::store,
-    operation::{Context, Operate, Operation, Requirement, Step},
+    operation::{Context, Operation, respond},
     wire::{
         error::ApiError,
         form::Form,
@@ -17,7 +17,7 @@ use config::ConfigKey;
 use http::StatusCode;
 
 #[derive(Debug)]
-pub(crate) struct DownloadSkill {
+struct DownloadSkill {
     key: ConfigKey,
     /// Requested version. If it is set, `label` is ignored.
     version: Option<String>,
@@ -28,13 +28,19 @@ pub(crate) struct DownloadSkill {
     md5: Option<String>,
 }
 
-impl DownloadSkill {
-    pub(crate) fn from_client(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::new(index::key_of_form(form, "name")?, form).into())
-    }
+pub(crate) fn from_client(form: &Form) -> Result<Operation, ApiError> {
+    Ok(DownloadSkill::new(index::key_of_form(form, "name")?, form).into_operation())
+}
 
-    pub(crate) fn from_admin(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self::new(index::key_of_form(form, "skillName")?, form).into())
+pub(crate) fn from_admin(form: &Form) -> Result<Operation, ApiError> {
+    Ok(DownloadSkill::new(index::key_of_form(form, "skillName")?, form).into_operation())
+}
+
+impl DownloadSkill {
+    fn into_operation(self) -> Operation {
+        Operation::new(store::guard(Action::Read, &self.key), move |context| {
+            respond(self.download(context)?)
+        })
     }
 
     fn new(key: ConfigKey, form: &Form) -> Self {
@@ -65,15 +71,5 @@ impl DownloadSkill {
         add_header(&mut response, "x-nacos-skill-md5", &entry.md5);
         add_header(&mut response, "x-nacos-skill-resolved-version", version);
         Ok(Response::Http(response))
-    }
-}
-
-impl Operate for DownloadSkill {
-    fn requirement(&self) -> Requirement {
-        store::requirement(Action::Read, &self.key)
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        self.download(context).map_or_else(Step::Fail, Step::Respond)
     }
 }

@@ -4,10 +4,10 @@
 use super::index::{self, Index};
 use crate::{
     ai_ops::{
-        commit::{Commit, Plan},
+        commit::{Plan, commit},
         store,
     },
-    operation::{Context, Event, Operate, Operation, Requirement, Step},
+    operation::{Context, Operation},
     wire::{error::ApiError, form::Form, json, response::Response},
 };
 use access::Action;
@@ -18,10 +18,9 @@ use std::collections::BTreeMap;
 const LABELS_BYTES_MAX: usize = 4096;
 
 #[derive(Debug)]
-pub(crate) struct EditSkill {
+struct EditSkill {
     key: ConfigKey,
     edit: Edit,
-    commit: Commit,
 }
 
 #[derive(Debug)]
@@ -32,24 +31,30 @@ enum Edit {
     Labels(BTreeMap<String, String>),
 }
 
+pub(crate) fn remove(form: &Form) -> Result<Operation, ApiError> {
+    from_http(form, Edit::Remove(form.non_blank("version").map(str::to_owned)))
+}
+
+pub(crate) fn labels(form: &Form) -> Result<Operation, ApiError> {
+    let text = Some(form.required("labels")?).filter(|text| text.len() <= LABELS_BYTES_MAX);
+    let labels = text.and_then(|text| json::read(text.as_bytes()).ok()).ok_or_else(|| {
+        ApiError::plain(format!(
+            "Param 'labels' is illegal, it should be a JSON object of versions, of at most {LABELS_BYTES_MAX} bytes."
+        ))
+    })?;
+    from_http(form, Edit::Labels(labels))
+}
+
+fn from_http(form: &Form, edit: Edit) -> Result<Operation, ApiError> {
+    let key = index::key_of_form(form, "skillName")?;
+    Ok(EditSkill { key, edit }.into_operation())
+}
+
 impl EditSkill {
-    pub(crate) fn remove(form: &Form) -> Result<Operation, ApiError> {
-        Self::from_http(form, Edit::Remove(form.non_blank("version").map(str::to_owned)))
-    }
-
-    pub(crate) fn labels(form: &Form) -> Result<Operation, ApiError> {
-        let text = Some(form.required("labels")?).filter(|text| text.len() <= LABELS_BYTES_MAX);
-        let labels = text.and_then(|text| json::read(text.as_bytes()).ok()).ok_or_else(|| {
-            ApiError::plain(format!(
-                "Param 'labels' is illegal, it should be a JSON object of versions, of at most {LABELS_BYTES_MAX} bytes."
-            ))
-        })?;
-        Self::from_http(form, Edit::Labels(labels))
-    }
-
-    fn from_http(form: &Form, edit: Edit) -> Result<Operation, ApiError> {
-        let key = index::key_of_form(form, "skillName")?;
-        Ok(Self { key, edit, commit: Commit::default() }.into())
+    fn into_operation(self) -> Operation {
+        Operation::new(store::guard(Action::Write, &self.key), move |context| {
+            commit(context, move |context| self.plan(context))
+        })
     }
 
     fn plan(&self, context: &Context<'_>) -> Result<Plan, ApiError> {
@@ -72,20 +77,5 @@ impl EditSkill {
         let mut changes = vec![index.change(self.key.clone())];
         changes.extend(removals.into_iter().map(store::remove));
         Ok(Plan::new(changes, Response::text("ok")))
-    }
-}
-
-impl Operate for EditSkill {
-    fn requirement(&self) -> Requirement {
-        store::requirement(Action::Write, &self.key)
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        let plan = self.plan(context);
-        self.commit.begin(context, plan)
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        self.commit.resume(context, event).unwrap_or_else(|| self.run(context))
     }
 }

@@ -3,7 +3,7 @@
 use super::index::{self, INDEX_GROUP, Index};
 use crate::{
     ai_ops::{search::Search, store},
-    operation::{Context, Operate, Operation, Requirement, Step, filter::Filter},
+    operation::{Context, Operation, filter::Filter, respond},
     wire::{error::ApiError, form::Form, response::Response},
 };
 use access::Action;
@@ -11,21 +11,27 @@ use config::ConfigKey;
 use serde_json::{Value, json};
 
 #[derive(Debug)]
-pub(crate) struct ShowSkills {
+struct ShowSkills {
     /// Key of the skill's index config. If the request lists skills, the data id of the key is `*`.
     key: ConfigKey,
     search: Option<Search>,
 }
 
-impl ShowSkills {
-    pub(crate) fn one(form: &Form) -> Result<Operation, ApiError> {
-        Ok(Self { key: index::key_of_form(form, "skillName")?, search: None }.into())
-    }
+pub(crate) fn one(form: &Form) -> Result<Operation, ApiError> {
+    Ok(ShowSkills { key: index::key_of_form(form, "skillName")?, search: None }.into_operation())
+}
 
-    pub(crate) fn list(form: &Form) -> Result<Operation, ApiError> {
-        let search = Search::from_http(form, "skillName", Filter::containing)?;
-        let key = store::key(&search.namespace, INDEX_GROUP, "*");
-        Ok(Self { key, search: Some(search) }.into())
+pub(crate) fn list(form: &Form) -> Result<Operation, ApiError> {
+    let search = Search::from_http(form, "skillName", Filter::containing)?;
+    let key = store::key(&search.namespace, INDEX_GROUP, "*");
+    Ok(ShowSkills { key, search: Some(search) }.into_operation())
+}
+
+impl ShowSkills {
+    fn into_operation(self) -> Operation {
+        Operation::new(store::guard(Action::Read, &self.key), move |context| {
+            respond(self.show(context)?)
+        })
     }
 
     fn item(&self, index: &Index) -> Value {
@@ -56,15 +62,5 @@ impl ShowSkills {
         let entries = store::group(context, &self.key.namespace, INDEX_GROUP)?;
         let skills: Vec<Index> = entries.iter().filter_map(|entry| Index::of(entry).ok()).collect();
         Ok(search.page(skills, |index| &index.name, |index| self.item(index)))
-    }
-}
-
-impl Operate for ShowSkills {
-    fn requirement(&self) -> Requirement {
-        store::requirement(Action::Read, &self.key)
-    }
-
-    fn run(&mut self, context: &mut Context<'_>) -> Step {
-        self.show(context).map_or_else(Step::Fail, Step::Respond)
     }
 }

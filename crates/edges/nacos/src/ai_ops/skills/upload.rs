@@ -9,11 +9,11 @@ use super::{
 };
 use crate::{
     ai_ops::{
-        commit::{Commit, Plan},
+        commit::{Plan, commit},
         store,
     },
     config_ops::fields::resource,
-    operation::{Context, Event, Operate, Operation, Requirement, Step, fail},
+    operation::{Context, Guard, Next, Operation, Step},
     wire::{
         error::ApiError,
         form::{self, ARCHIVE_PART, Form},
@@ -22,17 +22,17 @@ use crate::{
     },
 };
 use access::Action;
-use archive::Archive;
 use base::Consistency;
 use base64::{Engine, engine::general_purpose::STANDARD};
 use bytes::Bytes;
+use edge::ask;
 use std::sync::Arc;
 
 /// Maximum size of the zip file, chosen so that its Base64 encoding fits into a config.
 const SKILL_BYTES_MAX: usize = 7 << 20;
 
 #[derive(Debug)]
-pub(crate) struct UploadSkill {
+struct UploadSkill {
     namespace: Arc<str>,
     /// The uploaded zip file; empty if the form has no file. After the inspection, it is replaced by a copy that has all files
     /// in a folder named after the skill.
@@ -41,9 +41,6 @@ pub(crate) struct UploadSkill {
     message: String,
     /// Whether an existing version may be replaced.
     overwrites: bool,
-    /// Front matter of `SKILL.md`; `None` until the archive is inspected.
-    manifest: Option<Manifest>,
-    commit: Commit,
 }
 
 /// Returns the version for an upload that specifies none: `0.0.N`, where `N` is one more than in
@@ -53,29 +50,51 @@ fn next_version(index: &Index) -> String {
     format!("0.0.{}", u64::from(index.versions.iter().filter_map(number).max().unwrap_or(0)) + 1)
 }
 
+pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
+    let parts = match form.header("content-type") {
+        Some(kind) if !form.body.is_empty() => multipart::read(kind, &form.body)?,
+        Some(_) | None => Vec::new(),
+    };
+    let file = parts.into_iter().rfind(|part| part.name == ARCHIVE_PART);
+    Ok(UploadSkill {
+        namespace: form::canonical(form.get("namespaceId")),
+        zip: file.map(|file| file.content).unwrap_or_default(),
+        version: form.non_blank("targetVersion").map(str::to_owned),
+        message: shortened(form.non_blank("commitMsg").unwrap_or_default()),
+        overwrites: form.flag("overwrite", false)?,
+    }
+    .into_operation())
+}
+
 impl UploadSkill {
-    pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-        let parts = match form.header("content-type") {
-            Some(kind) if !form.body.is_empty() => multipart::read(kind, &form.body)?,
-            Some(_) | None => Vec::new(),
-        };
-        let file = parts.into_iter().rfind(|part| part.name == ARCHIVE_PART);
-        Ok(Self {
-            namespace: form::canonical(form.get("namespaceId")),
-            zip: file.map(|file| file.content).unwrap_or_default(),
-            version: form.non_blank("targetVersion").map(str::to_owned),
-            message: shortened(form.non_blank("commitMsg").unwrap_or_default()),
-            overwrites: form.flag("overwrite", false)?,
-            manifest: None,
-            commit: Commit::default(),
+    /// Requires only a login, because the skill's name is not known before the archive is read. `plan` checks the permission.
+    fn into_operation(self) -> Operation {
+        let guard = Guard::all(Action::Write, Vec::new(), Consistency::Linearizable);
+        Operation::new(guard, move |_| self.run())
+    }
+
+    fn run(mut self) -> Next {
+        let bytes = self.zip.len();
+        if bytes == 0 {
+            return Err(ApiError::required(ARCHIVE_PART));
         }
-        .into())
+        if bytes > SKILL_BYTES_MAX {
+            return Err(ApiError::plain(format!(
+                "a skill of {bytes} bytes is over the limit of {SKILL_BYTES_MAX}: remove files from it"
+            )));
+        }
+        Step::ask(ask::host::Inspect { archive: self.zip.clone() }, |context, archive| {
+            let archive = archive.map_err(|error| ApiError::plain(error.to_string()))?;
+            let manifest = Manifest::read(&archive)?;
+            self.zip = manifest.repack(&archive)?;
+            commit(context, move |context| self.plan(context, &manifest))
+        })
     }
 
     fn plan(&self, context: &Context<'_>, manifest: &Manifest) -> Result<Plan, ApiError> {
         let Manifest { name, description, version, .. } = manifest;
         let key = index::key(&self.namespace, name)?;
-        store::authorize(context, Action::Write, &resource(&key))?;
+        context.authorize(Action::Write, &resource(&key))?;
         let stored = store::find(context, &key)?;
         let mut index = stored.map_or_else(|| Ok(Index::new(name)), |entry| Index::of(&entry))?;
         let version = self.version.clone().or_else(|| version.clone());
@@ -98,52 +117,5 @@ impl UploadSkill {
             update_time: context.now.unix_ms,
         });
         Ok(Plan::new(vec![archive, index.change(key)], Response::text(name.clone())))
-    }
-
-    fn accept(&mut self, archive: &Archive) -> Result<Manifest, ApiError> {
-        let manifest = Manifest::read(archive)?;
-        self.zip = manifest.repack(archive)?;
-        Ok(manifest)
-    }
-
-    fn publish(&mut self, context: &Context<'_>, manifest: Manifest) -> Step {
-        let plan = self.plan(context, &manifest);
-        self.manifest = Some(manifest);
-        self.commit.begin(context, plan)
-    }
-}
-
-impl Operate for UploadSkill {
-    /// Requires only a login, because the skill's name is not known before the archive is read. `plan` checks the permission.
-    fn requirement(&self) -> Requirement {
-        let consistency = Consistency::Linearizable;
-        Requirement::Permission { action: Action::Write, resources: Vec::new(), consistency }
-    }
-
-    fn run(&mut self, _: &mut Context<'_>) -> Step {
-        match self.zip.len() {
-            0 => Step::Fail(ApiError::required(ARCHIVE_PART)),
-            1..=SKILL_BYTES_MAX => {
-                Step::Request(edge::HostRequest::Inspect(self.zip.clone()).into())
-            }
-            bytes => Step::Fail(ApiError::plain(format!(
-                "a skill of {bytes} bytes is over the limit of {SKILL_BYTES_MAX}: remove files from it"
-            ))),
-        }
-    }
-
-    fn resume(&mut self, context: &mut Context<'_>, event: Event) -> Step {
-        match (self.manifest.take(), event) {
-            (None, Event::Reply(edge::Reply::Host(edge::HostReply::Inspected(archive)))) => {
-                let archive = archive.map_err(|error| ApiError::plain(error.to_string()));
-                let manifest = archive.and_then(|archive| self.accept(&archive));
-                manifest.map_or_else(Step::Fail, |manifest| self.publish(context, manifest))
-            }
-            (None, event) => fail(event),
-            (Some(manifest), event) => self
-                .commit
-                .resume(context, event)
-                .unwrap_or_else(|| self.publish(context, manifest)),
-        }
     }
 }

@@ -1,0 +1,99 @@
+//! The steps before the first step of an operation: authentication, freshness, authorization.
+
+use crate::{
+    AdmittedRequest,
+    operation::{Context, Guard, Next, Start, Step},
+    session::credential::Credential,
+    wire::{
+        error::ApiError,
+        login_errors::{no_credential, password_error, token_error},
+    },
+};
+use access::{Action, Principal, Resource};
+use base::Freshness;
+use edge::{Admission, Caller, Login, NodePhase, NotAdmitted, PasswordCheck, Right, ask};
+use std::sync::Arc;
+
+/// Runs `start` when the call has passed its [`Guard`].
+pub(super) fn begin(context: &mut Context<'_>, start: Start) -> Next {
+    match (&context.call.guard, context.facts.login) {
+        (Guard::None, _) => start(context),
+        _ if context.views.state() == NodePhase::Starting => Err(ApiError::starting()),
+        (Guard::Ready, _) => start(context),
+        (Guard::Login(_), Login::Open) => continue_as(context, Ok(Principal::Open), start),
+        (Guard::Login(_), Login::Required | Login::Warn) => authenticate(context, start),
+    }
+}
+
+fn authenticate(context: &mut Context<'_>, start: Start) -> Next {
+    let principal = match &context.call.credential {
+        Credential::None => Err(no_credential()),
+        Credential::OfNode(principal) => Ok(principal.clone()),
+        Credential::Token(token) => {
+            context.views.access().authenticate(token, context.now.unix_ms).map_err(token_error)
+        }
+        Credential::Password { user, password } => {
+            let check = PasswordCheck::new(context.views, context.address().into(), user, password);
+            return Step::check_password(context, check, |context, user| {
+                let principal = user.map(|user| Principal::User(user.name));
+                continue_as(context, principal.map_err(password_error), start)
+            });
+        }
+    };
+    continue_as(context, principal, start)
+}
+
+fn continue_as(
+    context: &mut Context<'_>,
+    principal: Result<Principal, ApiError>,
+    start: Start,
+) -> Next {
+    context.call.principal = principal.or_else(|error| guest(context, error))?;
+    admit(context, None, start)
+}
+
+fn admit(context: &mut Context<'_>, waited: Option<Freshness>, start: Start) -> Next {
+    let call = &mut *context.call;
+    let Guard::Login(requirement) = &call.guard else { return start(context) };
+    let token = match (&call.credential, &call.principal) {
+        (Credential::Token(token), Principal::User(_)) => Some(token.as_str()),
+        (_, _) => None,
+    };
+    let caller = Caller { principal: &call.principal, token, seen: call.seen };
+    match requirement.admit(context.now, context.views, caller, waited) {
+        Ok(Admission::Wait(consistency)) => {
+            Step::ask(ask::Fresh { consistency }, |context, fresh| {
+                admit(context, Some(fresh), start)
+            })
+        }
+        Ok(Admission::Run(freshness)) => {
+            call.freshness = freshness.filter(|_| !call.is_write());
+            start(context)
+        }
+        Err(NotAdmitted::Token(error)) => continue_as(context, Err(token_error(error)), start),
+        Err(NotAdmitted::Right(..)) => continue_as(context, Err(ApiError::no_right()), start),
+    }
+}
+
+/// Lets a denied call continue as [`Principal::Guest`] if the login mode is `Login::Warn` and guests may make the call.
+fn guest(context: &mut Context<'_>, error: ApiError) -> Result<Principal, ApiError> {
+    let (Some(why), Login::Warn) = (error.denial, context.facts.login) else { return Err(error) };
+    let (call, right) = (&context.call, context.call.guard.right());
+    let may = right.check(context.views, &Principal::Guest).is_ok();
+    let Some(purpose) = purpose(right).filter(|_| may) else { return Err(error) };
+    let denied = call.denied_request(context.facts, context.transport, why);
+    let agent = if call.agent.is_empty() { &context.client.agent } else { &call.agent };
+    context.call.admitted = Some(AdmittedRequest { denied, agent: Arc::clone(agent), purpose });
+    Ok(Principal::Guest)
+}
+
+/// Short description of a call, for the warning about a missing or invalid login. `None` if its resources are not known yet.
+fn purpose(right: &Right) -> Option<&'static str> {
+    Some(match (right.resources().first()?, right.action()?) {
+        (Resource::Service { .. }, Action::Read) => "read services",
+        (Resource::Service { .. }, Action::Write) => "write services",
+        (Resource::Config { .. }, Action::Read) => "read configs",
+        (Resource::Config { .. }, Action::Write) => "write configs",
+        (_, _) => "use locks",
+    })
+}

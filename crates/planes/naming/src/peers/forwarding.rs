@@ -348,14 +348,16 @@ impl Naming {
         }
         // If the request is no longer pending, the reply is late: this node has already executed the request itself.
         let Some(pending) = self.peers.forwarding.take(from, number) else { return };
+        // Sessions rely on the type of a reply, so an outcome of another kind of request counts as a refusal.
+        let is_beat = matches!(pending.request, Request::Beat { .. });
         match outcome {
-            ForwardOutcome::Done => self.reply(pending.from, pending.id, Reply::Done),
-            ForwardOutcome::Beat { known: true, interval } => {
+            ForwardOutcome::Done if !is_beat => self.reply(pending.from, pending.id, Reply::Done),
+            ForwardOutcome::Beat { known: true, interval } if is_beat => {
                 self.reply(pending.from, pending.id, Reply::Beat { known: true, interval });
             }
             // Executes the request here. The reply "unknown instance" is not final, because a peer that has just
             // started may lack records that this node has.
-            ForwardOutcome::Beat { known: false, .. } | ForwardOutcome::Refused => {
+            ForwardOutcome::Done | ForwardOutcome::Beat { .. } | ForwardOutcome::Refused => {
                 self.execute(pending.from, pending.id, pending.request);
             }
         }

@@ -114,7 +114,7 @@ impl World {
         let process = self.process(store);
         match (packet, process.clients.get(&link).copied()) {
             (Packet::Open, _) => {
-                drop(process.clients.insert(link, process.host.connect(now, "10.0.0.99:1", local)))
+                process.clients.insert(link, process.host.connect(now, "10.0.0.99:1", local));
             }
             (Packet::Bytes(bytes), Some(client)) => {
                 process.host.step(now, Input::Received(client, &bytes))

@@ -1,5 +1,4 @@
 //! TLS for clients: a real server, and the command line over https.
-#![allow(missing_docs, clippy::disallowed_methods)]
 
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use std::{

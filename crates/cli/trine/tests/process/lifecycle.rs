@@ -1,6 +1,5 @@
 //! Tests of a real process: orderly stop, too few file descriptors, many connections, and the
 //! content of its log and disk.
-#![allow(missing_docs, clippy::disallowed_methods)]
 
 use std::{
     fs,

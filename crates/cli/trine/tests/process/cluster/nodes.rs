@@ -1,6 +1,6 @@
 //! Real processes that form a cluster.
 
-use crate::status::is_current;
+use super::status::is_current;
 use std::{
     fs,
     io::{self, BufRead, BufReader},

@@ -1,8 +1,7 @@
 //! Replication between real processes, in both directions: the cache as a replica of Redis, and
 //! Redis as a replica of the cache.
-#![allow(missing_docs, clippy::disallowed_methods)]
 
-#[path = "../kill/process.rs"]
+#[path = "kill/process.rs"]
 mod process;
 
 use process::{PATIENCE, Process};

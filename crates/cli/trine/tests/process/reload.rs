@@ -1,5 +1,4 @@
 //! Reload of the settings file while a server runs.
-#![allow(missing_docs, clippy::disallowed_methods)]
 
 use std::{
     fs,

@@ -2,15 +2,14 @@
 //! clients write to all of them. The checkers of the simulator verify the clients' history.
 //!
 //! The partitions need network namespaces, which need root:
-//! `cargo test -p trine --test cluster -- --ignored`.
-#![allow(missing_docs, clippy::disallowed_methods)]
+//! `cargo test -p trine --test process netns -- --ignored`.
 
 mod backup;
 mod http;
 mod load;
 mod member_states;
 mod netns;
-mod process;
+mod nodes;
 mod recover;
 mod registry;
 mod status;
@@ -18,7 +17,7 @@ mod timeline;
 mod upgrade;
 
 use load::{Client, History, Load, read_everything};
-use process::Cluster;
+use nodes::Cluster;
 use registry::RegistryClients;
 use sim::Outcome;
 use status::{leader, wait_leader};

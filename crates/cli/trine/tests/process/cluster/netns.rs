@@ -2,7 +2,7 @@
 //! nodes, the sender gets a static ARP entry that maps the receiver to an unused MAC address. Its
 //! packets are then lost silently.
 
-use crate::process::{Cluster, NodeAddress};
+use super::nodes::{Cluster, NodeAddress};
 use std::{
     net::Ipv4Addr,
     process::Command,
@@ -89,10 +89,10 @@ impl Drop for Net {
 
 mod tests {
     use super::{Cluster, Net};
-    use crate::{
+    use crate::cluster::{
         http::exchange,
         load::{Client, History, Load, read_everything},
-        process::PATIENCE,
+        nodes::PATIENCE,
         registry::{lists_slow, register_slow},
         status::{leader, wait_leader},
     };

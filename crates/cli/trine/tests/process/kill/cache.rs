@@ -1,6 +1,6 @@
 //! The cache keeps its keys on disk.
 
-use crate::process::{PATIENCE, Process};
+use super::process::{PATIENCE, Process};
 use std::{
     io::{BufRead, BufReader, Write},
     net::{SocketAddr, TcpStream},

@@ -1,6 +1,6 @@
 //! Status of the nodes, as they report it.
 
-use crate::{http::exchange, process::PATIENCE};
+use super::{http::exchange, nodes::PATIENCE};
 use std::{net::SocketAddr, time::Instant};
 
 /// Status of a node, if it answers.

@@ -1,7 +1,7 @@
 //! Registry clients over HTTP and gRPC that run during the whole test. Meanwhile the test checks that every node lists
 //! their instances.
 
-use crate::{http::exchange, process::PATIENCE};
+use super::{http::exchange, nodes::PATIENCE};
 use nacos_sdk::api::{
     naming::{NamingService, NamingServiceBuilder, ServiceInstance},
     props::ClientProps,

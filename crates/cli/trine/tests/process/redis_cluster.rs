@@ -2,7 +2,6 @@
 //!
 //! `REDIS_SERVER=/path/to/valkey-server` selects another server. Without a server and `redis-cli`, the tests pass with a
 //! notice.
-#![allow(missing_docs, clippy::disallowed_methods)] // real processes need real time
 
 mod node;
 mod several_stores;

@@ -1,6 +1,5 @@
 //! Logins in a cluster, and `trine user reset`: a lost administrator password is replaced from the data directory of
 //! any node.
-#![allow(missing_docs, clippy::disallowed_methods)]
 
 use std::{
     fs,

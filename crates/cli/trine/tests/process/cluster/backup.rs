@@ -1,8 +1,8 @@
 //! Backups of running clusters, restored into new ones.
 
-use crate::{
+use super::{
     http::exchange,
-    process::{Cluster, PATIENCE, trine},
+    nodes::{Cluster, PATIENCE, trine},
     recover::wait_voters,
     status::wait_leader,
 };

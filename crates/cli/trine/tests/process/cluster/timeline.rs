@@ -1,6 +1,6 @@
 //! Tests of the log lines that operators read, with three real nodes.
 
-use crate::process::{Cluster, PATIENCE, trine};
+use super::nodes::{Cluster, PATIENCE, trine};
 use serde_json::Value;
 use std::{
     fs,

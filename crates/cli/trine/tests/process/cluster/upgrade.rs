@@ -1,11 +1,11 @@
 //! A rolling upgrade from the previous build, and back to it. `tests/upgrade/check` builds the previous version and runs this
 //! test.
 
-use crate::{
+use super::{
     BETWEEN,
     http::exchange,
     load::{History, Load, read_everything},
-    process::{Cluster, PATIENCE, PROGRAM, trine},
+    nodes::{Cluster, PATIENCE, PROGRAM, trine},
     registry::RegistryClients,
     status::{status, wait_leader},
 };

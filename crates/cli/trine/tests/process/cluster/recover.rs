@@ -1,10 +1,10 @@
 //! Tests of the procedures with which an operator recovers a cluster after nodes were lost.
 
-use crate::{
+use super::{
     copy_directory,
     http::exchange,
     load::{Client, History, Load, read_everything},
-    process::{Cluster, PATIENCE, trine},
+    nodes::{Cluster, PATIENCE, trine},
     status::wait_leader,
 };
 use sim::Outcome;

@@ -1,9 +1,9 @@
 //! State of a node that hangs, as shown to Nacos clients, to Nacos consoles and by the command
 //! line.
 
-use crate::{
+use super::{
     http::exchange,
-    process::{Cluster, PATIENCE, trine},
+    nodes::{Cluster, PATIENCE, trine},
 };
 use serde_json::Value;
 use std::{

@@ -1,6 +1,6 @@
 //! Acknowledged publishes survive kills.
 
-use crate::process::{PATIENCE, Process};
+use super::process::{PATIENCE, Process};
 use std::{
     collections::BTreeMap,
     io::{Read, Write},

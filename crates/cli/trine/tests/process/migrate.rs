@@ -1,5 +1,4 @@
 //! Tests of migrations from an old server to Trine, with the real binary. The old server replays recorded answers.
-#![allow(missing_docs, clippy::disallowed_methods)]
 
 mod old_server;
 mod server;

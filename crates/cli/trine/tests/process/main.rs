@@ -1,0 +1,14 @@
+//! Tests of the `trine` binary, in real processes. They are one program, because each program takes long to link.
+//! A filter selects a module: `cargo test -p trine --test process kill::`.
+#![allow(missing_docs, clippy::disallowed_methods)] // real processes need real time
+
+mod cluster;
+mod command_line;
+mod kill;
+mod lifecycle;
+mod migrate;
+mod password_reset;
+mod redis_cluster;
+mod reload;
+mod replication;
+mod tls;

@@ -2,14 +2,14 @@
 <script lang="ts">
   import { get } from '../api/client'
   import { Loader } from '../api/load.svelte'
-  import type { AnonymousClient } from '../api/types'
+  import type { AnonymousClients } from '../api/types'
   import { clock } from '../lib/clock.svelte'
   import { ago } from '../lib/format'
   import { t } from '../lib/text'
   import Row from './Row.svelte'
   import Table from './Table.svelte'
 
-  const clients = new Loader((signal) => get<{ items: AnonymousClient[] }>('v1/anonymous-clients', {}, signal))
+  const clients = new Loader((signal) => get<AnonymousClients>('v1/anonymous-clients', {}, signal))
 </script>
 
 {#if clients.data?.items.length}

@@ -7,7 +7,7 @@
   let { cause }: { cause: Cause } = $props()
   const known = $derived(causeText(cause))
   /** Reason why the journals do not explain a registration. */
-  const gap = $derived(cause.values.gap ? causeText(cause.values.gap as Cause) : undefined)
+  const gap = $derived('gap' in cause.values && cause.values.gap ? causeText(cause.values.gap) : undefined)
 </script>
 
 {#if known}<Say {...known} />{#if gap}{' '}<Say {...gap} />{/if}{:else}{cause.id}{/if}

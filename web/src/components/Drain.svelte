@@ -3,7 +3,7 @@
   import { onMount } from 'svelte'
   import { path, problemOf, send } from '../api/client'
   import { readEvents } from '../api/events'
-  import type { DrainingSubscriber, DrainResult, Instance, Problem, Service } from '../api/types'
+  import type { DrainingSubscriber, DrainResult, Instance, Problem, Service, Settling } from '../api/types'
   import { clock } from '../lib/clock.svelte'
   import { span } from '../lib/format'
   import { t } from '../lib/text'
@@ -54,7 +54,7 @@
       const newest = new Map(subscribers).set(subscriber.connection, subscriber)
       if (subscriber.state === 'reconnected') newest.delete(subscriber.connection)
       subscribers = newest
-    } else if (name === 'settling') until = (data as { until: string }).until
+    } else if (name === 'settling') until = (data as Settling).until
     else if (name === 'done') result = data as DrainResult
     else if (name === 'end') problem = data as Problem
   }

@@ -34,7 +34,7 @@ export function connectionName(id: string): string {
 export function describeEvent({ kind, values, what }: Pick<JournalEvent, 'kind' | 'values' | 'what'>): string {
   const key = `event.${kind === 'edited' ? editKind(values) : kind}`
   if (!(key in texts)) return what
-  const shown: Values = { ...values }
+  const shown = { ...values } as Values
   if (typeof values.connection === 'string') shown.connection = connectionName(values.connection)
   return t(key as TextKey, shown)
 }

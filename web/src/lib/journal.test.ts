@@ -9,7 +9,7 @@ const connection = (id: string): Trigger => ({ kind: 'connection', connection: i
 
 function event(second: number, node: string, kind: string, more: Partial<JournalEvent> = {}): JournalEvent {
   const at = new Date(Date.UTC(2026, 0, 1, 12, 0, second)).toISOString()
-  return { id: `${second}`, at, node, subject: 's', what: '', kind, values: {}, trigger: LOG_ENTRY, ...more }
+  return { id: `${second}`, at, node, subject: 's', what: '', cause: '', kind, values: {}, trigger: LOG_ENTRY, ...more }
 }
 
 test('same event of several nodes is one row', () => {

@@ -1,7 +1,7 @@
 <script lang="ts">
   import { get, path, problemOf, send } from '../api/client'
   import { Loader } from '../api/load.svelte'
-  import type { Cluster, Member, Problem, RebalanceResult } from '../api/types'
+  import type { Cluster, Member, Problem, RebalanceResult, NewJoinToken } from '../api/types'
   import Agreement from '../components/Agreement.svelte'
   import ClientShare from '../components/ClientShare.svelte'
   import CodeBlock from '../components/CodeBlock.svelte'
@@ -26,7 +26,7 @@
   const members = new Loader((signal) => get<Cluster>('v1/cluster/members', { clients: true }, signal), INTERVAL_MS)
 
   let problem = $state.raw<Problem>()
-  let invitation = $state.raw<{ join?: string; expires_at: string }>()
+  let invitation = $state.raw<NewJoinToken>()
   let removed = $state.raw<Member>()
 
   async function attempt(action: () => Promise<void>) {

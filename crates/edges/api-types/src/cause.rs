@@ -45,6 +45,7 @@ pub enum Trigger {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(JsonSchema))]
 #[serde(untagged)]
+#[cfg_attr(feature = "schema", schemars(transform = exactly_one))]
 pub enum Cause {
     /// About an instance that the node lists.
     Listed(ListedCause),
@@ -60,6 +61,14 @@ pub enum Cause {
     Slot(SlotCause),
     /// The journals do not explain the state.
     Unknown(EventGap),
+}
+
+/// States that the variants exclude each other, which `schemars` does not assume of an untagged enum.
+#[cfg(feature = "schema")]
+fn exactly_one(schema: &mut Schema) {
+    if let Some(variants) = schema.remove("anyOf") {
+        schema.insert("oneOf".to_owned(), variants);
+    }
 }
 
 /// Cause of the state of a listed instance.

@@ -73,6 +73,7 @@ pub struct KeyChange {
     /// number in the new content.
     pub key: String,
     /// `added`, `changed` or `removed`.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["added", "changed", "removed"])))]
     pub kind: String,
     /// Current value. Long values are cut.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -106,6 +106,7 @@ pub struct ConfigChange {
     /// Log index of the change.
     pub revision: u64,
     /// `insert`, `update` or `delete`.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["insert", "update", "delete"])))]
     pub operation: String,
     /// md5 of the new content; for a removal, of the removed content.
     pub md5: Arc<str>,

@@ -24,6 +24,7 @@ pub struct Event {
     /// Type of the event, such as `registered`.
     pub kind: String,
     /// Further data of the event, by name.
+    #[cfg_attr(feature = "schema", schemars(with = "serde_json::Map<String, serde_json::Value>"))]
     pub values: serde_json::Value,
     /// Input of the node that caused the event.
     pub trigger: Trigger,

@@ -17,6 +17,7 @@ pub struct Cluster {
     /// `adopted`: it has accepted the list of founding nodes. `formed`: all founding nodes have
     /// accepted that list, so the cluster exists. `joining`: it is joining an existing cluster, or
     /// has joined it.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["fresh", "adopted", "formed", "joining"])))]
     pub formation: String,
     /// Members, by node.
     pub members: Vec<Member>,
@@ -33,8 +34,10 @@ pub struct Member {
     /// Id of the node, which never changes. Requests accept it in place of the name.
     pub id: String,
     /// `alive`, `suspect`, `down` or `left`.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["alive", "suspect", "down", "left"])))]
     pub state: String,
     /// `voter`, `learner` or `none`.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["voter", "learner", "none"])))]
     pub role: String,
     /// Whether the node is the leader, as far as is known.
     pub leader: bool,

@@ -14,6 +14,7 @@ pub struct Status {
     /// Name of the node.
     pub node: String,
     /// Node state: `starting`, `ready` or `draining`.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["starting", "ready", "draining"])))]
     pub state: String,
     /// Version of the program.
     pub version: String,

@@ -41,6 +41,7 @@ pub struct Subscriber {
     /// Transport by which the client receives changes. `connection`: a gRPC connection. `udp`: UDP
     /// pushes to an old SDK, which also polls the list. `watch`: a watch over HTTP, which cannot
     /// confirm a list.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["connection", "udp", "watch"])))]
     pub by: String,
     /// Version of the newest list that the client has confirmed, or that was sent to a watch. 0 if none.
     pub version: u64,

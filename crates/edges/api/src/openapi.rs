@@ -22,7 +22,11 @@ use bytes::Bytes;
 use edge::CallId;
 use http::HeaderMap;
 use parameters::{PathParameter, QueryParameter};
-use schemars::generate::{SchemaGenerator, SchemaSettings};
+use schemars::{
+    Schema,
+    generate::{SchemaGenerator, SchemaSettings},
+    transform::RecursiveTransform,
+};
 use serde_json::{Map, Value, json};
 
 const INTRODUCTION: &str = "Service registry and config center. Errors are `application/problem+json`. Every \
@@ -34,6 +38,7 @@ pub(crate) fn openapi() -> Value {
     let settings = SchemaSettings::draft2020_12().for_serialize().with(|settings| {
         settings.definitions_path = "/components/schemas".into();
         settings.meta_schema = None;
+        settings.transforms.push(Box::new(RecursiveTransform(omit_instead_of_null)));
     });
     let mut schemas = settings.into_generator();
     let mut paths = Map::new();
@@ -57,6 +62,28 @@ pub(crate) fn openapi() -> Value {
         },
         "security": [{ "token": [] }],
     })
+}
+
+/// Removes `null` from the optional fields of a response. `schemars` permits it for every `Option`, but
+/// a field is optional only if the server omits it instead of sending `null`.
+fn omit_instead_of_null(schema: &mut Schema) {
+    let required = schema.get("required").and_then(Value::as_array).cloned().unwrap_or_default();
+    let fields = schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten();
+    for (_, field) in fields.filter(|(name, _)| !required.contains(&json!(name))) {
+        let Some(field) = field.as_object_mut() else { continue };
+        if let Some([kind, null]) = field.get("type").and_then(Value::as_array).map(Vec::as_slice)
+            && null == "null"
+        {
+            field["type"] = kind.clone();
+        }
+        if let Some([Value::Object(some), none]) =
+            field.get("anyOf").and_then(Value::as_array).map(Vec::as_slice)
+            && none["type"] == "null"
+        {
+            field.extend(some.clone());
+            field.remove("anyOf");
+        }
+    }
 }
 
 /// Parses the example request of a route. Returns the parsed request, and the parameters that the parser has read.

@@ -1,0 +1,1204 @@
+// Generated from crates/edges/api/openapi.json by `npm run types`. Do not edit.
+export type paths = Record<string, never>;
+export type webhooks = Record<string, never>;
+export interface components {
+    schemas: {
+        AccessLevel: "none" | "read" | "write";
+        Advice: "check-application" | "check-beats" | "check-answers" | "check-nodes" | "check-registration" | "enable" | "raise-weight" | "correct-registration" | "correct-name" | "compare-nodes" | "correct-write" | "check-callers" | "assign-slots" | "check-stores" | "check-disk" | "free-memory";
+        Agreement: {
+            agree: boolean;
+            nodes: components["schemas"]["NodeAgreement"][];
+            pairs: components["schemas"]["PairAgreement"][];
+            silent: string[];
+            since: string;
+            until: string;
+        };
+        AnonymousClient: {
+            address: string;
+            agent: string;
+            last: string;
+            reason: string;
+            requests: number;
+            user: string;
+            uses: string[];
+        };
+        AnonymousClients: {
+            items: components["schemas"]["AnonymousClient"][];
+            silent: string[];
+        };
+        BeatResult: {
+            interval_ms: number;
+            known: boolean;
+        };
+        CacheKey: {
+            bytes: number;
+            key: string;
+            length: number;
+            slot: number;
+            store: string;
+            ttl_ms?: number;
+            type: string;
+            value?: string;
+        };
+        CacheKeys: {
+            keys: string[];
+            missing?: string[];
+            next?: number;
+            next_store?: string;
+        };
+        CacheSlots: {
+            largest: components["schemas"]["SlotKeys"][];
+            ranges: components["schemas"]["SlotRange"][];
+            silent?: string[];
+            stores: components["schemas"]["CacheStore"][];
+        };
+        CacheStatus: {
+            commands: number;
+            connections: number;
+            disk: string;
+            disk_bytes: number;
+            evicted: number;
+            eviction: string;
+            expired: number;
+            hits: number;
+            keys: number;
+            memory_bytes: number;
+            memory_bytes_max: number;
+            misses: number;
+            node: string;
+            silent?: string[];
+            stores: components["schemas"]["CacheStore"][];
+        };
+        CacheStore: {
+            address: string;
+            epoch: number;
+            health: components["schemas"]["StoreHealth"];
+            id?: string;
+            name: string;
+            node?: string;
+            numbers?: components["schemas"]["StoreNumbers"];
+            primary?: string;
+            role: components["schemas"]["StoreRole"];
+            slots: [
+                number,
+                number
+            ][];
+        };
+        CallerCause: {
+            id: "stale-subscribers";
+            values: {
+                count: number;
+                since: string;
+                subscribers: string[];
+            };
+        };
+        Cause: components["schemas"]["ListedCause"] | components["schemas"]["MissingCause"] | components["schemas"]["CallerCause"] | components["schemas"]["ConfigCause"] | components["schemas"]["LockCause"] | components["schemas"]["SlotCause"] | components["schemas"]["EventGap"];
+        ChangeEffect: {
+            after_md5?: string;
+            before_md5?: string;
+            compared_by: components["schemas"]["ComparedBy"];
+            data_id: string;
+            ends_rollout?: boolean;
+            gray: components["schemas"]["GrayListeners"][];
+            group: string;
+            keys: components["schemas"]["KeyChange"][];
+            listeners: number;
+            more_keys: number;
+            namespace: string;
+        };
+        CheckLine: {
+            detail: string;
+            name: string;
+            passed: boolean;
+        };
+        Cluster: {
+            formation: "fresh" | "adopted" | "formed" | "joining";
+            id: string | null;
+            members: components["schemas"]["Member"][];
+            tokens: components["schemas"]["JoinToken"][];
+        };
+        ComparedBy: "keys" | "lines" | "nothing";
+        Config: {
+            app: string;
+            behind?: number;
+            bytes: number;
+            content: string;
+            created_at: string;
+            data_id: string;
+            description: string;
+            encrypted_data_key?: string;
+            group: string;
+            listeners?: number;
+            md5: string;
+            modified_at: string;
+            modified_by: string;
+            namespace: string;
+            revision: number;
+            tags: string;
+            type: string;
+        };
+        ConfigCause: {
+            id: "published";
+            values: {
+                address: string;
+                at: string;
+                md5: string;
+                revision: number;
+                user: string;
+            };
+        } | {
+            id: "removed";
+            values: {
+                at: string;
+                revision: number;
+            };
+        } | {
+            id: "write-refused";
+            values: {
+                at: string;
+                reason: string;
+            };
+        };
+        ConfigChange: {
+            address: string;
+            bytes: number;
+            content?: string;
+            encrypted_data_key?: string;
+            gray?: string;
+            md5: string;
+            modified_at: string;
+            modified_by: string;
+            operation: "insert" | "update" | "delete";
+            revision: number;
+            rollout?: components["schemas"]["RolloutChange"];
+        };
+        ConfigHistory: {
+            before?: number;
+            changes: components["schemas"]["ConfigChange"][];
+        };
+        ConfigListener: {
+            address: string;
+            application: string;
+            current: boolean;
+            gray?: string;
+            md5: string;
+            node: string;
+            sdk: string;
+        };
+        ConfigListeners: {
+            items: components["schemas"]["ConfigListener"][];
+            silent: string[];
+        };
+        ConfigName: {
+            data_id: string;
+            group: string;
+            namespace: string;
+        };
+        ConfigPlan: {
+            changes: components["schemas"]["ChangeEffect"][];
+            refusal?: components["schemas"]["Problem"];
+            silent: string[];
+        };
+        ConfigSummary: {
+            app: string;
+            behind?: number;
+            bytes: number;
+            data_id: string;
+            description: string;
+            encrypted_data_key?: string;
+            group: string;
+            listeners?: number;
+            md5: string;
+            modified_at: string;
+            modified_by: string;
+            namespace: string;
+            revision: number;
+            tags: string;
+            type: string;
+        };
+        ConfigSummaryList: {
+            count: number;
+            items: components["schemas"]["ConfigSummary"][];
+            offset: number;
+        };
+        Counts: {
+            configs: number;
+            connections: number;
+            instances: number;
+            services: number;
+            subscriptions: number;
+        };
+        Disk: {
+            kept: boolean;
+            low: boolean;
+        };
+        DrainEvent: components["schemas"]["DrainingSubscriber"] | components["schemas"]["Settling"] | components["schemas"]["DrainResult"];
+        DrainResult: {
+            behind: string[];
+            confirmed: number;
+            drained: boolean;
+            gone: number;
+            pending: number;
+            unlisted: number;
+        };
+        DrainState: "confirmed" | "pending" | "polls" | "gone" | "reconnected";
+        DrainingSubscriber: {
+            address: string;
+            application: string;
+            connection: string;
+            node: string;
+            sdk: string;
+            state: components["schemas"]["DrainState"];
+        };
+        Event: {
+            at: string;
+            cause: string;
+            caused_by?: components["schemas"]["EventId"];
+            id: string;
+            kind: string;
+            node: string;
+            subject: string;
+            trigger: components["schemas"]["Trigger"];
+            values: {
+                [key: string]: unknown;
+            };
+            what: string;
+        };
+        EventGap: {
+            id: "events-dropped";
+            values: {
+                count: number;
+            };
+        } | {
+            id: "node-restarted";
+            values: {
+                at: string;
+                node: string;
+            };
+        } | {
+            id: "nodes-silent";
+            values: {
+                silent: string[];
+            };
+        } | {
+            id: "no-event";
+            values: {
+                node: string;
+            };
+        };
+        EventId: {
+            id: string;
+            node: string;
+        };
+        Explanation: {
+            also: components["schemas"]["Finding"][];
+            cause: components["schemas"]["Finding"];
+            dropped: number;
+            events: components["schemas"]["Event"][];
+            exists: boolean;
+            node: string;
+            nodes?: components["schemas"]["NodeState"][];
+            sentence: string;
+            silent: string[];
+            subject: string;
+        };
+        Finding: {
+            advice?: components["schemas"]["Advice"];
+            commands?: string[];
+        } & (components["schemas"]["ListedCause"] | components["schemas"]["MissingCause"] | components["schemas"]["CallerCause"] | components["schemas"]["ConfigCause"] | components["schemas"]["LockCause"] | components["schemas"]["SlotCause"] | components["schemas"]["EventGap"]);
+        Grant: {
+            key: string;
+            token: number;
+            ttl_ms: number;
+        };
+        GrayLabels: {
+            expression: string;
+            priority: number;
+        };
+        GrayListeners: {
+            listeners: number;
+            name: string;
+        };
+        GrayVersion: {
+            app: string;
+            behind?: number;
+            bytes: number;
+            content: string;
+            created_at: string;
+            data_id: string;
+            description: string;
+            encrypted_data_key?: string;
+            group: string;
+            ips: string[];
+            labels?: components["schemas"]["GrayLabels"];
+            listeners?: number;
+            md5: string;
+            modified_at: string;
+            modified_by: string;
+            name: string;
+            namespace: string;
+            revision: number;
+            tags: string;
+            type: string;
+        };
+        GrayVersionList: {
+            count: number;
+            items: components["schemas"]["GrayVersion"][];
+            offset: number;
+        };
+        Health: {
+            checks?: components["schemas"]["CheckLine"][];
+            reason?: string;
+            state: string;
+        };
+        History: {
+            dropped: number;
+            events: components["schemas"]["Event"][];
+            silent: string[];
+            subject: string;
+        };
+        HotKey: {
+            key: string;
+            samples: number;
+            slot: number;
+            store: string;
+            store_samples: number;
+        };
+        HotKeys: {
+            keys: components["schemas"]["HotKey"][];
+            samples: number;
+            silent?: string[];
+        };
+        ImportResult: {
+            failed: components["schemas"]["UnpublishedConfig"][];
+            published: number;
+            skipped: components["schemas"]["UnpublishedConfig"][];
+            unrecognized: string[];
+        };
+        Instance: {
+            cluster: string;
+            enabled: boolean;
+            ephemeral: boolean;
+            healthy: boolean;
+            ip: string;
+            metadata: {
+                [key: string]: string;
+            };
+            port: number;
+            weight: number;
+        };
+        JoinToken: {
+            expires_at: string;
+            id: string;
+            reusable: boolean;
+            used_by?: string;
+        };
+        KeyChange: {
+            after?: string;
+            before?: string;
+            key: string;
+            kind: "added" | "changed" | "removed";
+        };
+        Leadership: {
+            node: string;
+        };
+        ListedCause: {
+            id: "listed";
+            values: {
+                by: components["schemas"]["Trigger"];
+                since: string;
+            };
+        } | {
+            id: "still-listed";
+            values: {
+                by: components["schemas"]["Trigger"];
+                registered_at: string;
+            };
+        } | {
+            id: "listed-unexplained";
+            values: {
+                gap: components["schemas"]["EventGap"];
+            };
+        } | {
+            id: "owner-unreachable";
+            values: {
+                at: string;
+            };
+        } | {
+            id: "beat-missed";
+            values: {
+                since: string;
+            };
+        } | {
+            id: "check-failed";
+            values: {
+                since: string;
+            };
+        } | {
+            id: "unhealthy";
+            values: Record<string, never>;
+        } | {
+            id: "protected";
+            values: {
+                healthy: number;
+                instances: number;
+                protect_threshold: number;
+            };
+        } | {
+            id: "disabled";
+            values: Record<string, never>;
+        } | {
+            id: "weight-zero";
+            values: Record<string, never>;
+        } | {
+            id: "copied";
+            values: {
+                source: string;
+            };
+        };
+        ListenerCount: {
+            behind: number;
+            data_id: string;
+            gray: components["schemas"]["GrayListeners"][];
+            group: string;
+            listeners: number;
+            namespace: string;
+        };
+        ListenerCounts: {
+            items: components["schemas"]["ListenerCount"][];
+            silent: string[];
+        };
+        Load: {
+            config_writes: number[];
+            from: string;
+            pushes: number[];
+            registrations: number[];
+            requests: number[];
+            silent: string[];
+            step_s: number;
+        };
+        Lock: {
+            granted_at: string;
+            key: string;
+            owner: string;
+            renewed_at: string;
+            token: number;
+            ttl_ms: number;
+            waiters: number;
+        };
+        LockCause: {
+            id: "held";
+            values: {
+                owner: string;
+                renewed_at: string;
+                since: string;
+                token: number;
+                ttl_ms: number;
+                waiters: number;
+            };
+        } | {
+            id: "granted";
+            values: {
+                at: string;
+                owner: string;
+                token: number;
+            };
+        } | {
+            id: "released";
+            values: {
+                at: string;
+                owner?: string;
+                token: number;
+            };
+        } | {
+            id: "lease-expired";
+            values: {
+                at: string;
+                owner?: string;
+                token: number;
+            };
+        } | {
+            id: "lease-disconnected";
+            values: {
+                at: string;
+                owner?: string;
+                token: number;
+            };
+        } | {
+            id: "lease-undelivered";
+            values: {
+                at: string;
+                owner?: string;
+                token: number;
+            };
+        };
+        LockList: {
+            count: number;
+            items: components["schemas"]["Lock"][];
+            offset: number;
+        };
+        LostEvents: {
+            since: string;
+        };
+        Me: {
+            admin: boolean;
+            locks: components["schemas"]["AccessLevel"];
+            login_required: boolean;
+            namespaces: components["schemas"]["NamespaceAccess"][];
+            permissions: components["schemas"]["Permission"][];
+            server: components["schemas"]["AccessLevel"];
+            user?: string;
+        };
+        Member: {
+            api: string | null;
+            cache?: boolean;
+            clients?: number;
+            id: string;
+            lag_ms?: number;
+            leader: boolean;
+            linked: boolean;
+            log_behind?: number;
+            node: string;
+            peer: string | null;
+            role: "voter" | "learner" | "none";
+            round_trip_us?: number;
+            self: boolean;
+            started_at: string | null;
+            state: "alive" | "suspect" | "down" | "left";
+            streams?: number;
+            subscriptions?: number;
+        };
+        MissingCause: {
+            id: "deregistered";
+            values: {
+                at: string;
+                by: components["schemas"]["Trigger"];
+            };
+        } | {
+            id: "registration-refused";
+            values: {
+                at: string;
+                reason: string;
+            };
+        } | {
+            id: "connection-closed";
+            values: {
+                at: string;
+                reason?: string;
+            };
+        } | {
+            id: "beat-lost";
+            values: {
+                at: string;
+            };
+        } | {
+            id: "owner-down";
+            values: {
+                at: string;
+                hidden: boolean;
+                silent?: string[];
+            };
+        } | {
+            id: "link-cut";
+            values: {
+                at: string;
+                node: string;
+                silent: string[];
+            };
+        } | {
+            id: "not-received";
+            values: {
+                by: components["schemas"]["Trigger"];
+                listed_by: string[];
+                registered_at: string;
+            };
+        } | {
+            id: "other-cluster";
+            values: {
+                cluster: string;
+            };
+        } | {
+            id: "other-group";
+            values: {
+                cluster: string;
+                group: string;
+            };
+        } | {
+            id: "other-namespace";
+            values: {
+                cluster: string;
+                group: string;
+                namespace: string;
+            };
+        } | {
+            id: "client-gone";
+            values: {
+                by: components["schemas"]["Trigger"];
+                closed_at: string;
+                reason: string;
+                registered_at: string;
+            };
+        } | {
+            id: "removal-forgotten";
+            values: {
+                by: components["schemas"]["Trigger"];
+                node: string;
+                registered_at: string;
+                started_at: string;
+            };
+        } | {
+            id: "removal-unknown";
+            values: {
+                by: components["schemas"]["Trigger"];
+                registered_at: string;
+            };
+        } | {
+            id: "service-unknown";
+            values: Record<string, never>;
+        } | {
+            id: "list-shrank";
+            values: {
+                after: number;
+                at: string;
+                before: number;
+                node: string;
+            };
+        };
+        Namespace: {
+            description: string;
+            id: string;
+            implicit?: boolean;
+            name: string;
+        };
+        NamespaceAccess: {
+            configs: components["schemas"]["AccessLevel"];
+            id: string;
+            name: string;
+            services: components["schemas"]["AccessLevel"];
+        };
+        NamespaceList: {
+            count: number;
+            items: components["schemas"]["Namespace"][];
+            offset: number;
+        };
+        NewJoinToken: {
+            expires_at: string;
+            join: string | null;
+            token: string;
+        };
+        NoFailover: "majority-missing" | "replica-missing" | "replicas-unable" | "replica-outdated";
+        NodeAgreement: {
+            differed: components["schemas"]["Span"][];
+            known_since?: string;
+            node: string;
+        };
+        NodeClients: {
+            clients: number;
+            connections: number;
+            node: string;
+            serves: boolean;
+        };
+        NodeList: {
+            contains?: boolean;
+            node: string;
+            restarted?: boolean;
+            version: number;
+        };
+        NodeState: {
+            cause: components["schemas"]["Cause"];
+            healthy?: boolean;
+            lists: boolean;
+            node: string;
+        };
+        PairAgreement: {
+            differed: components["schemas"]["Span"][];
+            nodes: [
+                string,
+                string
+            ];
+        };
+        Permission: {
+            action: string;
+            resource: string;
+        };
+        Perspective: {
+            applied_index: number;
+            commit_index: number;
+            connections: number;
+            members: components["schemas"]["Member"][];
+            memory_bytes?: number;
+            node: string;
+        };
+        Perspectives: {
+            nodes: components["schemas"]["Perspective"][];
+            silent: string[];
+        };
+        PlannedMove: {
+            clients: number;
+            from: string;
+            to: string;
+        };
+        Problem: {
+            code: string;
+            next: string;
+            oldest?: string;
+            status: number;
+            title: string;
+            type: string;
+            what: string;
+            where: string;
+            why: string;
+        };
+        ProvidedInstance: {
+            application?: string;
+            cluster: string;
+            connection?: string;
+            enabled: boolean;
+            ephemeral: boolean;
+            healthy: boolean;
+            ip: string;
+            last_beat_at?: string;
+            listed_by: string[];
+            metadata: {
+                [key: string]: string;
+            };
+            owner?: string;
+            port: number;
+            sdk?: string;
+            since?: string;
+            weight: number;
+        };
+        ProvidedInstances: {
+            items: components["schemas"]["ProvidedInstance"][];
+            silent: string[];
+        };
+        Raft: {
+            applied_index: number;
+            commit_index: number;
+            leader: string | null;
+            term: number;
+            voters: string[];
+        };
+        RebalanceResult: {
+            asked: number;
+            moves: components["schemas"]["PlannedMove"][];
+            nodes: components["schemas"]["NodeClients"][];
+            silent: string[];
+        };
+        RefusedTopic: {
+            problem: components["schemas"]["Problem"];
+            topic: string;
+        };
+        RegistrationResult: {
+            expires_after_ms?: number;
+        };
+        Reload: {
+            applied: string[];
+            need_restart: string[];
+        };
+        Repair: {
+            node: string;
+        };
+        Role: {
+            name: string;
+            permissions: components["schemas"]["Permission"][];
+            users: string[];
+        };
+        RoleList: {
+            count: number;
+            items: components["schemas"]["Role"][];
+            offset: number;
+        };
+        Rollout: {
+            changed_at: string;
+            changed_by: string;
+            data_id: string;
+            group: string;
+            guard?: components["schemas"]["RolloutGuard"];
+            interval_ms: number;
+            md5: string;
+            namespace: string;
+            next_at?: string;
+            percent: number;
+            started_at: string;
+            started_by: string;
+            state: components["schemas"]["RolloutState"];
+            steps: number[];
+            unhealthy?: string[];
+        };
+        RolloutChange: "started" | "published" | "rolled-back";
+        RolloutGuard: {
+            max_unhealthy: number;
+            service: string;
+        };
+        RolloutState: "pending" | "running" | "published" | "guard-failed" | "stopped" | "replaced";
+        Service: {
+            changed_at: string;
+            group: string;
+            instances: components["schemas"]["Instance"][];
+            metadata?: {
+                [key: string]: string;
+            };
+            name: string;
+            namespace: string;
+            protect_threshold: number;
+            version: number;
+        };
+        ServiceCursor: {
+            group: string;
+            namespace: string;
+            service: string;
+        };
+        ServiceDifference: {
+            group: string;
+            instances: number;
+            namespace: string;
+            node: string;
+            places: string[];
+            service: string;
+        };
+        ServiceList: {
+            count: number;
+            items: components["schemas"]["ServiceSummary"][];
+            more_differences?: boolean;
+            offset: number;
+            silent?: string[];
+            states: components["schemas"]["ServiceStates"];
+        };
+        ServiceName: {
+            group: string;
+            name: string;
+            namespace: string;
+        };
+        ServiceStates: {
+            all: number;
+            empty: number;
+            unhealthy: number;
+        };
+        ServiceSummary: {
+            callers: number;
+            changed_at: string;
+            differs_on?: string[];
+            group: string;
+            healthy: number;
+            instances: number;
+            name: string;
+            namespace: string;
+            version: number;
+        };
+        ServicesVersion: {
+            version: number;
+        };
+        Settling: {
+            until: string;
+        };
+        SlotCause: {
+            id: "slot-owned";
+            values: {
+                address: string;
+                epoch?: number;
+                origin: components["schemas"]["SlotOrigin"];
+                previous?: string;
+                seen_by?: string;
+                since: string;
+                store: string;
+            };
+        } | {
+            id: "slot-unassigned";
+            values: Record<string, never>;
+        } | {
+            id: "slot-migrating";
+            values: {
+                to: string;
+            };
+        } | {
+            id: "owner-silent";
+            values: {
+                failed: boolean;
+                no_failover?: components["schemas"]["NoFailover"];
+            };
+        } | {
+            id: "cluster-down";
+            values: {
+                unassigned: number;
+                unreachable: number;
+            };
+        } | {
+            id: "lease-missing";
+            values: Record<string, never>;
+        } | {
+            id: "store-loading";
+            values: Record<string, never>;
+        } | {
+            id: "disk-failing";
+            values: {
+                reason: string;
+            };
+        } | {
+            id: "memory-full";
+            values: {
+                bytes_max: number;
+                eviction: string;
+            };
+        } | {
+            id: "store-follows";
+            values: {
+                primary: string;
+            };
+        } | {
+            id: "writes-paused";
+            values: Record<string, never>;
+        };
+        SlotKeys: {
+            keys: number;
+            slot: number;
+            store: string;
+        };
+        SlotOrigin: "start" | "assignment" | "failover" | "manual-failover" | "migration" | "claim";
+        SlotRange: {
+            from: number;
+            node?: string;
+            store: string;
+            to: number;
+        };
+        Span: {
+            from: string;
+            to?: string;
+        };
+        Status: {
+            auth: boolean;
+            cluster: components["schemas"]["Cluster"];
+            counts: components["schemas"]["Counts"];
+            disk: components["schemas"]["Disk"];
+            listen: {
+                [key: string]: string;
+            };
+            node: string;
+            raft: components["schemas"]["Raft"];
+            state: "starting" | "ready" | "draining";
+            uptime_s: number;
+            version: string;
+        };
+        StoreHealth: "ok" | "unknown" | "suspect" | "failed";
+        StoreNumbers: {
+            cluster_down: boolean;
+            keys: number;
+            lease_ms?: number;
+            link_up?: boolean;
+            memory_bytes: number;
+            offset: number;
+        };
+        StoreRole: "primary" | "replica";
+        Subscriber: {
+            address: string;
+            application: string;
+            by: "connection" | "udp" | "watch";
+            connection: string;
+            current: boolean;
+            node: string;
+            sdk: string;
+            version: number;
+        };
+        SubscriberCounts: {
+            counts: number[];
+            silent: string[];
+        };
+        Subscribers: {
+            count: number;
+            items: components["schemas"]["Subscriber"][];
+            lists: components["schemas"]["NodeList"][];
+            silent: string[];
+        };
+        Token: {
+            expires_at: string;
+            token: string;
+            username: string;
+        };
+        TopicEvent: components["schemas"]["Status"] | components["schemas"]["Agreement"] | components["schemas"]["Perspectives"] | components["schemas"]["Namespace"][] | components["schemas"]["ServicesVersion"] | components["schemas"]["Service"] | components["schemas"]["Config"] | components["schemas"]["ConfigName"] | components["schemas"]["Event"] | components["schemas"]["LostEvents"] | components["schemas"]["RefusedTopic"] | components["schemas"]["Problem"];
+        Trigger: {
+            connection: string;
+            kind: "connection";
+        } | {
+            from: string;
+            kind: "message";
+        } | {
+            kind: "deadline";
+        } | {
+            kind: "start";
+        } | {
+            index: number;
+            kind: "log-entry";
+        };
+        UnpublishedConfig: {
+            data_id: string;
+            group: string;
+            reason: string;
+        };
+        User: {
+            name: string;
+            password_fingerprint: string;
+            roles: string[];
+        };
+        UserList: {
+            count: number;
+            items: components["schemas"]["User"][];
+            offset: number;
+        };
+        Verification: {
+            answered: string[];
+            differences: components["schemas"]["ServiceDifference"][];
+            more_differences: boolean;
+            next?: components["schemas"]["ServiceCursor"];
+            services: number;
+            silent: string[];
+        };
+        Warning: {
+            command: string;
+            kind: string;
+            nodes?: string[];
+            service?: components["schemas"]["ServiceName"];
+            text: string;
+            values?: {
+                [key: string]: string;
+            };
+        };
+        Warnings: {
+            items: components["schemas"]["Warning"][];
+            silent: string[];
+        };
+        WriteResult: {
+            changed: boolean;
+            revision?: number;
+        };
+    };
+    responses: never;
+    parameters: never;
+    requestBodies: never;
+    headers: never;
+    pathItems: never;
+}
+export type AccessLevel = components['schemas']['AccessLevel'];
+export type Advice = components['schemas']['Advice'];
+export type Agreement = components['schemas']['Agreement'];
+export type AnonymousClient = components['schemas']['AnonymousClient'];
+export type AnonymousClients = components['schemas']['AnonymousClients'];
+export type BeatResult = components['schemas']['BeatResult'];
+export type CacheKey = components['schemas']['CacheKey'];
+export type CacheKeys = components['schemas']['CacheKeys'];
+export type CacheSlots = components['schemas']['CacheSlots'];
+export type CacheStatus = components['schemas']['CacheStatus'];
+export type CacheStore = components['schemas']['CacheStore'];
+export type CallerCause = components['schemas']['CallerCause'];
+export type Cause = components['schemas']['Cause'];
+export type ChangeEffect = components['schemas']['ChangeEffect'];
+export type CheckLine = components['schemas']['CheckLine'];
+export type Cluster = components['schemas']['Cluster'];
+export type ComparedBy = components['schemas']['ComparedBy'];
+export type Config = components['schemas']['Config'];
+export type ConfigCause = components['schemas']['ConfigCause'];
+export type ConfigChange = components['schemas']['ConfigChange'];
+export type ConfigHistory = components['schemas']['ConfigHistory'];
+export type ConfigListener = components['schemas']['ConfigListener'];
+export type ConfigListeners = components['schemas']['ConfigListeners'];
+export type ConfigName = components['schemas']['ConfigName'];
+export type ConfigPlan = components['schemas']['ConfigPlan'];
+export type ConfigSummary = components['schemas']['ConfigSummary'];
+export type ConfigSummaryList = components['schemas']['ConfigSummaryList'];
+export type Counts = components['schemas']['Counts'];
+export type Disk = components['schemas']['Disk'];
+export type DrainEvent = components['schemas']['DrainEvent'];
+export type DrainResult = components['schemas']['DrainResult'];
+export type DrainState = components['schemas']['DrainState'];
+export type DrainingSubscriber = components['schemas']['DrainingSubscriber'];
+export type Event = components['schemas']['Event'];
+export type EventGap = components['schemas']['EventGap'];
+export type EventId = components['schemas']['EventId'];
+export type Explanation = components['schemas']['Explanation'];
+export type Finding = components['schemas']['Finding'];
+export type Grant = components['schemas']['Grant'];
+export type GrayLabels = components['schemas']['GrayLabels'];
+export type GrayListeners = components['schemas']['GrayListeners'];
+export type GrayVersion = components['schemas']['GrayVersion'];
+export type GrayVersionList = components['schemas']['GrayVersionList'];
+export type Health = components['schemas']['Health'];
+export type History = components['schemas']['History'];
+export type HotKey = components['schemas']['HotKey'];
+export type HotKeys = components['schemas']['HotKeys'];
+export type ImportResult = components['schemas']['ImportResult'];
+export type Instance = components['schemas']['Instance'];
+export type JoinToken = components['schemas']['JoinToken'];
+export type KeyChange = components['schemas']['KeyChange'];
+export type Leadership = components['schemas']['Leadership'];
+export type ListedCause = components['schemas']['ListedCause'];
+export type ListenerCount = components['schemas']['ListenerCount'];
+export type ListenerCounts = components['schemas']['ListenerCounts'];
+export type Load = components['schemas']['Load'];
+export type Lock = components['schemas']['Lock'];
+export type LockCause = components['schemas']['LockCause'];
+export type LockList = components['schemas']['LockList'];
+export type LostEvents = components['schemas']['LostEvents'];
+export type Me = components['schemas']['Me'];
+export type Member = components['schemas']['Member'];
+export type MissingCause = components['schemas']['MissingCause'];
+export type Namespace = components['schemas']['Namespace'];
+export type NamespaceAccess = components['schemas']['NamespaceAccess'];
+export type NamespaceList = components['schemas']['NamespaceList'];
+export type NewJoinToken = components['schemas']['NewJoinToken'];
+export type NoFailover = components['schemas']['NoFailover'];
+export type NodeAgreement = components['schemas']['NodeAgreement'];
+export type NodeClients = components['schemas']['NodeClients'];
+export type NodeList = components['schemas']['NodeList'];
+export type NodeState = components['schemas']['NodeState'];
+export type PairAgreement = components['schemas']['PairAgreement'];
+export type Permission = components['schemas']['Permission'];
+export type Perspective = components['schemas']['Perspective'];
+export type Perspectives = components['schemas']['Perspectives'];
+export type PlannedMove = components['schemas']['PlannedMove'];
+export type Problem = components['schemas']['Problem'];
+export type ProvidedInstance = components['schemas']['ProvidedInstance'];
+export type ProvidedInstances = components['schemas']['ProvidedInstances'];
+export type Raft = components['schemas']['Raft'];
+export type RebalanceResult = components['schemas']['RebalanceResult'];
+export type RefusedTopic = components['schemas']['RefusedTopic'];
+export type RegistrationResult = components['schemas']['RegistrationResult'];
+export type Reload = components['schemas']['Reload'];
+export type Repair = components['schemas']['Repair'];
+export type Role = components['schemas']['Role'];
+export type RoleList = components['schemas']['RoleList'];
+export type Rollout = components['schemas']['Rollout'];
+export type RolloutChange = components['schemas']['RolloutChange'];
+export type RolloutGuard = components['schemas']['RolloutGuard'];
+export type RolloutState = components['schemas']['RolloutState'];
+export type Service = components['schemas']['Service'];
+export type ServiceCursor = components['schemas']['ServiceCursor'];
+export type ServiceDifference = components['schemas']['ServiceDifference'];
+export type ServiceList = components['schemas']['ServiceList'];
+export type ServiceName = components['schemas']['ServiceName'];
+export type ServiceStates = components['schemas']['ServiceStates'];
+export type ServiceSummary = components['schemas']['ServiceSummary'];
+export type ServicesVersion = components['schemas']['ServicesVersion'];
+export type Settling = components['schemas']['Settling'];
+export type SlotCause = components['schemas']['SlotCause'];
+export type SlotKeys = components['schemas']['SlotKeys'];
+export type SlotOrigin = components['schemas']['SlotOrigin'];
+export type SlotRange = components['schemas']['SlotRange'];
+export type Span = components['schemas']['Span'];
+export type Status = components['schemas']['Status'];
+export type StoreHealth = components['schemas']['StoreHealth'];
+export type StoreNumbers = components['schemas']['StoreNumbers'];
+export type StoreRole = components['schemas']['StoreRole'];
+export type Subscriber = components['schemas']['Subscriber'];
+export type SubscriberCounts = components['schemas']['SubscriberCounts'];
+export type Subscribers = components['schemas']['Subscribers'];
+export type Token = components['schemas']['Token'];
+export type TopicEvent = components['schemas']['TopicEvent'];
+export type Trigger = components['schemas']['Trigger'];
+export type UnpublishedConfig = components['schemas']['UnpublishedConfig'];
+export type User = components['schemas']['User'];
+export type UserList = components['schemas']['UserList'];
+export type Verification = components['schemas']['Verification'];
+export type Warning = components['schemas']['Warning'];
+export type Warnings = components['schemas']['Warnings'];
+export type WriteResult = components['schemas']['WriteResult'];
+export type $defs = Record<string, never>;
+export type operations = Record<string, never>;

@@ -5,7 +5,6 @@
 //! `cargo test -p trine --test process netns -- --ignored`.
 
 mod backup;
-mod http;
 mod load;
 mod member_states;
 mod netns;
@@ -163,7 +162,7 @@ fn node_on_older_copy_of_its_data_loses_nothing() {
     let load = Load::start(&history, &cluster.apis(), 2);
     load.wait_for(BETWEEN);
     cluster.kill(2);
-    let copy = cluster.directory().join("copy");
+    let copy = cluster.home.path("copy");
     copy_directory(&cluster.nodes[2].data, &copy);
     load.wait_for(BETWEEN);
     cluster.start_from(2, &copy);
@@ -194,14 +193,14 @@ fn duplicate_node_stops_and_reports_reason() {
     let history = History::new();
     let load = Load::start(&history, &cluster.apis(), 2);
     load.wait_for(BETWEEN);
-    let copy = cluster.directory().join("copy");
+    let copy = cluster.home.path("copy");
     cluster.kill(2);
     copy_directory(&cluster.nodes[2].data, &copy);
     cluster.start(2);
     cluster.wait_ready(2);
     let duplicate = cluster.start_duplicate(&copy);
     let (stopped, code, log) = cluster.wait_exit(&[2, duplicate]);
-    assert_eq!(code, Some(1), "{log}");
+    assert_eq!(code, 1, "{log}");
     // Either reason is valid: before the duplicate id is detected, the leader may notice that the
     // copy lacks writes which the original has acknowledged.
     let reasons = ["is a copy of the other", "the data directory is an old copy"];

@@ -1,162 +1,31 @@
 //! Tests of the command line with a real server of the same binary.
 
-use std::{
-    fs,
-    io::{BufRead, BufReader, Lines, Read, Write},
-    net::TcpStream,
-    path::PathBuf,
-    process::{Child, ChildStderr, ChildStdout, Command, Output, Stdio},
-};
+use crate::harness::Server;
+use std::fs;
 
-const TRINE: &str = env!("CARGO_BIN_EXE_trine");
-
-/// A server without a data directory on a free port, and a directory for the tokens of its users.
-/// Both are removed at the end.
-struct Server {
-    process: Child,
-    url: String,
-    password: String,
-    config: PathBuf,
-}
-
-impl Server {
-    /// Starts a server. `name` gives each test its own directory for tokens.
-    fn start(name: &str) -> Self {
-        let mut process = Command::new(TRINE)
-            .args(["server", "--memory", "--listen-api", "127.0.0.1:0", "--listen-grpc", ""])
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("the binary was built");
-        let mut lines = BufReader::new(process.stdout.take().expect("piped")).lines();
-        let mut find = |start: &str| loop {
-            let line = lines.next().expect("the banner says it").expect("text");
-            assert!(!line.starts_with("  grpc "), "the gRPC port is disabled: {line}");
-            if let Some((_, rest)) = line.split_once(start) {
-                break rest.split_whitespace().next().expect("a word").to_owned();
-            }
-        };
-        let url = format!("http://{}", find("http://").trim_end_matches("/v1"));
-        let password = find("password ");
-        find("ready in");
-        let config = std::env::temp_dir().join(format!("trine-cli-{name}-{}", process.id()));
-        Self { process, url, password, config }
-    }
-
-    fn command(&self, line: &str) -> Command {
-        let mut command = Command::new(TRINE);
-        command
-            .args(line.split(' '))
-            .env("TRINE_SERVER", &self.url)
-            .env("XDG_CONFIG_HOME", &self.config)
-            .env_remove("TRINE_TOKEN_FILE")
-            .env_remove("TRINE_NAMESPACE")
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped());
-        command
-    }
-
-    /// Runs a command to its end. Returns exit code, standard output and standard error.
-    fn run_with(&self, line: &str, input: &str) -> (i32, String, String) {
-        let mut child = self.command(line).spawn().expect("the binary was built");
-        // A write error is ignored, because the command may exit without reading its input.
-        let _ = child.stdin.take().expect("piped").write_all(input.as_bytes());
-        let Output { status, stdout, stderr } = child.wait_with_output().expect("it ends");
-        let text = |bytes| String::from_utf8(bytes).expect("plain text");
-        (status.code().expect("not killed"), text(stdout), text(stderr))
-    }
-
-    /// Runs a command that must succeed. Returns its standard output.
-    fn run(&self, line: &str) -> String {
-        let (code, output, errors) = self.run_with(line, "");
-        assert_eq!(code, 0, "{line}: {errors}");
-        output
-    }
-
-    /// Runs a command that must fail with this code. Returns its standard error.
-    fn fails(&self, exit: i32, line: &str) -> String {
-        let (code, output, errors) = self.run_with(line, "");
-        assert_eq!((code, output.as_str()), (exit, ""), "{line}: {errors}");
-        errors
-    }
-
-    fn log_in(&self) {
-        let (code, _, errors) = self.run_with("login", &format!("{}\n", self.password));
-        assert_eq!(code, 0, "{errors}");
-    }
-
-    /// Reads a service list like an SDK of version 1.x. This request also subscribes the client to pushes over UDP.
-    fn poll_as_old_sdk(&self, service: &str) -> String {
-        let address = self.url.trim_start_matches("http://");
-        let exchange = |request: String| {
-            let mut stream = TcpStream::connect(address).expect("it listens");
-            stream.write_all(request.as_bytes()).expect("sent");
-            let mut reply = String::new();
-            stream.read_to_string(&mut reply).expect("text");
-            reply
-        };
-        let login = format!(r#"{{"username":"nacos","password":"{}"}}"#, self.password);
-        let reply = exchange(format!(
-            "POST /v1/login HTTP/1.1\r\nhost: a\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{login}",
-            login.len()
-        ));
-        let token = reply.split_once(r#""token":""#).expect("a token").1;
-        let token = token.split_once('"').expect("a text ends").0;
-        exchange(format!(
-            "GET /nacos/v1/ns/instance/list?serviceName={service}&udpPort=9&accessToken={token} \
-             HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\
-             user-agent: Nacos-Java-Client:v1.4.8\r\n\r\n"
-        ))
-    }
-
-    fn spawn_command(&self, line: &str) -> RunningCommand {
-        let mut child = self.command(line).spawn().expect("the binary was built");
-        let output = BufReader::new(child.stdout.take().expect("piped")).lines();
-        let errors = BufReader::new(child.stderr.take().expect("piped")).lines();
-        RunningCommand { child, output, errors }
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-        let _ = fs::remove_dir_all(&self.config);
-    }
-}
-
-/// A command that keeps running.
-struct RunningCommand {
-    child: Child,
-    output: Lines<BufReader<ChildStdout>>,
-    errors: Lines<BufReader<ChildStderr>>,
-}
-
-impl RunningCommand {
-    fn next(&mut self) -> String {
-        self.output.next().expect("it goes on").expect("text")
-    }
-}
-
-impl Drop for RunningCommand {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
+/// Reads a service list like an SDK of version 1.x. This request also subscribes the client to pushes over UDP.
+fn poll_as_old_sdk(server: &Server, service: &str) -> String {
+    let login = format!(r#"{{"username":"nacos","password":"{}"}}"#, server.password());
+    let reply = server.request("POST", "/v1/login", &login).body;
+    let reply: serde_json::Value = serde_json::from_str(&reply).expect("JSON");
+    let token = reply["token"].as_str().expect("a token");
+    let list =
+        format!("/nacos/v1/ns/instance/list?serviceName={service}&udpPort=9&accessToken={token}");
+    let agent = "user-agent: Nacos-Java-Client:v1.4.8\r\n";
+    server.connect().request("GET", &list, agent, "").expect("an answer").body
 }
 
 #[test]
 fn cluster_commands_need_login_and_valid_arguments() {
-    let server = Server::start("cluster");
+    let server = Server::in_memory();
+    assert_eq!(server.addresses("grpc"), [], "the gRPC port is disabled");
     assert!(server.fails(4, "cluster members").starts_with("error[unauthenticated]: "));
     server.log_in();
-    let cluster: serde_json::Value =
-        serde_json::from_str(&server.run("cluster members -o json")).expect("JSON");
+    let cluster = server.json("cluster members");
     assert_eq!(cluster["formation"], "formed");
     assert_eq!(cluster["id"].as_str().map(str::len), Some(16));
     let api = cluster["members"][0]["api"].as_str().expect("an address");
-    assert_eq!(format!("http://{api}"), server.url, "an API on loopback has no other address");
+    assert_eq!(format!("http://{api}"), server.url(), "an API on loopback has no other address");
     assert!(server.run("cluster members").starts_with("NODE\tSTATE\tROLE\tLINK\t"));
     assert!(server.run("status").contains("\ncluster\t"));
     assert!(
@@ -177,8 +46,7 @@ fn cluster_commands_need_login_and_valid_arguments() {
     // read the arguments of a process.
     assert!(join.contains("echo trine-"), "{join}");
     assert!(join.contains("trine server --join ") && !join.contains(" --token "), "{join}");
-    let invited = server.run("cluster members -o json");
-    let invited: serde_json::Value = serde_json::from_str(&invited).expect("JSON");
+    let invited = server.json("cluster members");
     let id = invited["tokens"][0]["id"].as_str().expect("an open invitation").to_owned();
     let list = server.run("cluster join-token list");
     assert!(list.lines().nth(1).expect("a row").starts_with(&format!("{id}\tone node\t")));
@@ -190,8 +58,7 @@ fn cluster_commands_need_login_and_valid_arguments() {
 
 #[test]
 fn json_output_covers_messages_and_errors() {
-    let server = Server::start("json");
-    server.log_in();
+    let server = Server::logged_in();
     for line in [
         "health",
         "cluster verify",
@@ -215,10 +82,9 @@ fn json_output_covers_messages_and_errors() {
 
 #[test]
 fn next_server_answers_if_the_first_is_down() {
-    let server = Server::start("failover");
-    server.log_in();
+    let server = Server::logged_in();
     // Nothing listens on port 1.
-    let servers = format!("--server 127.0.0.1:1,{}", server.url);
+    let servers = format!("--server 127.0.0.1:1,{}", server.url());
     server.run(&format!("config put app --content a {servers}"));
     assert_eq!(server.run(&format!("config get app {servers}")), "a");
     server.fails(1, &format!("health {servers}"));
@@ -226,15 +92,14 @@ fn next_server_answers_if_the_first_is_down() {
 
 #[test]
 fn login_stores_token_and_logout_removes_it() {
-    let server = Server::start("login");
+    let server = Server::in_memory();
     assert!(server.fails(4, "status").starts_with("error[unauthenticated]: "));
     let (code, _, errors) = server.run_with("login", "not the password\n");
     assert_eq!(code, 4);
     assert!(errors.starts_with("error[wrong-password]: "), "{errors}");
     assert_eq!(server.run_with("login", "\n").0, 2);
     server.log_in();
-    let status: serde_json::Value =
-        serde_json::from_str(&server.run("status -o json")).expect("JSON");
+    let status = server.json("status");
     assert_eq!(status["state"], "ready");
     assert_eq!(status["auth"], true);
     server.run("logout");
@@ -248,7 +113,7 @@ fn login_stores_token_and_logout_removes_it() {
 
 #[test]
 fn account_commands_create_user_with_permission() {
-    let server = Server::start("accounts");
+    let server = Server::in_memory();
     assert!(server.run("whoami").contains("user\tnot logged in\n"));
     server.fails(4, "user list");
     server.log_in();
@@ -280,8 +145,7 @@ fn account_commands_create_user_with_permission() {
 
 #[test]
 fn config_commands_publish_compare_and_remove() {
-    let server = Server::start("config");
-    server.log_in();
+    let server = Server::logged_in();
     let (code, _, errors) = server.run_with("config put app --type yaml --tags a,b", "a: 1\n");
     assert_eq!(code, 0, "{errors}");
     assert_eq!(server.run("config get app"), "a: 1\n", "the very bytes");
@@ -289,8 +153,7 @@ fn config_commands_publish_compare_and_remove() {
     let errors = server.fails(5, &format!("config put app --content x --if-md5 {md5}"));
     assert!(errors.starts_with("error[cas-conflict]: "), "{errors}");
     server.run("config put app --content a:2");
-    let now: serde_json::Value =
-        serde_json::from_str(&server.run("config get app -o json")).expect("JSON");
+    let now = server.json("config get app");
     assert_eq!((&now["type"], &now["tags"]), (&"yaml".into(), &"a,b".into()), "they stay");
     let list = server.run("config list --contains ap");
     assert!(list.lines().nth(1).expect("a row").starts_with("DEFAULT_GROUP\tapp\tyaml\t3\t"));
@@ -316,8 +179,7 @@ fn config_commands_publish_compare_and_remove() {
 #[test]
 #[cfg(target_os = "linux")]
 fn output_to_full_disk_fails_the_command() {
-    let server = Server::start("full");
-    server.log_in();
+    let server = Server::logged_in();
     let full = fs::File::create("/dev/full").expect("Linux has it");
     let output = server.command("status").stdout(full).output().expect("it ends");
     assert_eq!(output.status.code(), Some(1));
@@ -326,12 +188,11 @@ fn output_to_full_disk_fails_the_command() {
 
 #[test]
 fn events_are_printed_as_they_happen() {
-    let server = Server::start("events");
-    server.log_in();
+    let server = Server::logged_in();
     server.run("config put first --content a");
     let mut events = server.spawn_command("events --since 2026-01-01T00:00:00Z");
     let mut next = |subject: &str| loop {
-        let line = events.next();
+        let line = events.output_line();
         if line.contains(subject) {
             break line;
         }
@@ -343,8 +204,7 @@ fn events_are_printed_as_they_happen() {
 
 #[test]
 fn config_put_derives_type_from_data_id() {
-    let server = Server::start("type");
-    server.log_in();
+    let server = Server::logged_in();
     server.run("config put n.yml --content a:1");
     server.run("config put n.json --type text --content {}");
     let list = server.run("config list");
@@ -353,8 +213,7 @@ fn config_put_derives_type_from_data_id() {
 
 #[test]
 fn config_put_over_limit_names_limit_and_setting() {
-    let server = Server::start("large");
-    server.log_in();
+    let server = Server::logged_in();
     let (code, _, errors) = server.run_with("config put big", &"x".repeat(27 << 20));
     assert_eq!(code, 2, "{errors}");
     assert!(errors.starts_with("error[too-large]: nothing was done\n"), "{errors}");
@@ -363,8 +222,7 @@ fn config_put_over_limit_names_limit_and_setting() {
 
 #[test]
 fn config_apply_changes_all_configs_or_none() {
-    let server = Server::start("apply");
-    server.log_in();
+    let server = Server::logged_in();
     let folder = tempfile::tempdir().expect("a temporary directory");
     let file = |name: &str, text: &str| {
         let path = folder.path().join(name);
@@ -391,8 +249,7 @@ fn config_apply_changes_all_configs_or_none() {
 
 #[test]
 fn config_plan_and_gray_show_who_gets_what() {
-    let server = Server::start("gray");
-    server.log_in();
+    let server = Server::logged_in();
     server.run("config put app.yaml --content a:");
     let folder = tempfile::tempdir().expect("a temporary directory");
     let path = folder.path().join("app.yaml");
@@ -422,16 +279,14 @@ fn config_plan_and_gray_show_who_gets_what() {
     assert_eq!(server.run("config gray list app.yaml").lines().count(), 1, "only the heading");
     server.fails(3, "config get app.yaml --at 2020-01-01T00:00:00Z");
     server.fails(2, "config get app.yaml --at 2999-01-01T00:00:00Z");
-    let config = server.run("config get app.yaml -o json");
-    let config: serde_json::Value = serde_json::from_str(&config).expect("JSON");
+    let config = server.json("config get app.yaml");
     let changed = config["modified_at"].as_str().expect("a time");
     assert_eq!(server.run(&format!("config get app.yaml --at {changed}")), "a:3");
 }
 
 #[test]
 fn config_rollout_publishes_in_steps_or_rolls_back() {
-    let server = Server::start("rollout");
-    server.log_in();
+    let server = Server::logged_in();
     server.run("config put app --content old");
     server.fails(3, "config rollout status app");
     let progress =
@@ -443,12 +298,12 @@ fn config_rollout_publishes_in_steps_or_rolls_back() {
     server.fails(3, "config rollout start app --content newer --guard web");
     server.run("instance put web 10.0.0.7:80 --once");
     let mut start = server.spawn_command("config rollout start app --content newer --guard web");
-    while !start.next().contains("10% of the clients") {}
+    while !start.output_line().contains("10% of the clients") {}
     server.fails(5, "config rollout start app --content newest");
     server.run("instance delete web 10.0.0.7:80");
-    assert!(start.next().ends_with("  rolled back by its guard, unhealthy instances: 1"));
-    assert_eq!(start.child.wait().expect("it ends").code(), Some(1));
-    let error = start.errors.next().expect("an error").expect("text");
+    assert!(start.output_line().ends_with("  rolled back by its guard, unhealthy instances: 1"));
+    let (code, _, error) = start.finish();
+    assert_eq!(code, 1, "{error}");
     assert!(error.starts_with("error[guard-failed]: "), "{error}");
 
     server.run("config rollout start app --content newer --no-wait");
@@ -473,8 +328,7 @@ fn config_rollout_publishes_in_steps_or_rolls_back() {
 
 #[test]
 fn exported_configs_can_be_imported_again() {
-    let server = Server::start("archive");
-    server.log_in();
+    let server = Server::logged_in();
     server.run("config put a.yaml --content a:1 --tags x");
     server.run("config put b --content b -g other");
     let folder = tempfile::tempdir().expect("a temporary directory");
@@ -496,20 +350,18 @@ fn exported_configs_can_be_imported_again() {
 
 #[test]
 fn lock_commands_acquire_wait_and_release() {
-    let server = Server::start("lock");
-    server.log_in();
+    let server = Server::logged_in();
     let token = server.run("lock acquire job --owner alice --ttl 60s");
     let token: u64 = token.trim().parse().expect("the token, and nothing else");
     assert!(server.fails(5, "lock acquire job --owner bob").starts_with("error[held]: "));
     server.fails(5, "lock run job -- true");
     let list = server.run("lock list --contains jo");
     assert!(list.contains(&format!("job\talice\t{token}\t60000\t")), "{list}");
-    let waiting = server.command("lock run job --wait 60s -- printenv TRINE_FENCING_TOKEN").spawn();
-    let waiting = waiting.expect("the binary was built");
+    let waiting = server.spawn_command("lock run job --wait 60s -- printenv TRINE_FENCING_TOKEN");
     server.run(&format!("lock release job {token}"));
-    let Output { status, stdout, .. } = waiting.wait_with_output().expect("it ends");
-    assert!(status.success(), "{status}");
-    let later: u64 = String::from_utf8_lossy(&stdout).trim().parse().expect("a token");
+    let (code, output, errors) = waiting.finish();
+    assert_eq!(code, 0, "{errors}");
+    let later: u64 = output.trim().parse().expect("a token");
     assert!(later > token, "{later} after {token}");
     assert!(server.fails(5, &format!("lock release job {token}")).starts_with("error[not-held]: "));
     assert!(server.fails(3, "lock get job").starts_with("error[not-found]: "));
@@ -539,15 +391,12 @@ fn lock_commands_acquire_wait_and_release() {
 
 #[test]
 fn lock_run_stops_command_when_lock_is_lost() {
-    let server = Server::start("lost");
-    server.log_in();
-    let mut running = server.command("lock run job --ttl 600ms -- sleep 600");
-    let running = running.spawn().expect("the binary was built");
+    let server = Server::logged_in();
+    let running = server.spawn_command("lock run job --ttl 600ms -- sleep 600");
     while !server.run("lock list").contains("job") {}
     server.run("lock release job --force");
-    let Output { status, stderr, .. } = running.wait_with_output().expect("it ends");
-    let errors = String::from_utf8_lossy(&stderr);
-    assert_eq!(status.code(), Some(5), "{errors}");
+    let (code, _, errors) = running.finish();
+    assert_eq!(code, 5, "{errors}");
     assert!(
         errors.contains("the lock job is lost") && errors.contains("error[lock-lost]: "),
         "{errors}"
@@ -556,10 +405,9 @@ fn lock_run_stops_command_when_lock_is_lost() {
 
 #[test]
 fn instance_put_registers_until_interrupted() {
-    let server = Server::start("instance");
-    server.log_in();
+    let server = Server::logged_in();
     let mut put = server.spawn_command("instance put web 10.0.0.7:80 -m zone=a");
-    let message = put.errors.next().expect("it says so").expect("text");
+    let message = put.error_line();
     assert_eq!(message, "registered 10.0.0.7:80 of web; sending beats until interrupted");
     let listed = server.run("instance list web");
     assert!(listed.contains("10.0.0.7:80\tDEFAULT\thealthy\t1\tephemeral\tzone=a"), "{listed}");
@@ -570,11 +418,10 @@ fn instance_put_registers_until_interrupted() {
         "{explanation}"
     );
     let mut watch = server.spawn_command("service watch web");
-    assert!(watch.next().ends_with("  + 10.0.0.7:80 DEFAULT healthy weight 1"));
-    let interrupted = Command::new("kill").args(["-INT", &put.child.id().to_string()]).status();
-    assert!(interrupted.expect("there is a kill").success());
-    assert_eq!(put.child.wait().expect("it ends").code(), Some(0));
-    assert!(watch.next().ends_with("  - 10.0.0.7:80 DEFAULT healthy weight 1"));
+    assert!(watch.output_line().ends_with("  + 10.0.0.7:80 DEFAULT healthy weight 1"));
+    put.signal("INT");
+    assert_eq!(put.finish().0, 0);
+    assert!(watch.output_line().ends_with("  - 10.0.0.7:80 DEFAULT healthy weight 1"));
     let explanation = server.run("explain instance web 10.0.0.7:80");
     let sentence = explanation.lines().last().expect("a sentence");
     assert!(sentence.contains(" does not list 10.0.0.7:80 "), "{explanation}");
@@ -585,8 +432,7 @@ fn instance_put_registers_until_interrupted() {
 
 #[test]
 fn instance_changes_outlast_its_registration() {
-    let server = Server::start("edit");
-    server.log_in();
+    let server = Server::logged_in();
     server.run("instance put web 10.0.0.7:80 --once -m zone=a");
     let changed = server.run("instance weight web 10.0.0.7:80 0.5");
     assert!(changed.contains("10.0.0.7:80\tDEFAULT\thealthy\t0.5\t"), "{changed}");
@@ -616,8 +462,7 @@ fn instance_changes_outlast_its_registration() {
 
 #[test]
 fn drain_succeeds_only_if_all_callers_confirm() {
-    let server = Server::start("drain");
-    server.log_in();
+    let server = Server::logged_in();
     server.run("instance put web 10.0.0.7:80 --once");
     let errors = server.fails(5, "drain web 10.0.0.7:80");
     assert!(
@@ -626,7 +471,7 @@ fn drain_succeeds_only_if_all_callers_confirm() {
     );
     server.run("instance put web 10.0.0.9:80 --once");
     let mut watch = server.spawn_command("service watch web");
-    watch.next();
+    watch.output_line();
     let (code, output, errors) = server.run_with("drain web 10.0.0.7:80 --settle 10ms", "");
     assert_eq!(code, 0, "{errors}");
     assert!(output.contains("confirmed  127.0.0.1:"), "{output}");
@@ -638,7 +483,7 @@ fn drain_succeeds_only_if_all_callers_confirm() {
     // A 1.x client subscribes by polling once. It never confirms a newer list, so the drain must
     // time out.
     server.run("instance enable web 10.0.0.7:80");
-    let subscribed = server.poll_as_old_sdk("web");
+    let subscribed = poll_as_old_sdk(&server, "web");
     assert!(subscribed.contains("10.0.0.7"), "{subscribed}");
     let (code, _, errors) = server.run_with("drain web 10.0.0.7:80 --timeout 300ms", "");
     assert_eq!(code, 7, "{errors}");
@@ -647,8 +492,7 @@ fn drain_succeeds_only_if_all_callers_confirm() {
     let subscribers = server.run("service subscribers web");
     assert!(subscribers.contains("\tNacos-Java-Client:v1.4.8\t"), "{subscribers}");
     assert!(subscribers.contains("\tudp\told\n"), "{subscribers}");
-    let members: serde_json::Value =
-        serde_json::from_str(&server.run("cluster members -o json")).expect("JSON");
+    let members = server.json("cluster members");
     let member = &members["members"][0];
     assert_eq!((&member["clients"], &member["streams"]), (&1.into(), &0.into()), "{member}");
     assert!(member["subscriptions"].as_u64() > Some(0), "{member}");
@@ -657,8 +501,7 @@ fn drain_succeeds_only_if_all_callers_confirm() {
 
 #[test]
 fn namespace_and_service_commands_create_and_delete() {
-    let server = Server::start("ns");
-    server.log_in();
+    let server = Server::logged_in();
     server.run("ns put team --name Team");
     assert!(server.run("ns list").contains("team\tTeam\t"));
     server.fails(5, "ns put public");
@@ -672,11 +515,10 @@ fn namespace_and_service_commands_create_and_delete() {
 
 #[test]
 fn usage_error_and_missing_server_have_own_exit_codes() {
-    let mut server = Server::start("codes");
+    let mut server = Server::in_memory();
     assert!(server.fails(2, "confg list").contains("config"), "it says what was meant");
     assert!(server.fails(2, "config get app --token-file /no/such/file").contains("/no/such/file"));
-    server.process.kill().expect("it runs");
-    server.process.wait().expect("it ends");
+    server.process.kill();
     let errors = server.fails(6, "status -o json");
     let problem: serde_json::Value = serde_json::from_str(&errors).expect("JSON");
     assert_eq!(problem["code"], "unreachable");

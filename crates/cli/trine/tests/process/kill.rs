@@ -1,5 +1,4 @@
 //! A real process is killed repeatedly during writes.
 
-mod cache;
+pub mod cache;
 mod configs;
-mod process;

@@ -4,6 +4,7 @@
 
 mod cluster;
 mod command_line;
+mod harness;
 mod kill;
 mod lifecycle;
 mod migrate;

@@ -1,15 +1,11 @@
 //! Tests of migrations from an old server to Trine, with the real binary. The old server replays recorded answers.
 
 mod old_server;
-mod server;
 
+use crate::harness::Server;
 use old_server::{Faults, OldServer, PASSWORD, Size, Version};
 use serde_json::Value;
-use server::Server;
-use std::{
-    io::{BufRead, BufReader},
-    sync::atomic::Ordering,
-};
+use std::sync::atomic::Ordering;
 
 /// Runs `trine migrate` and returns its exit code and report.
 fn migrate(server: &Server, old: &OldServer, options: &str) -> (i32, Value) {
@@ -21,7 +17,7 @@ fn migrate(server: &Server, old: &OldServer, options: &str) -> (i32, Value) {
 
 fn copies_everything(version: Version, size: Size) {
     let old = OldServer::start(version, size);
-    let server = Server::start();
+    let server = Server::logged_in();
     let (code, report) = migrate(&server, &old, "--yes --overwrite");
     assert_eq!((code, &report["differences"]), (0, &Value::Array(Vec::new())), "{report}");
     // Besides configs, services and instances, the plan has seven items: a health check, a namespace, a gray version, a
@@ -67,7 +63,7 @@ fn everything_of_version_3_is_copied_once() {
 fn refused_list_of_permissions_is_reported() {
     let old = OldServer::start(Version::V2, Size { configs: 1, services: 1 });
     old.set(Faults { status: Some(("/auth/permissions", 403)), ..Faults::default() });
-    let server = Server::start();
+    let server = Server::logged_in();
     let (code, report) = migrate(&server, &old, "--yes --overwrite");
     let gaps = report["gaps"].as_array().expect("a list");
     assert!(gaps.len() == 2 && gaps[0].as_str().unwrap().starts_with("permissions: "), "{report}");
@@ -79,7 +75,7 @@ fn refused_list_of_permissions_is_reported() {
 fn small_pages_with_wrong_totals_lose_no_data() {
     let old = OldServer::start(Version::V2, Size { configs: 121, services: 60 });
     old.set(Faults { page_items_max: Some(50), ..Faults::default() });
-    let server = Server::start();
+    let server = Server::logged_in();
     let (code, report) = migrate(&server, &old, "--yes --overwrite");
     assert_eq!(code, 0, "{report}");
     assert_eq!(server.json("config list -n public")["count"], 120);
@@ -91,7 +87,7 @@ fn failing_call_ends_migration_until_repeated() {
     for part in ["beta=true", "/cs/history", "nid=1", "/catalog/service?", "/auth/roles"] {
         let old = OldServer::start(Version::V2, Size { configs: 3, services: 1 });
         old.set(Faults { status: Some((part, 503)), ..Faults::default() });
-        let server = Server::start();
+        let server = Server::logged_in();
         let line = format!("migrate nacos://nacos@{} --yes --overwrite", old.address);
         let (code, _, errors) = server.run_with(&line, PASSWORD);
         assert!(code == 1 && errors.contains("status 503"), "{part}: {code} {errors}");
@@ -111,7 +107,7 @@ fn missing_history_of_one_config_is_named() {
     let old = OldServer::start(Version::V2, Size { configs: 3, services: 1 });
     let part = "history?search=accurate&dataId=app1.yaml&";
     old.set(Faults { status: Some((part, 404)), ..Faults::default() });
-    let server = Server::start();
+    let server = Server::logged_in();
     let (code, report) = migrate(&server, &old, "--yes --overwrite");
     let gap = report["gaps"][1].as_str().expect("a text");
     assert!(code == 5 && gap.starts_with("the history of config public/G/app1.yaml"), "{report}");
@@ -125,7 +121,7 @@ fn history_is_copied_after_100_configs_without_one() {
     let old = OldServer::start(Version::V2, Size { configs: 200, services: 1 });
     let part = "history?search=accurate&dataId=app";
     old.set(Faults { status: Some((part, 404)), spared: Some("app2.yaml"), ..Faults::default() });
-    let server = Server::start();
+    let server = Server::logged_in();
     assert_eq!(migrate(&server, &old, "--yes --overwrite").0, 5);
     let history = server.json("config history app2.yaml -g G");
     assert_eq!(history["changes"].as_array().map(Vec::len), Some(3), "{history}");
@@ -135,7 +131,7 @@ fn history_is_copied_after_100_configs_without_one() {
 fn config_that_the_source_decrypts_is_named_not_copied() {
     let old = OldServer::start(Version::V2, Size { configs: 3, services: 1 });
     old.set(Faults { decrypted: Some("app2.yaml"), ..Faults::default() });
-    let server = Server::start();
+    let server = Server::logged_in();
     let (code, report) = migrate(&server, &old, "--yes --overwrite");
     let gap = report["gaps"][0].as_str().expect("a text");
     assert!(code == 5 && gap.starts_with("config public/G/app2.yaml: it is encrypted"), "{report}");
@@ -144,9 +140,7 @@ fn config_that_the_source_decrypts_is_named_not_copied() {
 
 #[test]
 fn encrypted_content_keeps_its_key_in_every_version() {
-    let server = Server::start();
-    let directory = tempfile::tempdir().expect("a directory");
-    let dump = directory.path().join("nacos.sql");
+    let server = Server::logged_in();
     let columns = "data_id, group_id, content, encrypted_data_key";
     let text = format!(
         "INSERT INTO config_info ({columns}) VALUES ('c','G','two','k2');\
@@ -154,9 +148,9 @@ fn encrypted_content_keeps_its_key_in_every_version() {
          INSERT INTO his_config_info ({columns}, nid, op_type, gmt_modified) VALUES ('c','G','one','k1',1,'I','{}');",
         humantime::format_rfc3339_seconds(std::time::SystemTime::now())
     );
-    std::fs::write(&dump, text).expect("written");
+    server.home.write("nacos.sql", text);
     let run = |line: &str| server.run_with(line, "").0;
-    assert_eq!(run(&format!("migrate {} --yes", dump.display())), 0);
+    assert_eq!(run("migrate nacos.sql --yes"), 0);
     assert_eq!(run("config put c -g G --content two --description same"), 0);
     assert_eq!(run("config put c -g G --content one"), 2, "its key is missing");
     assert_eq!(run("config gray publish c -g G"), 0);
@@ -175,7 +169,7 @@ fn encrypted_content_keeps_its_key_in_every_version() {
 #[test]
 fn different_password_is_named_and_copied_on_request() {
     let old = OldServer::start(Version::V3, Size { configs: 1, services: 1 });
-    let server = Server::start();
+    let server = Server::logged_in();
     assert_eq!(server.run_with("user put orders", "own secret\n").0, 0);
     let line = format!("migrate nacos://nacos@{} --yes", old.address);
     let (code, output, errors) = server.run_with(&line, PASSWORD);
@@ -194,7 +188,7 @@ fn different_password_is_named_and_copied_on_request() {
 fn control_characters_of_the_source_are_replaced() {
     let old = OldServer::start(Version::V2, Size { configs: 1, services: 1 });
     old.set(Faults { version_suffix: "\u{1b}[2J\n\u{202e}gone", ..Faults::default() });
-    let server = Server::start();
+    let server = Server::logged_in();
     let line = format!("migrate nacos://nacos@{} --dry-run", old.address);
     let (_, output, errors) = server.run_with(&line, PASSWORD);
     assert!(errors.contains(" is Nacos 2.5.1\u{fffd}[2J\u{fffd}\u{fffd}gone\n"), "{errors:?}");
@@ -204,7 +198,7 @@ fn control_characters_of_the_source_are_replaced() {
 #[test]
 fn different_config_is_kept_unless_overwritten() {
     let old = OldServer::start(Version::V3, Size { configs: 3, services: 1 });
-    let server = Server::start();
+    let server = Server::logged_in();
     server.run_with("config put app1.yaml -g G --content own", "");
     let (code, report) = migrate(&server, &old, "--yes");
     assert_eq!(code, 5, "{report}");
@@ -219,7 +213,7 @@ fn different_config_is_kept_unless_overwritten() {
 fn default_password_and_wider_permission_are_not_copied() {
     let old = OldServer::start(Version::V2, Size { configs: 2, services: 1 });
     old.set(Faults { has_default_accounts: true, ..Faults::default() });
-    let server = Server::start();
+    let server = Server::logged_in();
     let (code, report) = migrate(&server, &old, "--yes --overwrite");
     let gaps = report["gaps"].as_array().expect("a list").iter().filter_map(Value::as_str);
     let gaps: Vec<&str> = gaps.collect();
@@ -234,7 +228,7 @@ fn default_password_and_wider_permission_are_not_copied() {
 fn namespaces_that_were_never_created_are_found() {
     let old = OldServer::start(Version::V2, Size { configs: 2, services: 0 });
     old.set(Faults { has_unlisted_namespace: true, ..Faults::default() });
-    let server = Server::start();
+    let server = Server::logged_in();
     let (code, report) = migrate(&server, &old, "--yes --overwrite");
     assert_eq!(code, 0, "{report}");
     assert_eq!(server.json("config get app0.yaml -n ghost -g G")["content"], "a: app0.yaml");
@@ -247,15 +241,16 @@ fn namespaces_that_were_never_created_are_found() {
 
 #[test]
 fn cluster_is_refused_as_its_own_source() {
-    let server = Server::start();
-    let (code, _, errors) = server.run_with(&server.migrate_from_itself(), "");
+    let server = Server::logged_in();
+    let line = format!("migrate nacos://{} --yes", server.address("nacos"));
+    let (code, _, errors) = server.run_with(&line, "");
     assert!(code == 2 && errors.contains("are the same cluster"), "{errors}");
 }
 
 #[test]
 fn migration_without_confirmation_changes_nothing() {
     let old = OldServer::start(Version::V2, Size { configs: 2, services: 1 });
-    let server = Server::start();
+    let server = Server::logged_in();
     let line = format!("migrate nacos://nacos@{}", old.address);
     let (code, output, errors) = server.run_with(&line, PASSWORD);
     assert_eq!(code, 2, "{errors}");
@@ -270,7 +265,7 @@ fn migration_without_confirmation_changes_nothing() {
 
 #[test]
 fn applications_are_listed_in_the_order_of_their_calls() {
-    let server = Server::start();
+    let server = Server::logged_in();
     for version in [Version::V2, Version::V3] {
         let old = OldServer::start(version, Size { configs: 1, services: 4 });
         let line = format!("migrate status nacos://nacos@{}", old.address);
@@ -283,9 +278,9 @@ fn applications_are_listed_in_the_order_of_their_calls() {
 #[test]
 fn real_registration_replaces_copied_instance() {
     let old = OldServer::start(Version::V3, Size { configs: 1, services: 2 });
-    let server = Server::start();
+    let server = Server::logged_in();
     let line = format!("migrate nacos://nacos@{} --yes --overwrite --follow", old.address);
-    let follow = server.spawn(&line, PASSWORD);
+    let follow = server.spawn_command(&line).with_input(PASSWORD);
     let copy =
         std::iter::repeat_with(|| server.run_with("instance get s1 10.1.0.1:8080 -o json", ""));
     let (_, copy, _) = copy.into_iter().find(|(code, _, _)| *code == 0).expect("it appears");
@@ -294,7 +289,7 @@ fn real_registration_replaces_copied_instance() {
     // it.
     let (code, _, errors) = server.run_with("instance put s1 10.1.0.1:8080 --once -m own=yes", "");
     assert_eq!(code, 0, "{errors}");
-    let (code, _, errors) = server::finish(follow);
+    let (code, _, errors) = follow.finish();
     assert_eq!(code, 0, "{errors}");
     assert!(errors.contains("Z all instances have moved. "), "{errors}");
     let own = server.json("instance get s1 10.1.0.1:8080");
@@ -304,27 +299,23 @@ fn real_registration_replaces_copied_instance() {
 #[test]
 fn restart_of_old_server_ends_no_copy() {
     let old = OldServer::start(Version::V2, Size { configs: 1, services: 2 });
-    let server = Server::start();
+    let server = Server::logged_in();
     let line = format!("migrate nacos://nacos@{} --yes --overwrite --follow", old.address);
-    let mut follow = server.spawn(&line, PASSWORD);
-    let errors = BufReader::new(follow.stderr.take().expect("piped"));
-    let mut lines = errors.lines().map_while(Result::ok);
+    let mut follow = server.spawn_command(&line).with_input(PASSWORD);
+    let mut lines = std::iter::repeat_with(|| follow.error_line());
     assert!(lines.any(|line| line.ends_with("Z 1 instances are copied")));
     old.set(Faults { has_forgotten_services: true, ..Faults::default() });
     assert!(lines.any(|line| line.contains("It may have restarted, so they are kept")));
     assert_eq!(server.run_with("instance get s1 10.1.0.1:8080", "").0, 0);
-    assert_eq!(follow.try_wait().expect("a child"), None, "it goes on");
-    follow.kill().expect("it runs");
-    follow.wait().expect("a child");
+    assert_eq!(follow.exit_code(), None, "it goes on");
 }
 
 /// Runs the commands of the manual against a replayed Nacos server that no application uses any more.
 #[test]
 fn commands_of_the_manual_succeed() {
     let old = OldServer::start(Version::V2, Size { configs: 2, services: 1 });
-    let server = Server::start();
+    let server = Server::logged_in();
     let dump = concat!(env!("CARGO_MANIFEST_DIR"), "/../migrate/tests/nacos-2.5.sql");
-    let archive = std::env::temp_dir().join(format!("trine-manual-{}.zip", std::process::id()));
     let manual = include_str!("../../../../../docs/migration.md");
     let commands = manual.lines().filter(|line| {
         ["trine migrate", "trine config"].iter().any(|start| line.starts_with(start))
@@ -338,12 +329,10 @@ fn commands_of_the_manual_succeed() {
         let line = command
             .trim_start_matches("trine ")
             .replace("10.0.0.1:8848", &old.address.to_string())
-            .replace("nacos.sql", dump)
-            .replace("public.zip", archive.to_str().expect("plain text"));
+            .replace("nacos.sql", dump);
         let (code, _, errors) = server.run_with(&format!("{line}{consent}"), PASSWORD);
         assert_eq!(code, 0, "{command}: {errors}");
         count += 1;
     }
-    let _ = std::fs::remove_file(archive);
     assert!(count >= 6, "the manual has commands");
 }

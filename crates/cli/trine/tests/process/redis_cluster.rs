@@ -1,28 +1,15 @@
 //! Stores of Trine and servers of Redis in one cluster, managed with `redis-cli`.
 //!
-//! `REDIS_SERVER=/path/to/valkey-server` selects another server. Without a server and `redis-cli`, the tests pass with a
-//! notice.
+//! Without a server of Redis and `redis-cli`, the tests pass with a notice.
 
-mod node;
 mod several_stores;
 mod store;
 
-use std::time::{Duration, Instant};
+use crate::harness::{redis, wait_until};
 use store::{Store, run};
 
-/// Maximum time for any expected event.
-const PATIENCE: Duration = Duration::from_secs(60);
 /// Number of keys that must survive every change of the cluster.
 const KEYS: usize = 300;
-
-/// Repeats a check until it succeeds.
-fn wait(expected: &str, check: impl Fn() -> bool) {
-    let began = Instant::now();
-    while !check() {
-        assert!(began.elapsed() < PATIENCE, "not in time: {expected}");
-        std::thread::park_timeout(Duration::from_millis(50));
-    }
-}
 
 /// Runs `redis-cli --cluster`, which must succeed.
 fn manage(arguments: &[&str]) {
@@ -33,8 +20,8 @@ fn manage(arguments: &[&str]) {
 /// Waits until all stores agree about all slots, and each considers the cluster available.
 fn settle(stores: &[&Store]) {
     for store in stores {
-        wait("the stores agree", || run(&["--cluster", "check", &store.address()]).0);
-        wait("the cluster is available", || {
+        wait_until("the stores agree", || run(&["--cluster", "check", &store.address()]).0);
+        wait_until("the cluster is available", || {
             store.ask(&["cluster", "info"]).contains("cluster_state:ok")
         });
     }
@@ -71,8 +58,8 @@ fn check_keys(store: &Store) {
 
 #[test]
 fn three_stores_form_cluster_and_restart() {
-    if !store::has_redis() {
-        return eprintln!("skipped: redis-server and redis-cli are not installed");
+    if redis::is_missing() {
+        return;
     }
     let mut stores = [Store::trine(), Store::trine(), Store::trine()];
     create(&stores.each_ref());
@@ -90,8 +77,8 @@ fn three_stores_form_cluster_and_restart() {
 /// back.
 #[test]
 fn slots_move_to_redis_and_back() {
-    if !store::has_redis() {
-        return eprintln!("skipped: redis-server and redis-cli are not installed");
+    if redis::is_missing() {
+        return;
     }
     let ours = [Store::trine(), Store::trine(), Store::trine()];
     let redis = Store::redis();
@@ -118,15 +105,15 @@ fn replicate(replica: &Store, primary: &Store, all: &[&Store]) {
     let id = primary.ask(&["cluster", "myid"]);
     assert_eq!(replica.ask(&["cluster", "replicate", &id]), "OK");
     settle(all);
-    wait("the replica has all keys", || replica.ask(&["dbsize"]) == primary.ask(&["dbsize"]));
+    wait_until("the replica has all keys", || replica.ask(&["dbsize"]) == primary.ask(&["dbsize"]));
 }
 
 /// A Redis primary dies, and its Trine replica takes over. Then a Trine primary dies, and its Redis
 /// replica takes over.
 #[test]
 fn replicas_replace_primaries_of_other_kind() {
-    if !store::has_redis() {
-        return eprintln!("skipped: redis-server and redis-cli are not installed");
+    if redis::is_missing() {
+        return;
     }
     let (mut ours, other, our_replica) = (Store::trine(), Store::trine(), Store::trine());
     let (mut theirs, their_replica) = (Store::redis(), Store::redis());
@@ -151,8 +138,8 @@ fn replicas_replace_primaries_of_other_kind() {
 /// A server of Redis joins by itself, and claims all slots with a higher epoch.
 #[test]
 fn stranger_gets_neither_keys_nor_password() {
-    if !store::has_redis() {
-        return eprintln!("skipped: redis-server and redis-cli are not installed");
+    if redis::is_missing() {
+        return;
     }
     let (ours, stranger) = (Store::trine(), Store::redis());
     for store in [&ours, &stranger] {
@@ -164,10 +151,10 @@ fn stranger_gets_neither_keys_nor_password() {
     let address = ours.address();
     let (ip, port) = address.split_once(':').expect("an address");
     assert_eq!(stranger.ask(&["cluster", "meet", ip, port]), "OK");
-    wait("the slots move", || ours.ask(&["get", "key:0"]).starts_with("MOVED"));
+    wait_until("the slots move", || ours.ask(&["get", "key:0"]).starts_with("MOVED"));
     assert_eq!(ours.ask(&["cluster", "forget", &stranger.ask(&["cluster", "myid"])]), "OK");
     assert_eq!(ours.ask(&["cluster", "addslotsrange", "0", "16383"]), "OK");
     // The slots had no owner for a moment, so `CLUSTERDOWN` can still follow a state of `ok`.
-    wait("all keys are served", || read_keys(&ours) == written_values());
+    wait_until("all keys are served", || read_keys(&ours) == written_values());
     assert!(!stranger.ask(&["info", "commandstats"]).contains("replconf"));
 }

@@ -1,24 +1,18 @@
 //! Backups of running clusters, restored into new ones.
 
-use super::{
-    http::exchange,
-    nodes::{Cluster, PATIENCE, trine},
-    recover::wait_voters,
-    status::wait_leader,
-};
+use super::{nodes::Cluster, recover::wait_voters, status::wait_leader};
+use crate::harness::{Process, http::exchange, wait_until};
 use std::{
     fs,
     io::{Read, Write},
     net::SocketAddr,
     os::unix::fs::PermissionsExt,
     path::Path,
-    process::{Child, Command, Stdio},
     sync::{
         Arc,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
     thread::JoinHandle,
-    time::Instant,
 };
 
 /// Number of writers. Each publishes increasing numbers in its own config.
@@ -85,11 +79,9 @@ impl Writers {
     }
 
     fn wait_for(&self, number: u64) {
-        let began = Instant::now();
-        while self.acknowledged().iter().any(|acknowledged| *acknowledged < number) {
-            assert!(began.elapsed() < PATIENCE, "writes are not acknowledged");
-            std::thread::yield_now();
-        }
+        wait_until("writes are acknowledged", || {
+            self.acknowledged().iter().all(|acknowledged| *acknowledged >= number)
+        });
     }
 
     fn stop(self) {
@@ -103,9 +95,9 @@ fn server(cluster: &Cluster, k: usize) -> String {
 }
 
 /// Runs a command that must succeed. Returns its output as JSON.
-fn succeed(command: &[&str]) -> serde_json::Value {
-    let (code, output, errors) = trine(&[command, &["-o", "json"]].concat());
-    assert_eq!(code, Some(0), "{command:?}: {errors}");
+fn succeed(cluster: &Cluster, line: &str) -> serde_json::Value {
+    let (code, output, errors) = cluster.home.run(&format!("{line} -o json"));
+    assert_eq!(code, 0, "{line}: {errors}");
     serde_json::from_str(&output).expect("JSON")
 }
 
@@ -125,22 +117,22 @@ fn backup_under_load_contains_all_earlier_writes() {
     let mut backups = Vec::new();
     for k in 0..3 {
         writers.wait_for(20 * (k as u64 + 1));
-        let file = old.directory().join(format!("backup-{k}")).display().to_string();
+        let file = old.home.path(&format!("backup-{k}")).display().to_string();
         let earliest = writers.acknowledged();
-        succeed(&["backup", "create", &file, "--server", &server(&old, k)]);
+        succeed(&old, &format!("backup create {file} --server {}", server(&old, k)));
         backups.push((file, earliest, writers.sent()));
     }
     writers.stop();
     let later = acquire(old.api(1), "later", "one");
     for (file, ..) in &backups {
-        let found = succeed(&["backup", "verify", file]);
+        let found = succeed(&old, &format!("backup verify {file}"));
         assert_eq!((&found["configs"], &found["locks"]), (&WRITERS.into(), &1.into()), "{found}");
     }
 
     let mut new = Cluster::on_loopback(1);
     let (file, earliest, latest) = &backups[2];
     let data = new.nodes[0].data.display().to_string();
-    succeed(&["backup", "restore", file, "--data", &data]);
+    succeed(&old, &format!("backup restore {file} --data {data}"));
     new.start_bare(0);
     new.wait_ready(0);
     let counts = |node| {
@@ -167,10 +159,7 @@ fn backup_under_load_contains_all_earlier_writes() {
         assert_eq!(counts(node), restored);
     }
     new.kill(0);
-    let began = Instant::now();
-    while !publish(new.api(1), "count0", "again") {
-        assert!(began.elapsed() < PATIENCE, "two of three accept writes");
-    }
+    wait_until("two of three accept writes", || publish(new.api(1), "count0", "again"));
 }
 
 /// The backup has a row in every table, and must restore with every later build. Never make it again.
@@ -179,7 +168,7 @@ fn backup_of_first_format_restores() {
     let file =
         concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/upgrade/backups/98c65ced.backup");
     let mut cluster = Cluster::on_loopback(1);
-    succeed(&["backup", "restore", file, "--data", &cluster.nodes[0].data.display().to_string()]);
+    succeed(&cluster, &format!("backup restore {file} --data {}", cluster.nodes[0].data.display()));
     cluster.start_bare(0);
     cluster.wait_ready(0);
     for (path, expected) in [
@@ -204,17 +193,6 @@ fn backup_of_first_format_restores() {
     assert_eq!(answer.status, 200, "{}", answer.body);
 }
 
-/// Starts a command with pipes. The command blocks until the test reads its output, or writes its input.
-fn piped(command: &[&str]) -> Child {
-    Command::new(env!("CARGO_BIN_EXE_trine"))
-        .args(command)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .expect("the binary is built")
-}
-
 /// Publishes so much data that a backup cannot end while nobody reads its output.
 fn publish_large_configs(node: SocketAddr) {
     let content = "x".repeat(LARGE_CONFIG_BYTES);
@@ -230,38 +208,32 @@ fn backup_survives_new_leader_but_not_its_node() {
     publish_large_configs(cluster.api(0));
     let leader = wait_leader(&cluster.apis());
     let source = server(&cluster, (leader + 1) % 3);
-    let mut begun = [(); 2].map(|()| piped(&["backup", "create", "-", "--server", &source]));
+    // Each command blocks until the test reads its output.
+    let mut begun = [(); 2].map(|()| {
+        Process::spawn(&mut cluster.home.command(&format!("backup create - --server {source}")))
+    });
     let mut start = [[0; 8]; 2];
     for (backup, start) in begun.iter_mut().zip(&mut start) {
-        backup.stdout.as_mut().expect("piped").read_exact(start).expect("a backup");
+        backup.0.stdout.as_mut().expect("piped").read_exact(start).expect("a backup");
     }
-    let (code, _, errors) = trine(&["backup", "create", "-", "--server", &source]);
-    assert!(code == Some(6) && errors.contains("already writing 2 backups"), "{errors}");
+    let (code, _, errors) = cluster.home.run(&format!("backup create - --server {source}"));
+    assert!(code == 6 && errors.contains("already writing 2 backups"), "{errors}");
     cluster.kill(leader);
     wait_leader(&[cluster.api((leader + 1) % 3), cluster.api((leader + 2) % 3)]);
     let [mut complete, mut broken] = begun;
     let mut bytes = start[0].to_vec();
-    complete.stdout.take().expect("piped").read_to_end(&mut bytes).expect("a backup");
-    assert!(complete.wait().expect("it ran").success());
-    let file = cluster.directory().join("backup");
+    complete.0.stdout.take().expect("piped").read_to_end(&mut bytes).expect("a backup");
+    assert_eq!(complete.finish().0, 0);
+    let file = cluster.home.path("backup");
     fs::write(&file, bytes).expect("a file");
-    let found = succeed(&["backup", "verify", file.to_str().expect("plain text")]);
+    let found = succeed(&cluster, &format!("backup verify {}", file.display()));
     assert_eq!(found["configs"], LARGE_CONFIGS);
 
     cluster.kill((leader + 1) % 3);
-    std::io::copy(&mut broken.stdout.take().expect("piped"), &mut std::io::sink()).expect("a pipe");
-    let mut errors = String::new();
-    broken.stderr.take().expect("piped").read_to_string(&mut errors).expect("text");
-    assert_eq!(broken.wait().expect("it ran").code(), Some(6), "{errors}");
-}
-
-/// Waits until a condition is met.
-fn wait_until(what: &str, condition: impl Fn() -> bool) {
-    let began = Instant::now();
-    while !condition() {
-        assert!(began.elapsed() < PATIENCE, "{what}");
-        std::thread::yield_now();
-    }
+    std::io::copy(&mut broken.0.stdout.take().expect("piped"), &mut std::io::sink())
+        .expect("a pipe");
+    let (code, _, errors) = broken.finish();
+    assert_eq!(code, 6, "{errors}");
 }
 
 /// Names of the files in a directory that start with this text.
@@ -277,36 +249,43 @@ fn names(directory: &Path, start: &str) -> Vec<String> {
 fn killed_backup_and_restore_leave_nothing_usable() {
     let mut cluster = Cluster::on_loopback(1).started();
     publish_large_configs(cluster.api(0));
-    let (directory, server) = (cluster.directory().to_owned(), server(&cluster, 0));
+    let (directory, server) = (cluster.home.path("."), server(&cluster, 0));
     let file = directory.join("backup");
     let path = file.to_str().expect("plain text");
-    let mut create = piped(&["backup", "create", path, "--server", &server]);
+    let mut create = Process::spawn(
+        &mut cluster.home.command(&format!("backup create {path} --server {server}")),
+    );
     wait_until("a temporary file appears", || !names(&directory, "backup").is_empty());
-    create.kill().expect("it was started");
-    create.wait().expect("it ran");
+    create.kill();
     // If the command finished before the kill, the file exists and must be a complete backup.
     if file.exists() {
-        succeed(&["backup", "verify", path]);
+        succeed(&cluster, &format!("backup verify {path}"));
     }
-    succeed(&["backup", "create", path, "--server", &server]);
+    succeed(&cluster, &format!("backup create {path} --server {server}"));
     let mode = fs::metadata(&file).expect("a backup").permissions().mode();
     assert_eq!(mode & 0o777, 0o600, "only its owner can read it");
     let bytes = fs::read(&file).expect("a backup");
 
     let data = directory.join("restored");
     let target = data.to_str().expect("plain text");
-    let mut restore = piped(&["backup", "restore", "-", "--data", target]);
-    restore.stdin.as_mut().expect("piped").write_all(&bytes[..bytes.len() / 2]).expect("it reads");
+    let mut restore =
+        Process::spawn(&mut cluster.home.command(&format!("backup restore - --data {target}")));
+    restore
+        .0
+        .stdin
+        .as_mut()
+        .expect("piped")
+        .write_all(&bytes[..bytes.len() / 2])
+        .expect("it reads");
     wait_until("the tables are created", || data.join("tables.redb").exists());
-    restore.kill().expect("it waits for the rest");
-    restore.wait().expect("it ran");
+    restore.kill();
     cluster.kill(0);
     cluster.start_from(0, &data);
     let (_, code, log) = cluster.wait_exit(&[0]);
-    assert!(code == Some(1) && log.contains("run `trine backup restore` again"), "{log}");
-    succeed(&["backup", "restore", path, "--data", target]);
-    let (code, _, errors) = trine(&["backup", "restore", path, "--data", target]);
-    assert!(code == Some(5) && errors.contains("already contains"), "{errors}");
+    assert!(code == 1 && log.contains("run `trine backup restore` again"), "{log}");
+    succeed(&cluster, &format!("backup restore {path} --data {target}"));
+    let (code, _, errors) = cluster.home.run(&format!("backup restore {path} --data {target}"));
+    assert!(code == 5 && errors.contains("already contains"), "{errors}");
     cluster.start_from(0, &data);
     cluster.wait_ready(0);
     assert_eq!(read(cluster.api(0), "large0").len(), LARGE_CONFIG_BYTES);

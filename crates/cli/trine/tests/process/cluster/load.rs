@@ -1,8 +1,8 @@
 //! Config clients that write and read on all nodes, and record a history for the checkers of `sim`.
 
-use super::{
+use crate::harness::{
+    PATIENCE,
     http::{Answer, exchange},
-    nodes::PATIENCE,
 };
 use base::Instant;
 use sim::{ClientEvent, ConfigOp, Event, Outcome};

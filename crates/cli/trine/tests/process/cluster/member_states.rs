@@ -1,10 +1,8 @@
 //! State of a node that hangs, as shown to Nacos clients, to Nacos consoles and by the command
 //! line.
 
-use super::{
-    http::exchange,
-    nodes::{Cluster, PATIENCE, trine},
-};
+use super::nodes::Cluster;
+use crate::harness::{PATIENCE, http::exchange};
 use serde_json::Value;
 use std::{
     net::SocketAddr,
@@ -75,12 +73,13 @@ fn hanging_node_is_listed_as_down_until_it_resumes() {
     let servers = body(at, "/nacos/serverlist");
     assert!(!servers.contains(&format!("{third}\n")) && servers.lines().count() == 2, "{servers}");
     let server = format!("http://{at}");
-    let (code, table, errors) = trine(&["--server", &server, "cluster", "rebalance", "--dry-run"]);
-    assert_eq!((code, table.lines().count()), (Some(6), 3), "{table}{errors}");
+    let (code, table, errors) =
+        cluster.home.run(&format!("--server {server} cluster rebalance --dry-run"));
+    assert_eq!((code, table.lines().count()), (6, 3), "{table}{errors}");
     assert!(errors.contains("did not answer"), "{errors}");
-    let (code, table, _) = trine(&["--server", &server, "cluster", "members"]);
+    let (code, table, _) = cluster.home.run(&format!("--server {server} cluster members"));
     let clients: Vec<&str> = table.lines().filter_map(|line| line.split('\t').nth(6)).collect();
-    assert_eq!(code, Some(0));
+    assert_eq!(code, 0);
     assert_eq!(clients.iter().filter(|count| **count == "-").count(), 1, "{table}");
     assert_eq!(clients.iter().filter(|count| **count == "0").count(), 2, "{table}");
 

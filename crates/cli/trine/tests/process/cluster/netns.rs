@@ -90,12 +90,11 @@ impl Drop for Net {
 mod tests {
     use super::{Cluster, Net};
     use crate::cluster::{
-        http::exchange,
         load::{Client, History, Load, read_everything},
-        nodes::PATIENCE,
         registry::{lists_slow, register_slow},
         status::{leader, wait_leader},
     };
+    use crate::harness::{PATIENCE, http::exchange};
     use sim::Outcome;
     use std::{net::SocketAddr, time::Instant};
 

@@ -2,11 +2,11 @@
 
 use super::{
     copy_directory,
-    http::exchange,
     load::{Client, History, Load, read_everything},
-    nodes::{Cluster, PATIENCE, trine},
+    nodes::Cluster,
     status::wait_leader,
 };
+use crate::harness::{PATIENCE, http::exchange};
 use sim::Outcome;
 use std::{net::SocketAddr, path::Path, time::Instant};
 
@@ -69,13 +69,13 @@ fn node_with_corrupt_disk_rejoins_with_empty_one() {
     assert!(flip_a_bit_of(b"c0-", &data.join("log-3.redb")) > 0, "its writes are in its log");
     cluster.start(2);
     let (_, code, log) = cluster.wait_exit(&[2]);
-    assert!(code == Some(1) && log.contains("log-3.redb is corrupt"), "{log}");
+    assert!(code == 1 && log.contains("log-3.redb is corrupt"), "{log}");
     assert!(
         log.contains("start the node with an empty data directory and the same settings"),
         "{log}"
     );
     load.wait_for(WRITES);
-    std::fs::rename(&data, cluster.directory().join("damaged")).expect("a directory");
+    std::fs::rename(&data, cluster.home.path("damaged")).expect("a directory");
     cluster.start(2);
     cluster.wait_ready(2);
     for node in cluster.apis() {
@@ -103,7 +103,7 @@ fn last_node_of_three_recovers_as_new_cluster() {
     load.wait_for(WRITES);
     load.stop();
     read_everything(&history, &cluster.apis());
-    let old = cluster.directory().join("old");
+    let old = cluster.home.path("old");
     for lost in [0, 1] {
         cluster.kill(lost);
         if lost == 0 {
@@ -116,21 +116,20 @@ fn last_node_of_three_recovers_as_new_cluster() {
     assert_ne!(refused, Outcome::Done, "one of three decides nothing");
 
     let data = cluster.nodes[2].data.display().to_string();
-    let recover = |more: &[&str]| {
-        trine(&[&["cluster", "recover", "--data", &data, "-o", "json"], more].concat())
-    };
-    let (code, _, errors) = recover(&["--yes"]);
-    assert!(code == Some(5) && errors.contains("in use"), "the server runs: {errors}");
+    let home = cluster.home.clone();
+    let recover = |more: &str| home.run(&format!("cluster recover --data {data} -o json {more}"));
+    let (code, _, errors) = recover("--yes");
+    assert!(code == 5 && errors.contains("in use"), "the server runs: {errors}");
     cluster.kill(2);
-    let (code, _, errors) = recover(&[]);
-    assert!(code == Some(2) && errors.contains("--yes"), "nobody can be asked: {errors}");
-    let (code, output, errors) = recover(&["--dry-run"]);
-    assert!(code == Some(0) && output.contains("\"done\": false"), "{errors}");
-    let (code, output, errors) = recover(&["--yes"]);
-    assert!(code == Some(0) && output.contains("\"done\": true"), "{errors}");
+    let (code, _, errors) = recover("");
+    assert!(code == 2 && errors.contains("--yes"), "nobody can be asked: {errors}");
+    let (code, output, errors) = recover("--dry-run");
+    assert!(code == 0 && output.contains("\"done\": false"), "{errors}");
+    let (code, output, errors) = recover("--yes");
+    assert!(code == 0 && output.contains("\"done\": true"), "{errors}");
     assert_eq!(output.matches("\"voter\": true").count(), 2, "two are forgotten: {output}");
-    let (code, _, errors) = recover(&["--yes"]);
-    assert!(code == Some(5) && errors.contains("the only voter"), "a second time: {errors}");
+    let (code, _, errors) = recover("--yes");
+    assert!(code == 5 && errors.contains("the only voter"), "a second time: {errors}");
 
     cluster.start(2);
     cluster.wait_ready(2);
@@ -150,7 +149,7 @@ fn last_node_of_three_recovers_as_new_cluster() {
     // The other lost machine returns with its old disk.
     cluster.start_from(0, &old);
     let (_, code, log) = cluster.wait_exit(&[0]);
-    assert!(code == Some(1) && log.contains("was removed from the cluster for good"), "{log}");
+    assert!(code == 1 && log.contains("was removed from the cluster for good"), "{log}");
     wait_voters(left, 3);
     let all = [cluster.api(1), left, cluster.api(joined)];
     let load = Load::start(&history, &all, 2);

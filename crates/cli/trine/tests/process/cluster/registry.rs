@@ -1,7 +1,7 @@
 //! Registry clients over HTTP and gRPC that run during the whole test. Meanwhile the test checks that every node lists
 //! their instances.
 
-use super::{http::exchange, nodes::PATIENCE};
+use crate::harness::{Home, PATIENCE, http::exchange};
 use nacos_sdk::api::{
     naming::{NamingService, NamingServiceBuilder, ServiceInstance},
     props::ClientProps,
@@ -121,15 +121,9 @@ fn wait_until_listed(nodes: &[SocketAddr], ports: &[u16]) {
 
 /// Prints the history of a missing instance, as the nodes know it.
 fn explain(node: SocketAddr, port: u16) {
-    let (server, address) = (format!("http://{node}"), format!("10.0.0.9:{port}"));
-    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_trine"));
-    command.args(["explain", "instance", SERVICE, &address, "--server", &server]);
-    let output = command.output().expect("the binary is built");
-    println!(
-        "{}{}",
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr)
-    );
+    let line = format!("explain instance {SERVICE} 10.0.0.9:{port} --server http://{node}");
+    let (_, output, errors) = Home::new().run(&line);
+    println!("{output}{errors}");
 }
 
 fn instance_form(port: u16) -> String {

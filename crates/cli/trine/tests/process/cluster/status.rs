@@ -1,7 +1,7 @@
 //! Status of the nodes, as they report it.
 
-use super::{http::exchange, nodes::PATIENCE};
-use std::{net::SocketAddr, time::Instant};
+use crate::harness::{http::exchange, wait_for};
+use std::net::SocketAddr;
 
 /// Status of a node, if it answers.
 pub fn status(node: SocketAddr) -> Option<serde_json::Value> {
@@ -20,13 +20,7 @@ pub fn leader(nodes: &[SocketAddr]) -> Option<usize> {
 
 /// Waits until one of these nodes is the leader.
 pub fn wait_leader(nodes: &[SocketAddr]) -> usize {
-    let began = Instant::now();
-    loop {
-        if let Some(leader) = leader(nodes) {
-            return leader;
-        }
-        assert!(began.elapsed() < PATIENCE, "nobody leads");
-    }
+    wait_for("a node leads", || leader(nodes))
 }
 
 /// Whether this node serves linearizable reads.

@@ -1,24 +1,11 @@
 //! Tests of the log lines that operators read, with three real nodes.
 
-use super::nodes::{Cluster, PATIENCE, trine};
+use super::nodes::Cluster;
+use crate::harness::{wait_for, wait_until};
 use serde_json::Value;
-use std::{
-    fs,
-    time::{Duration, Instant},
-};
 
 fn lines(cluster: &Cluster, node: usize, message: &str) -> Vec<Value> {
-    let text = fs::read_to_string(cluster.log(node)).expect("a log");
-    let lines = text.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    lines.filter(|line| line["msg"] == message).collect()
-}
-
-fn wait_until(what: &str, done: impl Fn() -> bool) {
-    let began = Instant::now();
-    while !done() {
-        assert!(began.elapsed() < PATIENCE, "in vain: {what}");
-        std::thread::park_timeout(Duration::from_millis(50));
-    }
+    cluster.home.logged(&format!("node-{node}"), message)
 }
 
 /// Waits for a log line that meets a condition.
@@ -28,21 +15,14 @@ fn wait_line(
     message: &str,
     matches: impl Fn(&Value) -> bool,
 ) -> Value {
-    let began = Instant::now();
-    loop {
-        if let Some(line) = lines(cluster, node, message).into_iter().find(&matches) {
-            return line;
-        }
-        assert!(began.elapsed() < PATIENCE, "no `{message}` in the log of node {node}");
-        std::thread::park_timeout(Duration::from_millis(50));
-    }
+    let expected = format!("`{message}` in the log of node {node}");
+    wait_for(&expected, || lines(cluster, node, message).into_iter().find(&matches))
 }
 
 /// Restarts each node once. Returns the log lines that the nodes have written since.
 fn restart_all(cluster: &mut Cluster, names: &[Value], start: fn(&mut Cluster, usize)) -> String {
     let nodes = 0..names.len();
-    let read = |cluster: &Cluster, node| fs::read_to_string(cluster.log(node)).expect("a log");
-    let before: Vec<usize> = nodes.clone().map(|node| read(cluster, node).len()).collect();
+    let before: Vec<usize> = nodes.clone().map(|node| cluster.log(node).len()).collect();
     for (node, name) in names.iter().enumerate() {
         let other = (node + 1) % names.len();
         let count = |cluster: &Cluster, message| {
@@ -55,7 +35,7 @@ fn restart_all(cluster: &mut Cluster, names: &[Value], start: fn(&mut Cluster, u
         cluster.wait_ready(node);
         wait_until("the member is back", || count(cluster, "member alive") > alive);
     }
-    nodes.map(|node| read(cluster, node)[before[node]..].to_owned()).collect()
+    nodes.map(|node| cluster.log(node)[before[node]..].to_owned()).collect()
 }
 
 fn assert_no_warning(log: &str) {
@@ -103,8 +83,9 @@ fn restarts_of_invited_members_repeat_no_old_events() {
     cluster.terminate(3);
     let (removed, server) =
         (all[3].as_str().expect("a name"), format!("http://{}", cluster.api(0)));
-    let (code, _, errors) = trine(&["cluster", "remove", removed, "--server", &server]);
-    assert_eq!(code, Some(0), "{errors}");
+    let (code, _, errors) =
+        cluster.home.run(&format!("cluster remove {removed} --server {server}"));
+    assert_eq!(code, 0, "{errors}");
     for node in 0..3 {
         wait_line(&cluster, node, "member removed for good", |line| line["member"] == all[3]);
     }
@@ -134,7 +115,7 @@ fn first_node_without_its_disk_is_noticed_by_both_clusters() {
     let joined = cluster.start_with_token(&token, &join);
     cluster.wait_ready(joined);
     cluster.terminate(0);
-    fs::remove_dir_all(&cluster.nodes[0].data).expect("a directory");
+    std::fs::remove_dir_all(&cluster.nodes[0].data).expect("a directory");
     cluster.start_bare(0);
     for (node, reason) in [(0, "expects a member of its cluster here"), (joined, "does not know")] {
         let is_reason = |text: &str| text.contains(reason) && text.contains("start it with `join`");
@@ -152,11 +133,12 @@ fn removed_node_explains_its_stop_at_every_start() {
     let names = names(&cluster, 3);
     let (removed, server) =
         (names[2].as_str().expect("a name"), format!("http://{}", cluster.api(0)));
-    let (code, _, errors) = trine(&["cluster", "remove", removed, "--server", &server]);
-    assert_eq!(code, Some(0), "{errors}");
+    let (code, _, errors) =
+        cluster.home.run(&format!("cluster remove {removed} --server {server}"));
+    assert_eq!(code, 0, "{errors}");
     for start in 1..=2 {
         let (_, code, log) = cluster.wait_exit(&[2]);
-        assert_eq!(code, Some(1), "{log}");
+        assert_eq!(code, 1, "{log}");
         let explained = "error: the node stopped, and a restart does not help\n  because   node ";
         assert_eq!(log.matches(explained).count(), start, "{log}");
         assert!(

@@ -3,16 +3,16 @@
 
 use super::{
     BETWEEN,
-    http::exchange,
     load::{History, Load, read_everything},
-    nodes::{Cluster, PATIENCE, PROGRAM, trine},
+    nodes::Cluster,
     registry::RegistryClients,
     status::{status, wait_leader},
 };
+use crate::harness::{PATIENCE, PROGRAM, http::exchange};
 use std::{
     fs,
     net::SocketAddr,
-    path::{Path, PathBuf},
+    path::PathBuf,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -87,7 +87,7 @@ fn transfer_leadership(nodes: &[SocketAddr], to: usize) {
 fn wait_for_equal_states(cluster: &Cluster) {
     let began = Instant::now();
     let states = || -> Vec<Vec<u8>> {
-        cluster.apis().into_iter().map(|node| state(cluster.directory(), node)).collect()
+        cluster.apis().into_iter().map(|node| state(cluster, node)).collect()
     };
     loop {
         let states = states();
@@ -100,12 +100,11 @@ fn wait_for_equal_states(cluster: &Cluster) {
 }
 
 /// Rows of the state tables of a node, from a backup without its header.
-fn state(directory: &Path, node: SocketAddr) -> Vec<u8> {
-    let file = directory.join("backup");
-    let (path, server) = (file.to_str().expect("plain text"), format!("http://{node}"));
-    let (code, _, errors) = trine(&["backup", "create", path, "--server", &server]);
-    assert_eq!(code, Some(0), "{errors}");
-    let mut bytes = fs::read(&file).expect("it was created");
+fn state(cluster: &Cluster, node: SocketAddr) -> Vec<u8> {
+    let (code, _, errors) =
+        cluster.home.run(&format!("backup create backup --server http://{node}"));
+    assert_eq!(code, 0, "{errors}");
+    let mut bytes = fs::read(cluster.home.path("backup")).expect("it was created");
     let header = u32::from_le_bytes(*bytes[12..].first_chunk().expect("a header"));
     bytes.split_off(16 + header as usize)
 }

@@ -1,30 +1,25 @@
 //! A store of Trine or a server of Redis, and its commands.
 
-use super::node::{Node, server};
+use crate::harness::{Home, Process, Server, redis};
 use std::{
     io::Write,
-    net::{Ipv4Addr, TcpListener},
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
 };
-use tempfile::TempDir;
 
 /// A store. If it has its own process, that process is killed at the end of the test.
 pub struct Store {
-    node: Option<Node>,
-    redis: Option<Child>,
     port: u16,
-    data: Option<TempDir>,
+    process: Option<Process>,
+    home: Option<Home>,
 }
 
-fn redis_server() -> Command {
-    let program = std::env::var_os("REDIS_SERVER").unwrap_or_else(|| "redis-server".into());
-    Command::new(program)
-}
-
-/// Whether the programs of Redis are installed.
-pub fn has_redis() -> bool {
-    let runs = |mut program: Command| program.arg("--version").output().is_ok();
-    runs(redis_server()) && runs(Command::new("redis-cli"))
+/// Arguments that start a node whose first store has this port.
+pub fn server_line(port: u16, options: &str) -> String {
+    format!(
+        "server --auth off --data data --listen-api 127.0.0.1:0 --listen-peer 127.0.0.1:0 \
+         --listen-redis 127.0.0.1:{port} --cache-cluster manual --cache-node-timeout 2s \
+         --cache-persist always {options}"
+    )
 }
 
 /// Runs `redis-cli`. Returns whether it has succeeded, and its output.
@@ -37,47 +32,33 @@ pub fn run(arguments: &[&str]) -> (bool, String) {
 impl Store {
     /// Starts a store of Trine.
     pub fn trine() -> Self {
-        let data = tempfile::tempdir().expect("a directory");
-        let port = free_ports(1);
-        let node = Some(Node::start(&mut server(data.path(), port)));
-        Self { node, redis: None, port, data: Some(data) }
+        let mut store = Self { port: redis::free_ports(1), process: None, home: Some(Home::new()) };
+        store.restart();
+        store
     }
 
     /// Starts a server of Redis.
     pub fn redis() -> Self {
-        let data = tempfile::tempdir().expect("a directory");
-        let port = free_ports(1);
-        let process = redis_server()
-            .args(["--bind", "127.0.0.1", "--save", "", "--cluster-enabled", "yes"])
-            .args(["--cluster-node-timeout", "2000", "--port", &port.to_string()])
-            .arg("--dir")
-            .arg(data.path())
-            .stdout(Stdio::null())
-            .spawn()
-            .expect("it is installed");
-        let store = Self { node: None, redis: Some(process), port, data: Some(data) };
-        super::wait("Redis answers", || store.ask(&["ping"]) == "PONG");
-        store
+        let home = Home::new();
+        let (process, address) =
+            redis::start(&home, "--cluster-enabled yes --cluster-node-timeout 2000");
+        Self { port: address.port(), process: Some(process), home: Some(home) }
     }
 
     /// A store of a node that the caller has started.
     pub fn at(port: u16) -> Self {
-        Self { node: None, redis: None, port, data: None }
+        Self { port, process: None, home: None }
     }
 
     pub fn kill(&mut self) {
-        self.node = None;
-        if let Some(mut redis) = self.redis.take() {
-            let _ = redis.kill();
-            let _ = redis.wait();
-        }
+        self.process = None;
     }
 
-    /// Kills the process, and starts it again with the same port and data.
+    /// Kills the process, and starts Trine with the same port and data.
     pub fn restart(&mut self) {
         self.kill();
-        let data = self.data.as_ref().expect("the store has a process of its own");
-        self.node = Some(Node::start(&mut server(data.path(), self.port)));
+        let home = self.home.as_ref().expect("the store has a process of its own");
+        self.process = Some(Server::start(home, &server_line(self.port, "")).process);
     }
 
     pub fn address(&self) -> String {
@@ -104,21 +85,4 @@ impl Store {
         writer.join().expect("a thread").expect("it reads all commands");
         String::from_utf8_lossy(&output.stdout).lines().map(str::to_owned).collect()
     }
-}
-
-impl Drop for Store {
-    fn drop(&mut self) {
-        self.kill();
-    }
-}
-
-/// Finds the first of `count` successive free ports whose bus ports are free, too. All these ports are below the
-/// ephemeral range, so no outgoing connection takes them before the store starts.
-pub fn free_ports(count: u16) -> u16 {
-    let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok()?.local_addr().ok();
-    let distances = (0..count).chain(10_000..10_000 + count);
-    let is_free =
-        |port: u16| distances.clone().all(|it| port.checked_add(it).and_then(bind).is_some());
-    let mut ports = std::iter::from_fn(|| bind(0)).map(|address| 10_000 + address.port() % 9_000);
-    ports.find(|port| is_free(*port)).expect("a free port")
 }

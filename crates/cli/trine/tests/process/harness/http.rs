@@ -1,0 +1,80 @@
+//! Client for HTTP/1.1.
+
+use std::{
+    io::{BufRead, BufReader, Read, Write},
+    net::{SocketAddr, TcpStream},
+    time::Duration,
+};
+
+/// Longer than the maximum time that a node takes for any reply.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(7);
+
+#[derive(Debug)]
+pub struct Answer {
+    pub status: u16,
+    /// In lower case.
+    head: String,
+    pub body: String,
+}
+
+impl Answer {
+    pub fn header(&self, name: &str) -> Option<&str> {
+        self.head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
+    }
+}
+
+/// Its methods return `None` if the connection breaks.
+pub struct Connection(BufReader<TcpStream>);
+
+impl Connection {
+    pub fn open(address: SocketAddr) -> Self {
+        Self(BufReader::new(super::connect(address)))
+    }
+
+    /// Sends a request. Each line of `headers` ends with CR LF.
+    pub fn send(&mut self, verb: &str, target: &str, headers: &str, body: &str) -> Option<()> {
+        let request = format!(
+            "{verb} {target} HTTP/1.1\r\nhost: t\r\n{headers}\
+             content-type: application/x-www-form-urlencoded\r\ncontent-length: {}\r\n\r\n{body}",
+            body.len()
+        );
+        self.0.get_mut().write_all(request.as_bytes()).ok()
+    }
+
+    pub fn receive(&mut self) -> Option<Answer> {
+        let mut head = String::new();
+        while !head.ends_with("\r\n\r\n") {
+            self.0.read_line(&mut head).ok().filter(|length| *length > 0)?;
+        }
+        let status = head.split(' ').nth(1)?.parse().ok()?;
+        let answer = Answer { status, head: head.to_ascii_lowercase(), body: String::new() };
+        let mut body = vec![0; answer.header("content-length")?.parse().ok()?];
+        self.0.read_exact(&mut body).ok()?;
+        Some(Answer { body: String::from_utf8(body).ok()?, ..answer })
+    }
+
+    pub fn request(
+        &mut self,
+        verb: &str,
+        target: &str,
+        headers: &str,
+        body: &str,
+    ) -> Option<Answer> {
+        self.send(verb, target, headers, body)?;
+        self.receive()
+    }
+
+    /// Whether the server closes the connection in order, without further bytes.
+    pub fn ends(mut self) -> bool {
+        self.0.fill_buf().is_ok_and(<[u8]>::is_empty)
+    }
+}
+
+/// Sends one request to a node that may be down, paused or cut off. `None` if there was no complete reply in time.
+pub fn exchange(to: SocketAddr, verb: &str, target: &str, form: &str) -> Option<Answer> {
+    let stream = TcpStream::connect_timeout(&to, Duration::from_secs(1)).ok()?;
+    stream.set_read_timeout(Some(ANSWER_TIMEOUT)).ok()?;
+    let mut connection = Connection(BufReader::new(stream));
+    let answer = connection.request(verb, target, "connection: close\r\n", form)?;
+    connection.ends().then_some(answer)
+}

@@ -1,0 +1,98 @@
+//! A child process.
+
+use super::{wait_for, wait_until};
+use std::{
+    fs,
+    io::{self, Read, Write},
+    process::{Child, Command},
+    thread,
+};
+
+/// Exit code, standard output and standard error.
+pub type Ended = (i32, String, String);
+
+/// A process that is killed when this value is dropped.
+pub struct Process(pub Child);
+
+impl Process {
+    pub fn spawn(command: &mut Command) -> Self {
+        Self(command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}")))
+    }
+
+    /// Writes the whole standard input.
+    pub fn with_input(mut self, input: &str) -> Self {
+        // A write error is ignored, because the command may exit without reading its input.
+        let _ = self.0.stdin.take().expect("piped").write_all(input.as_bytes());
+        self
+    }
+
+    /// Waits for the next line of standard output.
+    pub fn output_line(&mut self) -> String {
+        read_line(self.0.stdout.as_mut().expect("piped"))
+    }
+
+    /// Waits for the next line of standard error.
+    pub fn error_line(&mut self) -> String {
+        read_line(self.0.stderr.as_mut().expect("piped"))
+    }
+
+    /// Sends a signal, such as `TERM`. After `STOP`, waits until no thread runs any more.
+    pub fn signal(&self, name: &str) {
+        let id = self.0.id().to_string();
+        let sent = Command::new("kill").args([&format!("-{name}"), &id]).status();
+        assert!(sent.expect("kill is installed").success(), "kill -{name}");
+        if name == "STOP" {
+            let threads = || fs::read_dir(format!("/proc/{id}/task")).expect("a process");
+            wait_until("all threads stop", || threads().all(is_stopped));
+        }
+    }
+
+    /// Exit code, if the process has ended.
+    pub fn exit_code(&mut self) -> Option<i32> {
+        let status = self.0.try_wait().expect("a child")?;
+        Some(status.code().unwrap_or_else(|| panic!("no exit code: {status}")))
+    }
+
+    /// Waits until the process ends by itself. Returns the unread rest of its output.
+    pub fn finish(mut self) -> Ended {
+        drop(self.0.stdin.take());
+        let (output, errors) = (read_all(self.0.stdout.take()), read_all(self.0.stderr.take()));
+        let code = wait_for("the process ends", || self.exit_code());
+        (code, output.join().expect("plain text"), errors.join().expect("plain text"))
+    }
+
+    /// Sends `SIGKILL`, and waits for the end.
+    pub fn kill(&mut self) {
+        // Errors are ignored, because the process may have ended already.
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}
+
+/// Reads without a buffer, so that the rest stays in the pipe.
+fn read_line(pipe: &mut impl Read) -> String {
+    let (mut line, mut byte) = (Vec::new(), [0]);
+    loop {
+        pipe.read_exact(&mut byte).expect("a further line");
+        if byte == *b"\n" {
+            return String::from_utf8(line).expect("plain text");
+        }
+        line.extend(byte);
+    }
+}
+
+fn read_all(pipe: Option<impl Read + Send + 'static>) -> thread::JoinHandle<String> {
+    thread::spawn(|| pipe.map(|it| io::read_to_string(it).expect("plain text")).unwrap_or_default())
+}
+
+fn is_stopped(thread: io::Result<fs::DirEntry>) -> bool {
+    let stat = fs::read_to_string(thread.expect("a thread").path().join("stat"));
+    // In `stat`, the thread's state follows its name in parentheses. `T` means stopped.
+    stat.is_ok_and(|stat| stat.rsplit(") ").next().is_some_and(|rest| rest.starts_with('T')))
+}

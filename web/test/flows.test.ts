@@ -137,6 +137,8 @@ test('config is changed, published and restored', async () => {
   await expect.poll(() => page.locator('.history li').count(), PATIENCE).toBe(3)
   expect(await restore.innerText()).toBe(label)
   await restore.click()
+  // The plan moves the button when it arrives.
+  await page.getByText('order.timeout-ms').waitFor()
   await page.getByRole('button', { name: 'Publish' }).click()
   await page.getByText('What publishing changes').waitFor({ state: 'detached' })
   expect((await cluster.call('GET', 'v1/configs/orders.yaml')).content).toBe(YAML)

@@ -1,0 +1,223 @@
+//! Real processes that form a cluster.
+
+use super::status::is_current;
+use crate::harness::{Home, PROGRAM, Server, wait_for};
+use std::{
+    net::{Ipv4Addr, SocketAddr},
+    path::{Path, PathBuf},
+    sync::atomic::{AtomicU8, Ordering},
+};
+
+const API_PORT: u16 = 8848;
+const PEER_PORT: u16 = 7848;
+
+#[derive(Clone, Debug)]
+pub struct NodeAddress {
+    /// IP address, used by this node alone, so that all nodes can have the default ports.
+    pub ip: Ipv4Addr,
+    /// Network namespace of the node. `None` if the node runs in the same one as the test.
+    pub netns: Option<String>,
+}
+
+/// One node: a data directory, and the process that uses it.
+pub struct Node {
+    pub address: NodeAddress,
+    pub data: PathBuf,
+    /// Binary for the next start of this node. Upgrade tests change it.
+    pub program: PathBuf,
+    /// Flags with the join token. Empty if the node has joined without a token.
+    token_flags: String,
+    server: Option<Server>,
+}
+
+/// All nodes, and their common directory.
+pub struct Cluster {
+    pub nodes: Vec<Node>,
+    /// Number of nodes that form the cluster. They are the first ones in `nodes`.
+    founders: usize,
+    pub home: Home,
+}
+
+/// Loopback addresses that no other test uses, derived from the process id and the number of calls.
+fn loopback_addresses(len: usize) -> Vec<NodeAddress> {
+    static CALLS: AtomicU8 = AtomicU8::new(1);
+    let call = CALLS.fetch_add(1, Ordering::Relaxed);
+    let [.., high, low] = std::process::id().to_be_bytes();
+    let address = |k: usize| {
+        let last = u8::try_from(k + 1).expect("few nodes") + call * 8;
+        NodeAddress { ip: Ipv4Addr::new(127, 64 | (high & 63), low, last), netns: None }
+    };
+    (0..len).map(address).collect()
+}
+
+impl Cluster {
+    /// Creates nodes on loopback addresses, without starting them.
+    pub fn on_loopback(len: usize) -> Self {
+        Self::new(loopback_addresses(len))
+    }
+
+    /// Creates nodes without starting them.
+    pub fn new(addresses: Vec<NodeAddress>) -> Self {
+        let home = Home::new();
+        home.write("secret", "a secret of this test, long enough");
+        let node = |(k, address)| Node {
+            address,
+            data: home.path(&format!("node-{k}")),
+            program: PROGRAM.into(),
+            token_flags: String::new(),
+            server: None,
+        };
+        let nodes: Vec<Node> = addresses.into_iter().enumerate().map(node).collect();
+        Self { founders: nodes.len(), nodes, home }
+    }
+
+    /// Starts all nodes and waits until they are ready.
+    pub fn started(mut self) -> Self {
+        for k in 0..self.nodes.len() {
+            self.start(k);
+        }
+        self.wait_all_ready();
+        self
+    }
+
+    /// Starts a node, always with the same flags. The first start forms the cluster, each later one
+    /// is a rejoin.
+    pub fn start(&mut self, k: usize) {
+        let data = self.nodes[k].data.clone();
+        self.start_from(k, &data);
+    }
+
+    /// Starts a node on another data directory.
+    pub fn start_from(&mut self, k: usize, data: &Path) {
+        let mut flags = self.nodes[k].token_flags.clone();
+        if flags.is_empty() {
+            flags = format!("--expect {} --cluster-secret-file secret", self.founders);
+            for node in &self.nodes[..self.founders] {
+                flags += &format!(" --join {}:{PEER_PORT}", node.address.ip);
+            }
+        }
+        self.spawn(k, data, &flags);
+    }
+
+    /// Restarts a node without any cluster settings.
+    pub fn start_bare(&mut self, k: usize) {
+        let data = self.nodes[k].data.clone();
+        self.spawn(k, &data, "");
+    }
+
+    fn spawn(&mut self, k: usize, data: &Path, cluster_flags: &str) {
+        let node = &mut self.nodes[k];
+        assert!(node.server.is_none(), "one process per node at a time");
+        let NodeAddress { ip, netns } = &node.address;
+        let mut program =
+            netns.as_ref().map_or(Vec::new(), |netns| vec!["ip", "netns", "exec", netns]);
+        program.push(node.program.to_str().expect("plain text"));
+        let line = format!(
+            "server --auth off --listen-api {ip}:{API_PORT} --listen-peer {ip}:{PEER_PORT} {cluster_flags}"
+        );
+        let mut command = self.home.command_through(&program, &line);
+        command.arg("--data").arg(data);
+        node.server = Some(Server::spawn(&self.home, &format!("node-{k}"), command));
+    }
+
+    fn server(&mut self, k: usize) -> &mut Server {
+        self.nodes[k].server.as_mut().expect("it was started")
+    }
+
+    /// Starts another process on a copy of a data directory, at a new address. Returns its number.
+    pub fn start_duplicate(&mut self, copy: &Path) -> usize {
+        let duplicate = self.add(copy.to_owned());
+        self.start(duplicate);
+        duplicate
+    }
+
+    /// Creates a join token at a node. Returns the token and the address to join.
+    pub fn create_token(&self, by: usize) -> (String, String) {
+        let server = format!("http://{}", self.api(by));
+        let (code, output, errors) =
+            self.home.run(&format!("cluster join-token --server {server}"));
+        assert_eq!(code, 0, "{errors}");
+        // The output contains this command:
+        // (umask 077; echo TOKEN > join-token) && trine server --join ADDRESS --token-file join-token
+        let after = |word: &str| output.split([' ', ')']).skip_while(move |it| *it != word).nth(1);
+        let (token, join) = (after("echo").expect("a token"), after("--join").expect("an address"));
+        (token.to_owned(), join.to_owned())
+    }
+
+    /// Starts a new node with an empty disk and a join token. Returns its number.
+    pub fn start_with_token(&mut self, token: &str, join: &str) -> usize {
+        let k = self.add(self.home.path(&format!("node-{}", self.nodes.len())));
+        self.home.write(&format!("join-token-{k}"), token);
+        self.nodes[k].token_flags = format!("--join {join} --token-file join-token-{k}");
+        self.start(k);
+        k
+    }
+
+    /// Adds a node at a new address without starting it.
+    fn add(&mut self, data: PathBuf) -> usize {
+        let mut address = self.nodes.last().expect("there are nodes").address.clone();
+        let [a, b, c, d] = address.ip.octets();
+        address.ip = Ipv4Addr::new(a, b, c, d + 1);
+        let program = PROGRAM.into();
+        self.nodes.push(Node { address, data, program, token_flags: String::new(), server: None });
+        self.nodes.len() - 1
+    }
+
+    /// Waits until one of these nodes ends by itself. Returns its number, exit code and log.
+    pub fn wait_exit(&mut self, nodes: &[usize]) -> (usize, i32, String) {
+        wait_for("a node ends", || nodes.iter().find_map(|k| self.ended(*k)))
+    }
+
+    /// Number, exit code and log of a node, if it has ended.
+    fn ended(&mut self, k: usize) -> Option<(usize, i32, String)> {
+        let code = self.server(k).process.exit_code()?;
+        self.kill(k);
+        Some((k, code, self.log(k)))
+    }
+
+    /// Waits until a node serves linearizable reads, or ends by itself. Returns the log of a node that has ended.
+    pub fn wait_serves_or_ends(&mut self, k: usize) -> Option<String> {
+        wait_for("the node serves or ends", || {
+            if is_current(self.api(k)) {
+                Some(None)
+            } else {
+                self.ended(k).map(|(.., log)| Some(log))
+            }
+        })
+    }
+
+    pub fn wait_ready(&mut self, k: usize) {
+        self.server(k).wait_ready();
+    }
+
+    pub fn wait_all_ready(&mut self) {
+        for k in 0..self.nodes.len() {
+            self.wait_ready(k);
+        }
+    }
+
+    pub fn kill(&mut self, k: usize) {
+        self.nodes[k].server = None;
+    }
+
+    /// Stops a node with SIGTERM and waits for its end.
+    pub fn terminate(&mut self, k: usize) {
+        self.nodes[k].server.take().expect("it runs").stop();
+    }
+
+    pub fn signal(&self, k: usize, name: &str) {
+        self.nodes[k].server.as_ref().expect("it runs").process.signal(name);
+    }
+
+    pub fn api(&self, k: usize) -> SocketAddr {
+        SocketAddr::new(self.nodes[k].address.ip.into(), API_PORT)
+    }
+
+    pub fn apis(&self) -> Vec<SocketAddr> {
+        (0..self.nodes.len()).map(|k| self.api(k)).collect()
+    }
+
+    pub fn log(&self, k: usize) -> String {
+        self.home.log(&format!("node-{k}"))
+    }
+}

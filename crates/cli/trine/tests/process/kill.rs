@@ -1,0 +1,4 @@
+//! A real process is killed repeatedly during writes.
+
+pub mod cache;
+mod configs;

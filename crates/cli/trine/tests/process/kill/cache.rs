@@ -1,0 +1,129 @@
+//! The cache keeps its keys on disk.
+
+use crate::harness::{Home, PATIENCE, Server, redis::Connection, wait_until};
+use std::{
+    net::SocketAddr,
+    sync::mpsc::{Sender, channel},
+    time::{Duration, Instant},
+};
+
+const KILLS: u64 = 12;
+
+/// Starts a server with one store, and waits until the store has loaded its keys.
+pub fn start(home: &Home, persist: &str) -> (Server, Connection) {
+    let line = format!(
+        "server --listen-api 127.0.0.1:0 --auth off --data data \
+         --listen-redis 127.0.0.1:0 --cache-cluster single --cache-persist {persist}"
+    );
+    let server = Server::start(home, &line);
+    let mut client = Connection::open(server.address("redis"));
+    wait_until("the keys are loaded", || {
+        let reply = client.ask("dbsize").expect("it serves");
+        assert!(reply.starts_with(':') || reply.starts_with("-LOADING"), "{reply}");
+        reply.starts_with(':')
+    });
+    (server, client)
+}
+
+fn counter(client: &mut Connection) -> u64 {
+    let reply = client.ask("incrby counter 0").expect("it serves");
+    reply.strip_prefix(':').and_then(|value| value.parse().ok()).expect(&reply)
+}
+
+/// Times at which increments were acknowledged, with their results.
+type History = Vec<(Instant, u64)>;
+
+/// Increments a counter until the connection breaks.
+fn increment(address: SocketAddr, replies: &Sender<()>) -> History {
+    let mut client = Connection::open(address);
+    let mut history = Vec::new();
+    while let Some(reply) = client.ask("incr counter") {
+        let value = reply.strip_prefix(':').expect("an integer").parse().expect("a number");
+        history.push((Instant::now(), value));
+        // A send error is ignored, because the test no longer waits for replies after the kill.
+        let _ = replies.send(());
+    }
+    history
+}
+
+/// Repeatedly kills the process during writes, and checks which increments survive. `may_be_lost`
+/// says whether an increment that was acknowledged this long before the kill may be lost.
+fn kill_repeatedly(persist: &str, may_be_lost: impl Fn(Duration) -> bool) {
+    let home = Home::new();
+    let mut expected = 0;
+    for round in 0..KILLS {
+        let (mut server, mut client) = start(&home, persist);
+        let found = counter(&mut client);
+        assert!(found >= expected, "round {round}: {found}, but {expected} was acknowledged");
+        let (address, (sender, replies)) = (server.address("redis"), channel());
+        let writers = [sender.clone(), sender]
+            .map(|sender| std::thread::spawn(move || increment(address, &sender)));
+        let until = Instant::now() + Duration::from_millis(100 + round * 317 % 1500);
+        while Instant::now() < until {
+            replies.recv_timeout(PATIENCE).expect("the process serves");
+        }
+        let killed_at = Instant::now();
+        server.process.kill();
+        let histories = writers.map(|writer| writer.join().expect("a client"));
+        let kept = |(time, value): &(Instant, u64)| {
+            (!may_be_lost(killed_at.saturating_duration_since(*time))).then_some(*value)
+        };
+        expected = histories.iter().flatten().filter_map(kept).max().unwrap_or(found);
+    }
+    let (_server, mut client) = start(&home, persist);
+    assert!(counter(&mut client) >= expected);
+}
+
+#[test]
+fn acknowledged_changes_survive_kills_with_always() {
+    kill_repeatedly("always", |_| false);
+}
+
+#[test]
+fn kills_lose_at_most_one_second_with_everysec() {
+    kill_repeatedly("everysec", |age| age <= Duration::from_secs(1));
+}
+
+/// Repeats a command until its reply begins with `expected`.
+fn ask_until(client: &mut Connection, command: &str, expected: &str) {
+    wait_until(&format!("`{command}` returns `{expected}`"), || {
+        client.ask(command).expect("it serves").starts_with(expected)
+    });
+}
+
+#[test]
+fn cache_refuses_changes_until_disk_works_again() {
+    let home = Home::new();
+    let (mut server, mut client) = start(&home, "everysec");
+    ask_until(&mut client, "set key before", "+OK");
+    let files = home.path("data/cache/appendonlydir");
+    let hidden = home.path("hidden");
+    std::fs::rename(&files, &hidden).expect("it exists");
+    // The rewrite fails, because it must create a file in the missing directory.
+    ask_until(&mut client, "bgrewriteaof", "+Background");
+    ask_until(
+        &mut client,
+        "set key refused",
+        "-MISCONF Errors writing to the AOF file: No such file",
+    );
+    std::fs::rename(&hidden, &files).expect("it exists");
+    ask_until(&mut client, "set key after", "+OK");
+    ask_until(&mut client, "save", "+OK");
+    server.process.kill();
+    let (_server, mut client) = start(&home, "everysec");
+    ask_until(&mut client, "strlen key", ":5");
+}
+
+/// An `INCR` that is pipelined between `SAVE` and `BGREWRITEAOF` must be restored exactly once. So
+/// a new base file must contain all changes before its snapshot, and none after it.
+#[test]
+fn commands_behind_save_are_restored_once() {
+    let home = Home::new();
+    let (mut server, mut client) = start(&home, "always");
+    ask_until(&mut client, "set counter 0", "+OK");
+    assert_eq!(client.ask("save\r\nincr counter\r\nbgrewriteaof"), Some("+OK".to_owned()));
+    assert_eq!(client.ask("ping"), Some(":1".to_owned()));
+    server.process.kill();
+    let (_server, mut client) = start(&home, "always");
+    assert_eq!(counter(&mut client), 1);
+}

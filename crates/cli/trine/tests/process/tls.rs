@@ -1,0 +1,146 @@
+//! TLS for clients: a real server, and the command line over https.
+
+use crate::harness::{Home, Server, wait_until};
+use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
+use std::{fs, os::unix::fs::symlink, path::Path, process::Command};
+
+/// A certificate authority.
+struct Authority(Issuer<'static, KeyPair>);
+
+impl Authority {
+    /// Creates an authority, and writes its certificate to this file.
+    fn new(file: &Path) -> Self {
+        let key = KeyPair::generate().expect("randomness");
+        let mut params = CertificateParams::default();
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let own = params.self_signed(&key).expect("a certificate");
+        fs::write(file, own.pem()).expect("a file");
+        Self(Issuer::new(params, key))
+    }
+
+    /// Writes a certificate and its key to `tls.crt` and `tls.key` in a new directory, as Kubernetes names them.
+    fn sign(&self, name: &str, directory: &Path) {
+        let key = KeyPair::generate().expect("randomness");
+        let params = CertificateParams::new(vec![name.to_owned()]).expect("a name");
+        let signed = params.signed_by(&key, &self.0).expect("a certificate");
+        fs::create_dir(directory).expect("a new directory");
+        fs::write(directory.join("tls.crt"), signed.pem()).expect("a file");
+        fs::write(directory.join("tls.key"), key.serialize_pem()).expect("a file");
+    }
+}
+
+/// Starts a server that reads its certificate through `current`, a symlink to a directory.
+/// Tests replace the certificate by switching this link, as happens with cert-manager.
+fn start(options: &str) -> (Server, Authority) {
+    let home = Home::new();
+    let authority = Authority::new(&home.path("ca.pem"));
+    authority.sign("127.0.0.1", &home.path("first"));
+    link(&home, "first");
+    home.write("password", "Pa55-of-this-test-only");
+    let line = format!(
+        "server --memory --listen-api 127.0.0.1:0 --listen-grpc= --admin-password-file password \
+         --tls-cert current/tls.crt --tls-key current/tls.key {options}"
+    );
+    (Server::start(&home, &line), authority)
+}
+
+/// Replaces the link `current` in one step.
+fn link(home: &Home, target: &str) {
+    symlink(target, home.path("next")).expect("a link");
+    fs::rename(home.path("next"), home.path("current")).expect("replaced");
+}
+
+#[test]
+fn command_line_remembers_authority_of_login() {
+    let (server, _) = start("");
+    assert!(server.url().starts_with("https://"), "{}", server.url());
+    let errors = server.fails(6, "login --password-file password");
+    assert!(errors.contains("UnknownIssuer") && errors.contains("--ca-file"), "{errors}");
+    server.run("login --password-file password --ca-file ca.pem");
+    assert!(server.run("whoami").contains("nacos"));
+    // Plaintext is allowed by default.
+    let plain = server.url().replace("https", "http");
+    server.run(&format!("--server {plain} health"));
+}
+
+#[test]
+fn replaced_certificate_is_used_without_restart() {
+    let (server, _) = start("");
+    server.run("login --password-file password --ca-file ca.pem");
+    let other = Authority::new(&server.home.path("other-ca.pem"));
+    other.sign("127.0.0.1", &server.home.path("second"));
+    link(&server.home, "second");
+    server.wait_logged("TLS certificate replaced");
+    assert_eq!(server.run_with("whoami", "").0, 6, "the first authority has not signed it");
+    server.run("whoami --ca-file other-ca.pem");
+    // A certificate with the wrong key is refused, and the previous certificate stays in use.
+    fs::create_dir(server.home.path("third")).expect("a directory");
+    fs::copy(server.home.path("first/tls.crt"), server.home.path("third/tls.crt")).expect("a copy");
+    fs::copy(server.home.path("second/tls.key"), server.home.path("third/tls.key"))
+        .expect("a copy");
+    link(&server.home, "third");
+    server.process.signal("HUP");
+    server.wait_logged("the previous ones remain in use");
+    server.run("whoami --ca-file other-ca.pem");
+    link(&server.home, "first");
+    server.process.signal("HUP");
+    wait_until("the first certificate is back", || server.run_with("whoami", "").0 == 0);
+}
+
+/// The client refuses a server certificate with `CA:TRUE`, and explains how to create a valid one. By default,
+/// `openssl req -x509` creates certificates with `CA:TRUE`, and curl accepts them.
+#[test]
+fn authority_as_server_certificate_is_explained() {
+    let (server, _) = start("");
+    let key = KeyPair::generate().expect("randomness");
+    let mut params = CertificateParams::new(vec!["127.0.0.1".to_owned()]).expect("an address");
+    let mut use_own = |name: &str, is_ca| {
+        params.is_ca = is_ca;
+        fs::create_dir(server.home.path(name)).expect("a directory");
+        let own = params.self_signed(&key).expect("a certificate");
+        fs::write(server.home.path(name).join("tls.crt"), own.pem()).expect("a file");
+        fs::write(server.home.path(name).join("tls.key"), key.serialize_pem()).expect("a file");
+        link(&server.home, name);
+        server.process.signal("HUP");
+    };
+    let login = |name| {
+        server.run_with(&format!("login --password-file password --ca-file {name}/tls.crt"), "")
+    };
+    use_own("authority", IsCa::Ca(BasicConstraints::Unconstrained));
+    server.wait_logged("settings reloaded");
+    let (code, _, errors) = login("authority");
+    assert_eq!(code, 6, "{errors}");
+    assert!(errors.contains("CA:FALSE") && !errors.contains("--ca-file"), "{errors}");
+    // A self-signed certificate with `CA:FALSE`, as the error message advises, is accepted.
+    use_own("server", IsCa::ExplicitNoCa);
+    wait_until("the login succeeds", || login("server").0 == 0);
+}
+
+#[test]
+fn fifo_as_certificate_does_not_block_server() {
+    let (server, _) = start("");
+    fs::create_dir(server.home.path("fifo")).expect("a directory");
+    let status = Command::new("mkfifo").arg(server.home.path("fifo/tls.crt")).status();
+    assert!(status.expect("mkfifo").success());
+    link(&server.home, "fifo");
+    server.process.signal("HUP");
+    server.wait_logged("it is a FIFO, but must be a regular file");
+    server.run("login --password-file password --ca-file ca.pem");
+}
+
+#[test]
+fn client_certificate_is_required_and_remembered() {
+    let (server, authority) = start("--tls-client-ca ca.pem");
+    authority.sign("alice", &server.home.path("alice"));
+    Authority::new(&server.home.path("other.pem")).sign("eve", &server.home.path("eve"));
+    for options in ["", " --client-cert eve/tls.crt --client-key eve/tls.key"] {
+        let line = format!("login --password-file password --ca-file ca.pem{options}");
+        let errors = server.fails(6, &line);
+        assert!(errors.contains("--client-cert"), "{errors}");
+    }
+    server.run("login --password-file password --ca-file ca.pem --client-cert alice/tls.crt --client-key alice/tls.key");
+    server.run("whoami");
+    // Clients on this machine need no TLS.
+    let plain = server.url().replace("https", "http");
+    server.run(&format!("--server {plain} health"));
+}

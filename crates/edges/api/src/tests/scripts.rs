@@ -100,7 +100,9 @@ impl Conversation {
             "fresh" => fresh(Consistency::Linearizable, 0),
             "stale 1500" => fresh(Consistency::Stale, 1_500),
             "done" => edge::Reply::Naming(naming::Reply::Done),
-            "edited" => edge::Reply::Naming(naming::Reply::Outcome(naming::Outcome::Edited(Vec::new()))),
+            "edited" => {
+                edge::Reply::Naming(naming::Reply::Outcome(naming::Outcome::Edited(Vec::new())))
+            }
             "beat" => edge::Reply::Naming(naming::Reply::Beat {
                 known: true,
                 interval: Duration::from_secs(5),

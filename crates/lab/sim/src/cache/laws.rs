@@ -172,7 +172,12 @@ impl Laws {
         Ok(())
     }
 
-    pub fn check_restart(&mut self, store: usize, content: &Content, persist: Persist) -> Result<(), String> {
+    pub fn check_restart(
+        &mut self,
+        store: usize,
+        content: &Content,
+        persist: Persist,
+    ) -> Result<(), String> {
         let promised = self.promised.entry(store).or_default();
         let last = promised.last().map(|number| self.acknowledged[number].time).unwrap_or_default();
         let may_be_lost = |it: &Acknowledgement| {

@@ -304,7 +304,7 @@ fn ten_thousand_long_polls_use_bounded_memory() {
         let Answer { status, body: text, .. } = poll.receive().expect("an answer");
         assert!(status == 200 && text.starts_with("watched%02g"), "{status} {text}");
     }
-    assert_eq!(server.metric("trine_config_listeners"), [0.0]);
+    wait_until("no poll is held", || server.metric("trine_config_listeners") == [0.0]);
 }
 
 /// No other client connects, so only the cache's own retry can accept the waiting client.

@@ -4,8 +4,8 @@ use base::{
     ConnectionId, Duration, HybridTime, LogIndex, LogWrite, NodeId, Now, RecoveredLog, RequestId,
     Rng, Row,
 };
-use membership::{Address, Identity};
 use edge::{Reply, Request};
+use membership::{Address, Identity};
 use node::{DiskJob, Input, Node, Output, Recovered, Settings};
 
 const ID: NodeId = NodeId(1);

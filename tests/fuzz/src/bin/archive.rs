@@ -3,8 +3,8 @@
 #![no_main]
 #![forbid(unsafe_code)]
 
-use bytes::Bytes;
 use archive::{Archive, pack};
+use bytes::Bytes;
 use fuzz::records;
 use std::sync::Arc;
 

@@ -7,11 +7,11 @@
 #![forbid(unsafe_code)]
 
 use base::{Duration, Now, Rng};
-use keyspace::{
-    Arguments, Caller, ClientId, EvictionPolicy, LogReader, OwnedArguments, Protocol, Rights,
-    Keyspace, command,
-};
 use fuzz::{parts, replies};
+use keyspace::{
+    Arguments, Caller, ClientId, EvictionPolicy, Keyspace, LogReader, OwnedArguments, Protocol,
+    Rights, command,
+};
 
 /// Memory of keys and values beyond that of an empty store. A reply can repeat a value for each argument.
 const MEMORY_BYTES: usize = 64 * 1024;

@@ -6,9 +6,9 @@
 
 use base::{Duration, HybridTime, Lane, NodeId};
 use bytes::Bytes;
-use membership::{Address, Introduction};
 use fuzz::{Machine, records, with_stoppable_machine};
 use host::{InboundId, KeyName, LinkId};
+use membership::{Address, Introduction};
 
 /// Id that differs from the machine's own.
 const PEER: NodeId = NodeId(9);

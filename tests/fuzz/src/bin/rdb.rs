@@ -4,7 +4,7 @@
 #![forbid(unsafe_code)]
 
 use base::{Now, Rng};
-use keyspace::{Caller, ClientId, Loader, OwnedArguments, Rights, Keyspace, command};
+use keyspace::{Caller, ClientId, Keyspace, Loader, OwnedArguments, Rights, command};
 use rdb::{Form, Kind};
 use std::cell::RefCell;
 

@@ -3,8 +3,8 @@
 #![forbid(unsafe_code)]
 
 use base::{Duration, Instant, Now, Rng};
-use keyspace::ClientId;
 use fuzz::replies;
+use keyspace::ClientId;
 use store::{AccountOperation, AccountReply, AccountRequest, Input, Output, Setup, StoreHost};
 
 /// Memory of keys and values. A reply can repeat a value for each argument.
@@ -76,7 +76,9 @@ impl Connection {
         self.store.step(self.now, input);
         while let Some(output) = self.store.poll(self.now.instant) {
             match output {
-                Output::Send(_, reply) if self.is_open => self.output.extend_from_slice(reply.bytes()),
+                Output::Send(_, reply) if self.is_open => {
+                    self.output.extend_from_slice(reply.bytes())
+                }
                 Output::Close(_) | Output::Abort(_) => self.is_open = false,
                 Output::Account(AccountRequest { client, operation, .. }) => {
                     self.store.step(self.now, Input::Account(client, check_password(operation)));

@@ -5,8 +5,8 @@
 
 use base::{HybridTime, NodeId, ProposalId, Rng, Row, Term};
 use bytes::Bytes;
-use membership::Introduction;
 use fuzz::{Machine, record};
+use membership::Introduction;
 use node::{PeerMessage, PeerPayload, ProposalMessage, ProposalRefusal};
 use std::{fs, path::Path};
 use storage::{Disk, Location, SimDisk};

@@ -199,7 +199,9 @@ impl Keyspace {
         output: &mut Vec<u8>,
     ) -> Option<Waiter> {
         let (changes, lookups) = (self.changes, self.usage.lookups);
-        self.usage.record(command, args, &mut self.rng);
+        if !self.is_loading {
+            self.usage.record(command, args, &mut self.rng);
+        }
         self.access.is_kept = caller.keeps_access;
         if self.access.counts {
             self.access.chance = self.rng.next_u64() as u32;

@@ -18,13 +18,15 @@ struct Machine {
     jobs: Vec<DiskJob>,
     received: BTreeMap<ClientId, String>,
     dials: usize,
+    answer: Option<edge::CacheReply>,
 }
 
 impl Machine {
     fn new(setup: Setup) -> Self {
         let host = StoreHost::new(Now::START, Rng::from_seed([1; 32]), setup);
         let (jobs, received) = Default::default();
-        let mut machine = Self { host, now: Now::START, worker: None, jobs, received, dials: 0 };
+        let mut machine =
+            Self { host, now: Now::START, worker: None, jobs, received, dials: 0, answer: None };
         while machine.host.deadline().is_some_and(|due| due <= machine.now.instant) {
             machine.step(Input::Wake);
         }
@@ -53,6 +55,7 @@ impl Machine {
                         Output::StartDisk(worker) => self.worker = Some(worker),
                         Output::Disk(job) => self.jobs.push(job),
                         Output::Primary(LinkRequest::Connect(..)) => self.dials += 1,
+                        Output::Answer(_, reply) => self.answer = Some(reply),
                         _ => {}
                     }
                     continue;
@@ -206,4 +209,18 @@ fn unsaved_cluster_command_delays_only_its_client() {
         }
     }
     assert_eq!(machine.take(operator), "+OK +PONG");
+}
+
+#[test]
+fn replayed_commands_make_no_key_hot() {
+    let directory = directory();
+    let mut machine = Machine::on(&directory, Persist::Always);
+    let client = machine.connect();
+    machine.ask(client, "set a 1");
+    machine.run_disk();
+    drop(machine);
+    let mut machine = Machine::on(&directory, Persist::Always);
+    assert_eq!(machine.host.status().cache.keys, 1);
+    machine.step(Input::Request(base::RequestId(1), edge::CacheRequest::HotKeys { limit: 1 }));
+    assert_eq!(machine.answer, Some(edge::CacheReply::HotKeys(0, Vec::new())));
 }

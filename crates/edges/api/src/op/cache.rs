@@ -98,6 +98,8 @@ impl NodeResponses {
         let absent = nodes_with_stores(cx).into_iter().filter(|node| !has_answered(node));
         let silent: BTreeSet<NodeId> = absent.chain(silent).collect();
         responses.retain(|(_, response)| problem_code(response).as_deref() != Some("no-cache"));
+        // While one node runs the single cache, the stores of the others stand by, and answer nothing.
+        responses.retain(|(node, _)| single_owner(cx).is_none() || runs_stores(cx, *node));
         let names = cx.names().of_all(&silent);
         if !responses.is_empty() {
             Ok(Self { responses, silent: names, names: cx.names() })
@@ -171,7 +173,7 @@ fn no_answer() -> Problem {
         503,
         "overloaded",
         "the cache did not answer",
-        "it is starting, or busy with a long command",
-        "try again in a moment; read a key before you write it again",
+        "it is starting, busy with a long command, or cannot use its files",
+        "try again in a moment, or see the log of its node; read a key before you write it again",
     )
 }

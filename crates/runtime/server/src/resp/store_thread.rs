@@ -349,6 +349,13 @@ fn create_store(context: &mut StoreContext) -> Option<StoreHost> {
             refuse_files(context, &format_args!("{}: {error}", path.display()))
         });
         files = Some((Arc::new(directory.ok()?) as Arc<dyn Directory>, persist));
+    } else if let Some(FileSettings { directory, .. }) = &context.files
+        && [aof::DUMP, "appendonlydir"].iter().any(|name| directory.join(name).exists())
+    {
+        tracing::warn!(
+            directory = %directory.display(),
+            "files of the cache are not read, because `persist` is `never`: remove them, or their keys return with another policy"
+        );
     }
     let (clock, connections_max) = (context.clock, context.permits.total_max);
     let setup = Setup {
@@ -372,7 +379,7 @@ fn create_store(context: &mut StoreContext) -> Option<StoreHost> {
 fn refuse_files(context: &StoreContext, error: &dyn Display) {
     tracing::error!(
         %error,
-        "cache not started: repair its files, or move them to another directory to begin without keys, and run `trine cache restart`"
+        "cache not started: repair its files, or move them to another directory to begin without keys, and run `trine cache restart STORE`"
     );
     context.metrics.set_idle();
     context.state.send_replace(CacheState::Closed);

@@ -73,7 +73,7 @@ pub struct StoreHost {
 }
 
 impl StoreHost {
-    /// Creates a store without connections. Until it has read its files, clients receive `-LOADING`.
+    /// Creates a store without connections. While it reads large files, clients receive `-LOADING`.
     #[must_use]
     pub fn new(now: Now, mut rng: Rng, setup: Setup) -> Self {
         let store = Store::new(now, rng.fork(), facts(&setup, &mut rng));
@@ -120,6 +120,7 @@ impl StoreHost {
     #[must_use]
     pub fn wants(&self, source: Source) -> bool {
         !self.files.is_stalled()
+            && !self.files.is_starting()
             && match source {
                 Source::Clients => !self.store.state.scripts.blocks_silently(),
                 Source::Primary => !self.store.is_running_script(),

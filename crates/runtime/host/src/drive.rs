@@ -147,7 +147,9 @@ impl Host {
                 Ok(cell) => cell,
                 // Another thread holds the node's lock. That thread processes the queued inputs, because it checks the
                 // lanes again after releasing the lock.
-                Err(TryLockError::WouldBlock) => break,
+                Err(TryLockError::WouldBlock) if ready.is_empty() => break,
+                // It does not know the sessions in `ready`.
+                Err(TryLockError::WouldBlock) => continue,
                 Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
             };
             if self.halted().is_some() {

@@ -21,13 +21,16 @@ const UNSYNCED_MAX: Duration = Duration::from_secs(1);
 /// Changes within this time count as old as the first of them.
 const AGE_RESOLUTION: Duration = Duration::from_millis(10);
 
+/// Number of parts of the files that are read before any input. So clients of a small store never see `LOADING`.
+const QUIET_PARTS: usize = 16;
+
 type Outputs = VecDeque<Output<'static>>;
 
 pub(super) enum Files {
     /// The keys are only in memory.
     None,
-    /// The keys are being read. The first turn begins the recovery.
-    Loading(Box<(WorkerSetup, Option<Recovery>)>),
+    /// The keys are being read, and this many parts are done. The first turn begins the recovery.
+    Loading(Box<(WorkerSetup, Option<Recovery>)>, usize),
     Open(Log),
 }
 
@@ -46,7 +49,7 @@ impl Files {
     pub fn new(files: Option<(Arc<dyn Directory>, Persist)>, store: &mut Store, rng: Rng) -> Self {
         let Some((directory, persist)) = files else { return Self::None };
         store.begin_loading(if persist == Persist::Always { "always" } else { "everysec" });
-        Self::Loading(Box::new((WorkerSetup { directory, persist, rng }, None)))
+        Self::Loading(Box::new((WorkerSetup { directory, persist, rng }, None)), 0)
     }
 
     /// Passes the changes of a turn to the replicas and the worker, or reads the next part of the files.
@@ -63,7 +66,7 @@ impl Files {
         store.take_log(&mut changes);
         match self {
             Self::None => {}
-            Self::Loading(_) => self.load(store, outputs)?,
+            Self::Loading(..) => self.load(store, outputs)?,
             Self::Open(log) => {
                 log.append(store, changes, now, outputs);
                 log.begin_files(store, now, outputs);
@@ -73,11 +76,11 @@ impl Files {
     }
 
     fn load(&mut self, store: &mut Store, outputs: &mut Outputs) -> Result<(), Error> {
-        let Self::Loading(loading) = mem::replace(self, Self::None) else { return Ok(()) };
+        let Self::Loading(loading, parts) = mem::replace(self, Self::None) else { return Ok(()) };
         let (mut setup, recovery) = *loading;
         let mut recovery = recovery.map_or_else(|| Recovery::begin(setup.directory.clone()), Ok)?;
         if store.load(&mut recovery)? {
-            *self = Self::Loading(Box::new((setup, Some(recovery))));
+            *self = Self::Loading(Box::new((setup, Some(recovery))), parts + 1);
             return Ok(());
         }
         let (read_bytes, cut_bytes) = (recovery.progress().total, recovery.cut_bytes());
@@ -115,6 +118,11 @@ impl Files {
         matches!(self, Self::Open(log) if log.is_stalled)
     }
 
+    /// Whether the store has only just begun to read its files.
+    pub fn is_starting(&self) -> bool {
+        matches!(self, Self::Loading(_, parts) if *parts < QUIET_PARTS)
+    }
+
     pub fn is_replacing(&self) -> bool {
         matches!(self, Self::Open(log) if log.is_replacing)
     }
@@ -133,7 +141,7 @@ impl Files {
     pub fn deadline(&self) -> Option<Instant> {
         match self {
             Self::None => None,
-            Self::Loading(_) => Some(Instant::START),
+            Self::Loading(..) => Some(Instant::START),
             Self::Open(log) => log.has_failed.then_some(log.retry_at),
         }
     }

@@ -74,7 +74,7 @@ pub enum Persist {
 /// A source of inputs that the caller can leave unread for a while.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Source {
-    /// Sockets of clients.
+    /// Sockets of clients, and their listener: the time for a login runs from [`StoreHost::connect`](super::StoreHost::connect).
     Clients,
     /// Socket to the primary.
     Primary,

@@ -224,3 +224,19 @@ fn replayed_commands_make_no_key_hot() {
     machine.step(Input::Request(base::RequestId(1), edge::CacheRequest::HotKeys { limit: 1 }));
     assert_eq!(machine.answer, Some(edge::CacheReply::HotKeys(0, Vec::new())));
 }
+
+#[test]
+fn small_store_reads_its_files_before_its_clients() {
+    let directory = directory();
+    let mut machine = Machine::on(&directory, Persist::Always);
+    let client = machine.connect();
+    machine.ask(client, "set a 1");
+    machine.run_disk();
+    machine.worker = None;
+    machine.host.restart(machine.now, Rng::from_seed([2; 32]));
+    while !machine.host.wants(Source::Clients) {
+        machine.step(Input::Wake);
+    }
+    let client = machine.connect();
+    assert_eq!(machine.ask(client, "get a"), "$1 1");
+}

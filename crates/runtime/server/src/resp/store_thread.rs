@@ -203,7 +203,7 @@ struct Loop {
     last_request: u64,
     accept_errors: FailureLog,
     log: NoticeLog,
-    /// Time of the next attempt after `accept` has failed. The listener reports no new event for
+    /// Time of the next attempt after `accept` has failed or was put off. The listener reports no new event for
     /// clients that are already in its backlog.
     accept_retry_at: Option<Instant>,
     /// Time of the next search for clients that do not read.
@@ -324,7 +324,8 @@ impl Loop {
         if has_input {
             return Some(base::Duration::ZERO);
         }
-        let deadlines = [self.store.deadline(), self.accept_retry_at, self.slow_check_at];
+        let accept_at = self.accept_retry_at.filter(|_| self.store.wants(Source::Clients));
+        let deadlines = [self.store.deadline(), accept_at, self.slow_check_at];
         deadlines.into_iter().flatten().min().map(|it| it.since(self.context.clock.instant()))
     }
 

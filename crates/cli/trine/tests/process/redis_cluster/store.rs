@@ -1,6 +1,6 @@
 //! A store of Trine or a server of Redis, and its commands.
 
-use crate::harness::{Home, Process, Server, redis, wait_until};
+use crate::harness::{Home, Process, Server, redis};
 use std::{
     io::Write,
     process::{Command, Stdio},
@@ -47,9 +47,7 @@ impl Store {
 
     /// A store of a node that the caller has started.
     pub fn at(port: u16) -> Self {
-        let store = Self { port, process: None, home: None };
-        store.wait_loaded();
-        store
+        Self { port, process: None, home: None }
     }
 
     pub fn kill(&mut self) {
@@ -61,12 +59,6 @@ impl Store {
         self.kill();
         let home = self.home.as_ref().expect("the store has a process of its own");
         self.process = Some(Server::start(home, &server_line(self.port, "")).process);
-        self.wait_loaded();
-    }
-
-    /// A node is ready before its stores have read their files.
-    fn wait_loaded(&self) {
-        wait_until("the keys are loaded", || self.ask(&["dbsize"]).parse::<usize>().is_ok());
     }
 
     pub fn address(&self) -> String {

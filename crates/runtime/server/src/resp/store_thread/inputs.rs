@@ -100,6 +100,10 @@ impl Loop {
     }
 
     fn accept(&mut self) {
+        if !self.store.wants(Source::Clients) {
+            self.accept_retry_at = Some(self.now.instant);
+            return;
+        }
         loop {
             match self.listener.accept() {
                 Ok((socket, remote)) => match self.context.permits.acquire(remote.ip()) {

@@ -13,6 +13,7 @@ const REASONS: &[(&[&str], &str)] = &[
     (&["scripting"], "scripts cannot be debugged"),
     (&["module"], "modules are not supported"),
     (&["acl"], "it is not supported: `ACL HELP` lists the supported subcommands"),
+    (&["command|getkeysandflags"], "use `COMMAND GETKEYS`"),
     (&["failover"], "it is not available yet: use `REPLICAOF`"),
     (&["config"], "it is not available: settings belong to the settings file of Trine"),
     (&["shutdown", "debug", "monitor", "lolwut", "pfdebug", "pfselftest"], "it is not supported"),
@@ -26,7 +27,10 @@ const REASONS: &[(&[&str], &str)] = &[
 pub(super) fn reason(command: &Command) -> Option<&'static str> {
     let name = command.name.split('|').next().unwrap_or_default();
     let find = |wanted: &str| REASONS.iter().find(|(names, _)| names.contains(&wanted));
-    find(name).or_else(|| find(command.group)).map(|(_, reason)| *reason)
+    find(command.name)
+        .or_else(|| find(name))
+        .or_else(|| find(command.group))
+        .map(|(_, reason)| *reason)
 }
 
 /// Creates the error for a refused command. It begins with `ERR unknown command`, because clients detect an unsupported

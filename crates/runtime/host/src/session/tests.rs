@@ -184,3 +184,16 @@ fn flood_of_long_answers_never_closes_a_link() {
     assert_eq!(counts.overflows, 0);
     assert!(counts.unsent > 0, "the test needs more answers: {counts:?}");
 }
+
+/// The status request waits in the lanes meanwhile, so this thread tries to take the node, and fails.
+#[test]
+fn host_replies_while_another_thread_holds_the_node() {
+    let scene = Scene::new();
+    scene.received();
+    let _node = lock(&scene.host.node);
+    scene.request(CallId(3), "GET", "/v1/status?node=n1", "");
+    assert!(!lock(&scene.host.lanes).is_empty());
+    scene.request(CallId(4), "GET", "/nacos/v2/core/loader/reloadCurrent?count=1", "");
+    let sent = scene.host.take_sending(scene.transport);
+    assert!(matches!(sent, Some(Sending::Http { call: CallId(4), .. })));
+}

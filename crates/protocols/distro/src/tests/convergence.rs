@@ -64,6 +64,66 @@ fn run(count: u64, actions: &[Action]) -> Network {
     network
 }
 
+/// Restarts n3 with the records whose bits are set in `saved`. It then writes every `pace` milliseconds.
+fn restart_busy_node(actions: &[Action], saved: u64, pace: u64) {
+    let mut network = run(3, actions);
+    let restarted = NodeId(3);
+    let others = [NodeId(1), NodeId(2)];
+    for (a, b) in [(1, 2), (2, 3), (3, 1)] {
+        network.links.lose(&NodeId(a), &NodeId(b), 0);
+        network.links.lose(&NodeId(b), &NodeId(a), 0);
+    }
+    // Links the other two nodes. If the restarted node were their only bridge, the recovery would take more rounds.
+    if !network.links.is_linked(&others[0], &others[1]) {
+        network.link(others[0], others[1]);
+    }
+    let snapshot: Vec<Record<String, u32>> = listed(&network.nodes[&restarted])
+        .into_iter()
+        .enumerate()
+        .filter(|(at, _)| saved >> at & 1 == 1)
+        .map(|(_, (key, (version, value)))| Record { key, version, value: Some(value) })
+        .collect();
+    network.wait(Duration::from_millis(1));
+    network.start(restarted);
+    for record in snapshot {
+        network.step(restarted, Input::Restore(record));
+    }
+    let expected: Vec<(String, Version)> = others
+        .iter()
+        .flat_map(|other| listed(&network.nodes[other]))
+        .filter(|(_, (version, _))| version.incarnation.node == restarted)
+        .map(|(key, (version, _))| (key, version))
+        .collect();
+    for ms in 0..6_000 {
+        if ms % pace == 0 {
+            let key = (ms % 7).to_string();
+            network.step(restarted, Input::Write { key: std::format!("new-{key}"), value: 1 });
+        }
+        network.wait(Duration::from_millis(1));
+        let core = &network.nodes[&restarted];
+        if others.iter().all(|other| core.agreed_at(*other).is_some()) {
+            // A deletion may have reached the other nodes since.
+            let is_listed = |key: &String| {
+                others.iter().any(|other| listed(&network.nodes[other]).contains_key(key))
+            };
+            for (key, version) in expected.iter().filter(|(key, _)| is_listed(key)) {
+                assert!(core.known_version(key) >= Some(*version), "{} lacks {}", restarted, key);
+            }
+            return;
+        }
+    }
+    panic!("it never agreed");
+}
+
+/// At the restart, n2 still lists a record of n3 that n1 has deleted.
+#[test]
+fn restarted_node_need_not_recover_a_deleted_record() {
+    use Action::{Cut, Delete, Link, Lose, Wait, Write};
+    let deleted = [Write(3, 5), Wait(1), Write(2, 0), Delete(1, 5), Lose(1, 2, 1)];
+    let cut = [Cut(2, 1), Link(1, 2), Cut(2, 3), Write(1, 0), Wait(1744), Wait(258)];
+    restart_busy_node(&[&deleted[..], &cut].concat(), 0, 1);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, cases: 200, ..ProptestConfig::default() })]
 
@@ -124,49 +184,7 @@ proptest! {
         saved in any::<u64>(),
         pace in 1..40u64,
     ) {
-        let mut network = run(3, &actions);
-        let restarted = NodeId(3);
-        let others = [NodeId(1), NodeId(2)];
-        for (a, b) in [(1, 2), (2, 3), (3, 1)] {
-            network.links.lose(&NodeId(a), &NodeId(b), 0);
-            network.links.lose(&NodeId(b), &NodeId(a), 0);
-        }
-        // Links the other two nodes. If the restarted node were their only bridge, the recovery would take more rounds.
-        if !network.links.is_linked(&others[0], &others[1]) {
-            network.link(others[0], others[1]);
-        }
-        let snapshot: Vec<Record<String, u32>> = listed(&network.nodes[&restarted])
-            .into_iter()
-            .enumerate()
-            .filter(|(at, _)| saved >> at & 1 == 1)
-            .map(|(_, (key, (version, value)))| Record { key, version, value: Some(value) })
-            .collect();
-        network.wait(Duration::from_millis(1));
-        network.start(restarted);
-        for record in snapshot {
-            network.step(restarted, Input::Restore(record));
-        }
-        let expected: Vec<(String, Version)> = others
-            .iter()
-            .flat_map(|other| listed(&network.nodes[other]))
-            .filter(|(_, (version, _))| version.incarnation.node == restarted)
-            .map(|(key, (version, _))| (key, version))
-            .collect();
-        for ms in 0..6_000 {
-            if ms % pace == 0 {
-                let key = (ms % 7).to_string();
-                network.step(restarted, Input::Write { key: std::format!("new-{key}"), value: 1 });
-            }
-            network.wait(Duration::from_millis(1));
-            let core = &network.nodes[&restarted];
-            if others.iter().all(|other| core.agreed_at(*other).is_some()) {
-                for (key, version) in &expected {
-                    prop_assert!(core.known_version(key) >= Some(*version), "{} lacks {}", restarted, key);
-                }
-                return Ok(());
-            }
-        }
-        prop_assert!(false, "it never agreed");
+        restart_busy_node(&actions, saved, pace);
     }
 
     #[test]

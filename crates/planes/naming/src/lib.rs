@@ -133,6 +133,7 @@ mod digest;
 mod ephemeral;
 mod execute;
 mod health_check;
+mod inspect;
 pub mod limits;
 mod model;
 mod nodes;
@@ -163,6 +164,7 @@ pub use ephemeral::{
     registration::{Registration, SLOW_ORPHAN_LISTED_TIME},
 };
 pub use health_check::{CHECK_TIMEOUT, CHECKS_PER_STATUS_CHANGE, Check};
+pub use inspect::{InspectedMessage, InspectedRecord, Inspection};
 pub use limits::*;
 pub use model::{
     ClientId, ClusterNames, Instance, InstanceAddress, Selector, ServiceKey, ServiceKind,

@@ -37,7 +37,7 @@ pub struct Consensus {
     pub(crate) proposals: Proposals,
     pub(crate) snapshots: Snapshots,
     reads: Reads,
-    next_tick: Instant,
+    pub(crate) next_tick: Instant,
     /// Time of the last change of term or role, with the new term and role. Seeds the randomized
     /// election timeout, see `pin_election_timeout`.
     timeout_drawn: (Instant, u64, StateRole),

@@ -120,6 +120,7 @@
 mod engine;
 mod error;
 mod gate;
+mod inspect;
 mod members;
 mod memory_log;
 mod proposals;
@@ -134,6 +135,7 @@ mod writes;
 
 pub use engine::{APPEND_BYTES_MAX, APPENDS_IN_FLIGHT_MAX, APPLY_BYTES_MAX, Consensus};
 pub use error::{Error, HaltReason, MessageFault};
+pub use inspect::{InspectedEntry, Inspection, Role};
 pub use members::{MEMBERS_MAX, Members};
 pub use proposals::PROPOSALS_MAX;
 pub use reads::READS_WAITING_MAX;

@@ -94,6 +94,12 @@ impl MemoryLog {
         self.start.index + self.entries.len() as u64
     }
 
+    /// Entries from this index on, except compacted ones.
+    pub(crate) fn from(&self, index: u64) -> impl Iterator<Item = &Entry> {
+        let skipped = index.saturating_sub(self.start.index + 1) as usize;
+        self.entries.iter().skip(skipped).map(|stored| &stored.entry)
+    }
+
     pub(crate) fn take_wanted(&self) -> BTreeSet<NodeId> {
         std::mem::take(&mut self.wanted.borrow_mut())
     }

@@ -331,6 +331,12 @@ impl<K: Key, V: Clone> Distro<K, V> {
         self.entries.is_empty()
     }
 
+    /// The checksums that the next `Digest` would carry, one for each owner.
+    #[must_use]
+    pub fn summaries(&self) -> alloc::vec::Vec<Summary> {
+        self.digests.summaries()
+    }
+
     /// Number of stored tombstones.
     #[must_use]
     pub fn tombstones_count(&self) -> usize {

@@ -29,6 +29,7 @@ mod view;
 mod vote;
 
 pub use command::{Command, CommandError, FailoverMode, Keys, SlotChange};
+pub use election::Candidacy;
 pub use members::MEMBERS_LEN_MAX;
 pub use owner_changes::OwnerChange;
 pub use settings::Settings;

@@ -100,7 +100,7 @@ mod slot_set;
 mod store_id;
 
 pub use bus::{
-    Bus, ClusterInfo, Command, CommandError, FailoverMode, KeyAccess, Keys, KeysPresent,
+    Bus, Candidacy, ClusterInfo, Command, CommandError, FailoverMode, KeyAccess, Keys, KeysPresent,
     LinkDescription, LinkId, LogLevel, MEMBERS_LEN_MAX, MessageCount, Output, OwnerChange,
     ReplicaLogin, Route, Settings, Shard, ShardNode, SlotChange, SlotMap, SlotOwner, SlotRange,
     StoreReport,

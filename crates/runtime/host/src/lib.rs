@@ -92,7 +92,7 @@ pub use limits::{JOURNAL_BYTES_MAX, LOG_BYTES_MAX, Limits, RENDERED_BYTES_MAX};
 pub use links::{
     AcceptError, BULK_BYTES_MAX, BadFrame, Dial, FRAME_BYTES_MAX, Flow, INBOUNDS_LEN_MAX,
     InboundId, KeyName, LinkCounters, LinkCounts, LinkId, LinkState, Reading, SNAPSHOTS_SENT_MAX,
-    URGENT_BYTES_MAX,
+    URGENT_BYTES_MAX, message_in_frame,
 };
 pub use naming::{Check, Checker};
 pub use node::{Halt, MemberNotice, Notice};

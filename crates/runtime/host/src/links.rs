@@ -36,7 +36,7 @@ mod transport;
 
 pub use counters::{LinkCounters, LinkCounts};
 pub use dialer::LinkState;
-pub use frame::{BadFrame, FRAME_BYTES_MAX};
+pub use frame::{BadFrame, FRAME_BYTES_MAX, message_in_frame};
 pub use inbound::{AcceptError, Flow, INBOUNDS_LEN_MAX, InboundId, Reading};
 pub use outbox::{BULK_BYTES_MAX, URGENT_BYTES_MAX};
 pub use outgoing_snapshots::SNAPSHOTS_SENT_MAX;

@@ -48,6 +48,12 @@ impl Host {
         }
     }
 
+    /// Reads the state of the node's protocols, with the log from the index `from` on.
+    #[must_use]
+    pub fn inspect(&self, from: LogIndex) -> node::Inspection {
+        lock(&self.node).node.inspect(from)
+    }
+
     /// Describes each published view that differs from one built from scratch. Returns `None` while the node loads its
     /// tables or has halted. No other thread may step the node meanwhile.
     #[must_use]

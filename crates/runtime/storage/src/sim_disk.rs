@@ -46,6 +46,7 @@ struct State {
     /// Number of the operation after which power is lost.
     crash_after: Option<u64>,
     operations: u64,
+    syncs: u64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -103,6 +104,7 @@ impl SimDisk {
             reserve_held: true,
             crash_after: None,
             operations: 0,
+            syncs: 0,
         })))
     }
 
@@ -123,6 +125,12 @@ impl SimDisk {
     #[must_use]
     pub fn operations(&self) -> u64 {
         self.lock().operations
+    }
+
+    /// Number of fsyncs so far.
+    #[must_use]
+    pub fn syncs(&self) -> u64 {
+        self.lock().syncs
     }
 
     /// Makes the next `count` fsyncs fail. The writes that they covered are lost at the next crash,
@@ -350,6 +358,7 @@ impl RawFile for SimFile {
     fn sync(&self) -> io::Result<()> {
         let mut state = self.state()?;
         state.operation()?;
+        state.syncs += 1;
         if state.syncs_lost {
             return Ok(());
         }

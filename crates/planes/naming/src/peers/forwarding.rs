@@ -67,10 +67,16 @@ pub(crate) struct ForwardRequest {
     at: HybridTime,
     client: (Arc<str>, u16),
     service: ServiceKey,
-    address: InstanceAddress,
+    pub(crate) address: InstanceAddress,
     op: ForwardOp,
     /// Version of the client's registration on the sending node.
     known: Option<Version>,
+}
+
+impl ForwardRequest {
+    pub(crate) fn is_beat(&self) -> bool {
+        matches!(self.op, ForwardOp::Beat(_))
+    }
 }
 
 /// The reply to a forwarded request.
@@ -82,7 +88,7 @@ pub(crate) struct ForwardReply {
     /// request with an earlier time would be refused.
     clock: HybridTime,
     /// Records that the sender of the request may not have yet.
-    records: Vec<Record<RegistrationKey, Registration>>,
+    pub(crate) records: Vec<Record<RegistrationKey, Registration>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]

@@ -51,7 +51,28 @@ impl Election {
     }
 }
 
+/// An election that a replica has started, and neither won nor given up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Candidacy {
+    /// Epoch of the election.
+    pub epoch: u64,
+    /// Votes so far.
+    pub votes: usize,
+    /// Number of votes needed to win.
+    pub quorum: usize,
+}
+
 impl Bus {
+    /// The election in which this store requests votes, if any.
+    #[must_use]
+    pub fn candidacy(&self) -> Option<Candidacy> {
+        let epoch = self.election.epoch?;
+        self.replaceable_primary()?;
+        let is_open = self.now.instant.since(self.election.start()?) <= self.election_timeout();
+        let (votes, quorum) = (self.election.votes.len(), self.election.quorum);
+        is_open.then_some(Candidacy { epoch, votes, quorum })
+    }
+
     /// Time in which an election must be won.
     pub(super) fn election_timeout(&self) -> Duration {
         (self.settings.node_timeout * 2).max(TIMEOUT_MIN)

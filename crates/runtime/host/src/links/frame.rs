@@ -153,6 +153,15 @@ pub(crate) fn decode(frame: &Bytes) -> Result<Frame, BadFrame> {
     }
 }
 
+/// The message in a frame. `None` for a piece of a snapshot, and for an invalid frame.
+#[must_use]
+pub fn message_in_frame(frame: &Bytes) -> Option<PeerMessage> {
+    match decode(frame).ok()? {
+        Frame::Message(message) | Frame::End { message, .. } => Some(message),
+        Frame::Piece { .. } => None,
+    }
+}
+
 /// If `message` is the Raft message that installs a snapshot, returns the last log index of that snapshot.
 pub(crate) fn snapshot_index(message: &PeerMessage) -> Option<LogIndex> {
     let PeerPayload::Consensus(message) = &message.payload else { return None };

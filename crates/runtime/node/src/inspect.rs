@@ -1,0 +1,32 @@
+//! A read-only view of the protocols of a node, for tools that show them at work.
+
+use crate::{Node, command::Entry, planes::Command};
+use base::LogIndex;
+
+/// State of a node's protocols at one moment.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Inspection {
+    /// `None` until the node belongs to a cluster.
+    pub consensus: Option<consensus::Inspection>,
+    pub registry: naming::Inspection,
+}
+
+impl Node {
+    /// Reads the state of the protocols, with the log from the index `from` on.
+    #[must_use]
+    pub fn inspect(&self, from: LogIndex) -> Inspection {
+        Inspection {
+            consensus: self.consensus.as_ref().map(|consensus| consensus.inspect(from)),
+            registry: self.planes.naming.inspect(),
+        }
+    }
+}
+
+/// The changes of configs that the data of a log entry publishes. Empty for any other data.
+#[must_use]
+pub fn published_changes(data: &[u8]) -> Vec<config::StampedChange> {
+    match Entry::decode(data).map(|entry| entry.command) {
+        Ok(Command::Config(config::Command::Publish { changes, .. })) => changes,
+        Ok(_) | Err(_) => Vec::new(),
+    }
+}

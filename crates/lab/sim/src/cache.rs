@@ -24,7 +24,7 @@ use crate::world::{Endpoint, World, WorldSettings, machine_address, seeded};
 use base::{Duration, Instant};
 use clients::CacheClient;
 use laws::Laws;
-use links::{Link, Packet};
+use links::{End, Link, Packet};
 use process::{SimStore, StoreEvent};
 use std::collections::{BTreeMap, BTreeSet};
 use store::{Persist, StoreProbe};
@@ -104,6 +104,7 @@ pub(crate) enum CacheEvent {
         link: u64,
         end: usize,
         packet: Packet,
+        tapped: Option<u64>,
     },
     /// A client sends its next write, or its pending write times out.
     Client {
@@ -132,7 +133,7 @@ impl World {
             CacheEvent::Store { store, generation, event } => {
                 self.handle_store_event(store, generation, event)
             }
-            CacheEvent::Packet { link, end, packet } => self.deliver_packet(link, end, packet),
+            CacheEvent::Packet { link, end, packet, .. } => self.deliver_packet(link, end, packet),
             CacheEvent::Client { client, timer } => self.wake_cache_client(client, timer),
         }
     }
@@ -144,6 +145,19 @@ impl World {
             process.commands.push(format!("{}{command}\r\n", self.cache.layout.greeting()));
             self.wake_store(store);
         }
+    }
+
+    /// Sends a command to a store, on a new connection from the machine `from`. [`crate::Tapped::StoreReplied`] follows
+    /// with the number `call`, unless the store stays silent.
+    pub fn call_store(&mut self, from: usize, store: usize, call: u64, command: &str) {
+        let link = self.dial_store(End::Caller { machine: from, call }, store, false);
+        self.send_packet(link, 1, Packet::Bytes(format!("{command}\r\n").into_bytes()));
+    }
+
+    /// Number of fsyncs of the stores' keys so far.
+    #[must_use]
+    pub fn store_syncs(&self) -> u64 {
+        self.cache.stores.iter().map(|store| store.directory.syncs()).sum()
     }
 
     /// Replication state of a store; `None` if it does not run.
@@ -187,8 +201,16 @@ impl World {
 }
 
 impl CacheLayout {
-    fn stores(&self) -> usize {
+    #[must_use]
+    pub fn stores(&self) -> usize {
         self.machines * self.stores_per_machine
+    }
+
+    /// Primary of a store in a new cluster; `None` if the store is a primary itself.
+    #[must_use]
+    pub fn first_primary(&self, store: usize) -> Option<usize> {
+        let primaries = self.stores() / 2;
+        (store >= primaries).then(|| (store + self.stores_per_machine - 1) % primaries)
     }
 
     /// Address of a store for clients.
@@ -197,7 +219,11 @@ impl CacheLayout {
     }
 
     /// The store with this address, for clients or of its bus.
-    fn store_at(&self, mut address: std::net::SocketAddr) -> usize {
+    ///
+    /// # Panics
+    /// If no store has it.
+    #[must_use]
+    pub fn store_at(&self, mut address: std::net::SocketAddr) -> usize {
         address.set_port(address.port() % BUS_PORT_OFFSET);
         (0..self.stores()).find(|store| self.address(*store) == address).expect("a known address")
     }
@@ -221,8 +247,7 @@ impl CacheLayout {
                 (self.address(store), if store == myself { "myself," } else { "" });
             let head =
                 format!("{} {address}@{} {flags}", id(store), address.port() + BUS_PORT_OFFSET);
-            if store >= primaries {
-                let primary = (store + self.stores_per_machine - 1) % primaries;
+            if let Some(primary) = self.first_primary(store) {
                 return format!("{head}slave {} 0 0 {} connected\n", id(primary), primary + 1);
             }
             let [first, end] = [store, store + 1].map(|store| store * slots::SLOTS / primaries);

@@ -59,6 +59,10 @@ pub enum Fault {
         reserve: bool,
     },
     FreeDisk,
+    /// From now on, one batch of disk jobs takes this time. With `None`, the disk is as fast as the others.
+    SlowDisk(Option<Duration>),
+    /// The node prepares a clean stop: it hands over its leadership and its clients, see `host::Host::leave`.
+    Leave,
     /// A client disappears permanently.
     ClientDies {
         client: usize,
@@ -131,6 +135,11 @@ impl World {
                 self.machines[machine].disk.free();
                 self.record(Event::DiskFull { machine, full: false });
             }
+            Fault::SlowDisk(time) => self.machines[machine].disk_time = time,
+            Fault::Leave => {
+                let state = &self.machines[machine];
+                state.host().into_iter().for_each(|host| host.leave(state.now(self.now)));
+            }
             Fault::ClientDies { client, silent } => {
                 self.with_client(client, |client, _| Client::die(client, silent));
                 self.clients[client].alive = false;
@@ -180,6 +189,7 @@ impl World {
         }
         self.machines[machine].is_down = true;
         self.remove_links_of(machine, data_kept);
+        self.abort_calls(machine);
         self.end_stores(machine, data_kept);
         self.machines[machine].crash(survivors);
         self.record(Event::Down { machine, data_kept });

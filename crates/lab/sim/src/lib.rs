@@ -15,6 +15,7 @@
 //!   machine     a disk, clocks, and the host that runs between a start and a crash; the disk survives the host
 //!   network     decides whether and how fast bytes travel between two endpoints
 //!   peer_links  connections from one host to another: two per link, each ordered like TCP
+//!   tap         reports messages and steps to an observer, such as the crate `lab`
 //! clients    SDKs as state machines: a registry client and a config client over gRPC; an HTTP client with beats,
 //!            UDP pushes and persistent instances; a lock client that writes with fencing tokens. After a lost
 //!            connection they register, subscribe and listen again, as SDKs do
@@ -121,6 +122,6 @@ pub use history::{
 pub use run::{Report, run, run_cluster, run_drill};
 pub use timeline::timeline;
 pub use world::{
-    CLOSED_PORT, Endpoint, HttpReply, NodeStatus, Trace, World, WorldSettings, host_settings,
-    seeded,
+    CLOSED_PORT, Endpoint, EventQueue, HttpReply, NodeStatus, Tapped, TappedMessage, Trace, World,
+    WorldSettings, host_settings, seeded,
 };

@@ -1,5 +1,6 @@
 //! The world: machines, clients and the network between them, and the order of all events.
 
+mod calls;
 mod client_io;
 mod datagrams;
 mod host_io;
@@ -11,13 +12,16 @@ mod scan;
 mod scenario;
 mod settings;
 mod status;
+mod tap;
 mod trace;
 
 pub use host_io::CLOSED_PORT;
 pub use network::Endpoint;
+pub use queue::EventQueue;
 pub use scan::HttpReply;
 pub use settings::{WorldSettings, host_settings, seeded};
 pub use status::NodeStatus;
+pub use tap::{Tapped, TappedMessage};
 pub use trace::Trace;
 
 pub(crate) use host_io::machine_address;
@@ -35,7 +39,6 @@ use host::{Arrival, DiskDone, QueuedJob, Settings, TransportId, Work};
 use machine::Machine;
 use network::Network;
 use peer_links::{PeerLink, PeerLinkEvent};
-use queue::EventQueue;
 use settings::cluster_settings;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -77,6 +80,7 @@ pub(crate) enum MachineEvent {
     Checked { generation: u64, id: u64, healthy: bool },
     Arrives { link: LinkId, message: ClientMessage },
     Datagram { from: SocketAddr, bytes: Bytes },
+    Call { number: u64, request: Box<http::Request<Bytes>> },
     Peer(PeerLinkEvent),
     Fault(Fault),
 }
@@ -127,6 +131,7 @@ pub struct World {
     pub(crate) misdirected: BTreeMap<usize, usize>,
     pub(crate) cache: Cache,
     pub(crate) trace: Trace,
+    pub(crate) tap: tap::Tap,
     pub(crate) history: Vec<(Instant, Event)>,
     /// Violations that the simulator noticed during the run, such as an unexpected halt. The checkers find further
     /// violations in the history.
@@ -189,6 +194,20 @@ impl World {
         Self::of(rng, all, settings, keep_trace)
     }
 
+    /// Adds a machine that is off. When it starts, it joins the cluster of the first `founders` machines.
+    pub fn add_machine(&mut self, founders: usize) {
+        let cluster = cluster_settings(self.machines.len(), founders);
+        let cluster = host::ClusterSettings { expect: None, ..cluster };
+        let host = Settings { cluster, auth: self.settings.login, ..host_settings() };
+        let disk = SimDisk::new(self.rng.fork());
+        self.machines.push(Machine::new(disk, host, self.rng.fork(), self.settings.planted));
+    }
+
+    /// The delays of the world, to change them from now on.
+    pub fn settings_mut(&mut self) -> &mut WorldSettings {
+        &mut self.settings
+    }
+
     /// Switches a machine on at this time.
     pub fn start_at(&mut self, machine: usize, at: Instant) {
         self.queue.push(at, QueuedEvent::Machine(machine, MachineEvent::Start));
@@ -210,6 +229,7 @@ impl World {
             misdirected: BTreeMap::new(),
             cache: Cache::default(),
             trace: Trace::new(keep_trace),
+            tap: tap::Tap::default(),
             history: Vec::new(),
             violations: Vec::new(),
             keys: BTreeSet::new(),
@@ -305,10 +325,18 @@ impl World {
     /// Processes all events of the next `duration`.
     pub fn run(&mut self, duration: Duration) {
         let until = self.now.after(duration);
-        while self.queue.first().is_some_and(|at| at <= until) {
+        while self.advance(until) {}
+    }
+
+    /// Processes the next event. If there is none until this time, moves the clock there and returns false.
+    pub fn advance(&mut self, until: Instant) -> bool {
+        let has_event = self.queue.first().is_some_and(|at| at <= until);
+        if has_event {
             self.step();
+        } else {
+            self.now = until;
         }
-        self.now = until;
+        has_event
     }
 
     /// Processes events until `done` returns true. Returns false if that takes longer than `limit`.
@@ -318,11 +346,9 @@ impl World {
             if done(self) {
                 return true;
             }
-            if self.queue.first().is_none_or(|at| at > until) {
-                self.now = until;
+            if !self.advance(until) {
                 return done(self);
             }
-            self.step();
         }
     }
 
@@ -370,6 +396,7 @@ impl World {
             }
             MachineEvent::Arrives { link, message } => self.receive(machine, link, message),
             MachineEvent::Datagram { from, bytes } => self.receive_datagram(machine, from, bytes),
+            MachineEvent::Call { number, request } => self.receive_call(machine, number, *request),
             MachineEvent::Peer(event) => self.handle_peer_event(machine, event),
             MachineEvent::Fault(fault) => self.inject(machine, fault),
         }
@@ -381,7 +408,8 @@ impl World {
         min + Duration::from_nanos(self.rng.below(range + 1))
     }
 
-    pub(crate) fn record(&mut self, event: Event) {
+    /// Adds an event to the history that the checkers read.
+    pub fn record(&mut self, event: Event) {
         self.trace.line(self.now, format_args!("{event:?}"));
         self.history.push((self.now, event));
     }
@@ -397,6 +425,7 @@ impl MachineEvent {
             | Self::WorkDone { .. }
             | Self::Checked { .. }
             | Self::Datagram { .. }
+            | Self::Call { .. }
             | Self::Peer(_)
             | Self::Arrives { .. } => true,
             Self::Start | Self::Fault(_) => false,

@@ -5,7 +5,7 @@ use super::{
     links::{End, Packet},
     process::{StoreEvent, Thread},
 };
-use crate::world::World;
+use crate::world::{Tapped, World};
 use slots::Message;
 use store::{BusInput, BusOutput, Input, Order};
 
@@ -58,11 +58,12 @@ impl World {
     }
 
     pub(super) fn carry_out_bus(&mut self, store: usize) {
+        self.tap.report(Tapped::BusRan(store));
         let now = self.store_now(store);
         while let Some(output) = self.process(store).bus.poll(now) {
             match output {
                 BusOutput::Save { text, sync } => {
-                    let delay = self.random_duration(self.settings.disk);
+                    let delay = self.disk_time(self.cache.stores[store].machine);
                     self.plan_store(store, delay, StoreEvent::NodesSaved { text, sync });
                 }
                 BusOutput::Connect(id, address) => {

@@ -24,6 +24,7 @@ struct State {
     /// Changes of directory entries that are not durable yet, oldest first.
     unsynced: Vec<(String, Option<usize>)>,
     operations: u64,
+    syncs: u64,
     fault: Option<(u64, DirectoryFault)>,
     /// Number of the current run. Files that an earlier run has opened cannot be written any more.
     generation: u64,
@@ -53,6 +54,7 @@ impl SimDirectory {
             durable_names: BTreeMap::new(),
             unsynced: Vec::new(),
             operations: 0,
+            syncs: 0,
             fault: None,
             generation: 0,
             has_crashed: false,
@@ -65,6 +67,11 @@ impl SimDirectory {
 
     pub fn operations(&self) -> u64 {
         self.lock().operations
+    }
+
+    /// Number of fsyncs of files so far.
+    pub(crate) fn syncs(&self) -> u64 {
+        self.lock().syncs
     }
 
     /// Injects a fault at the operation with this number.
@@ -242,6 +249,7 @@ impl LogFile for SimFile {
     fn sync(&mut self) -> io::Result<()> {
         let mut state = self.directory.lock();
         state.change(self.generation)?;
+        state.syncs += 1;
         let file = &mut state.files[self.file];
         file.durable = file.bytes.len();
         Ok(())

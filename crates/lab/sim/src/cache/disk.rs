@@ -10,7 +10,7 @@ impl World {
         let process = self.process(store);
         process.jobs.push(job);
         let collect_time = process.worker.as_ref().expect("the worker has started").collect_time();
-        let delay = collect_time + self.random_duration(self.settings.disk);
+        let delay = collect_time + self.disk_time(self.cache.stores[store].machine);
         self.run_in(store, Thread::Disk, delay);
     }
 

@@ -127,7 +127,8 @@ impl World {
         }
     }
 
-    fn read_bus<R>(&self, store: usize, read: impl FnOnce(&Bus) -> R) -> Option<R> {
+    /// Reads the cluster bus of a store; `None` if the store does not run.
+    pub fn read_bus<R>(&self, store: usize, read: impl FnOnce(&Bus) -> R) -> Option<R> {
         Some(self.cache.stores[store].process.as_ref()?.bus.shared().read(read))
     }
 
@@ -136,7 +137,8 @@ impl World {
     }
 
     /// Whether all stores run, agree on roles and slots, and serve clients.
-    fn is_cache_settled(&self) -> bool {
+    #[must_use]
+    pub fn is_cache_settled(&self) -> bool {
         let view = |bus: &Bus| {
             let facts = bus
                 .nodes()
@@ -154,7 +156,9 @@ impl World {
         (0..self.cache.stores.len()).find(|other| self.read_bus(*other, Bus::id) == Some(primary))
     }
 
-    fn is_replicated(&self) -> bool {
+    /// Whether each running replica has all writes of its primary.
+    #[must_use]
+    pub fn is_replicated(&self) -> bool {
         (0..self.cache.stores.len()).all(|store| {
             let status = |store| self.probe_store(store).map(|probe| probe.replication);
             let Some(primary) = self.primary_of(store) else { return true };

@@ -1,7 +1,7 @@
 //! Connections of stores and their clients.
 
 use super::{CacheEvent, clients::Write, process::Thread};
-use crate::world::{Channel, Endpoint, QueuedEvent, World};
+use crate::world::{Channel, Endpoint, QueuedEvent, Tapped, TappedMessage, World};
 use base::{Duration, Instant};
 
 pub(crate) enum Packet {
@@ -15,6 +15,11 @@ pub(crate) enum Packet {
 pub(super) enum End {
     Store(usize),
     Client(usize),
+    /// A caller on this machine that sends one command, see [`World::call_store`].
+    Caller {
+        machine: usize,
+        call: u64,
+    },
 }
 
 /// A connection. `ends[0]` has opened it.
@@ -27,6 +32,23 @@ pub(super) struct Link {
     last_arrival: [Instant; 2],
     /// Last write that a client has sent.
     pub write: Option<Write>,
+}
+
+impl Link {
+    /// A packet for an end, as the tap reports it. `None` unless it carries bytes between two stores.
+    fn tapped(&self, end: usize, packet: &Packet) -> Option<TappedMessage> {
+        let (End::Store(from), End::Store(to), Packet::Bytes(bytes)) =
+            (self.ends[1 - end], self.ends[end], packet)
+        else {
+            return None;
+        };
+        let bytes = bytes.clone();
+        Some(if self.is_bus {
+            TappedMessage::Bus { from, to, bytes }
+        } else {
+            TappedMessage::Replication { from, to, bytes }
+        })
+    }
 }
 
 impl World {
@@ -45,10 +67,12 @@ impl World {
     pub(super) fn send_packet(&mut self, id: u64, end: usize, packet: Packet) {
         let Some((from, to)) = self.direction(id, end) else { return };
         let arrival = self.now.after(self.latency(from, to));
-        let last =
-            &mut self.cache.links.get_mut(&id).expect("it has a direction").last_arrival[end];
-        *last = arrival.max(*last);
-        self.queue.push(*last, QueuedEvent::Cache(CacheEvent::Packet { link: id, end, packet }));
+        let link = self.cache.links.get_mut(&id).expect("it has a direction");
+        let arrival = arrival.max(link.last_arrival[end]);
+        link.last_arrival[end] = arrival;
+        let tapped = self.tap.report_sent(arrival, || link.tapped(end, &packet));
+        let event = CacheEvent::Packet { link: id, end, packet, tapped };
+        self.queue.push(arrival, QueuedEvent::Cache(event));
     }
 
     pub(super) fn send_packet_from(&mut self, store: usize, id: u64, packet: Packet) {
@@ -61,6 +85,7 @@ impl World {
         let endpoint = |end| match end {
             End::Store(store) => Endpoint::Machine(self.cache.stores[store].machine),
             End::Client(client) => Endpoint::CacheClient(client),
+            End::Caller { machine, .. } => Endpoint::Machine(machine),
         };
         let ends = self.cache.links.get(&id)?.ends;
         Some((endpoint(ends[1 - end]), endpoint(ends[end])))
@@ -81,6 +106,7 @@ impl World {
         }
         match ends[end] {
             End::Client(client) => self.deliver_to_cache_client(client, id, packet),
+            End::Caller { call, .. } => self.deliver_to_caller(call, id, packet),
             // The machine answers when its power is back.
             End::Store(store) if self.cache.stores[store].is_off => {}
             End::Store(store) if self.cache.stores[store].process.is_none() => {
@@ -102,6 +128,17 @@ impl World {
                 self.wake_store(store);
             }
         }
+    }
+
+    fn deliver_to_caller(&mut self, call: u64, link: u64, packet: Packet) {
+        let reply = match packet {
+            Packet::Open => return,
+            Packet::Bytes(reply) => Some(reply),
+            Packet::Close => None,
+        };
+        self.cache.links.get_mut(&link).expect("it has delivered").is_dead[0] = true;
+        self.send_packet(link, 1, Packet::Close);
+        self.tap.report(Tapped::StoreReplied { call, reply });
     }
 
     /// Tells the other ends that the process of a store no longer exists.

@@ -33,7 +33,7 @@ impl World {
         self.queue.push(at, QueuedEvent::Network(fault));
     }
 
-    pub(crate) fn inject_network(&mut self, fault: NetworkFault) {
+    pub fn inject_network(&mut self, fault: NetworkFault) {
         self.trace.line(self.now, format_args!("network {fault:?}"));
         match fault {
             NetworkFault::Cut(from, to) => self.set_cut(from, to, true),

@@ -5,7 +5,7 @@ use crate::{
     clients::{ClientInput, payload},
     history::Event,
     world::{
-        ClientMessage, LinkId, MachineEvent, QueuedEvent, World, machine::DiskRun,
+        ClientMessage, LinkId, MachineEvent, QueuedEvent, Tapped, World, machine::DiskRun,
         network::Endpoint,
     },
 };
@@ -205,6 +205,8 @@ impl World {
         if let Some(halt) = host.halted() {
             return self.handle_halt(machine, halt.reason);
         }
+        self.tap.report(Tapped::NodeRan(machine));
+        self.answer_calls(machine, &host);
         self.observe(machine, &host);
         self.audit_views(machine, &host);
         self.record_ready(machine, &host);
@@ -339,10 +341,15 @@ impl World {
         }
         // The disk time has two parts, so that a crash can occur before the jobs run, or between the jobs and the
         // delivery of their results.
-        let wait = self.random_duration(self.settings.disk) / 2;
-        let took = self.random_duration(self.settings.disk) / 2;
+        let wait = self.disk_time(machine) / 2;
+        let took = self.disk_time(machine) / 2;
         let run = MachineEvent::DiskRun { generation, jobs, took };
         self.queue.push(self.now.after(wait), QueuedEvent::Machine(machine, run));
+    }
+
+    /// Draws the time for one batch of disk jobs.
+    pub(crate) fn disk_time(&mut self, machine: usize) -> Duration {
+        self.machines[machine].disk_time.unwrap_or_else(|| self.random_duration(self.settings.disk))
     }
 
     fn schedule_wake(&mut self, machine: usize, host: &Arc<Host>) {

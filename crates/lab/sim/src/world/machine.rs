@@ -2,7 +2,7 @@
 
 use crate::{
     faults::{Backup, DiskBug, NodeBug, PlantedBug, completions},
-    world::status::LastStatus,
+    world::{calls::PendingCall, status::LastStatus},
 };
 use base::{Duration, Instant, Now, Rng};
 use host::{DiskDone, DiskWorker, Host, QueuedJob, Settings, StartError};
@@ -29,6 +29,9 @@ pub(crate) struct Machine {
     pub(crate) stays_down: bool,
     pub(crate) last_status: LastStatus,
     pub(crate) disk: SimDisk,
+    /// Time for one batch of disk jobs, if it differs from that of the other machines.
+    pub(crate) disk_time: Option<Duration>,
+    pub(super) calls: Vec<PendingCall>,
     settings: Settings,
     rng: Rng,
     bug: Option<PlantedBug>,
@@ -76,6 +79,8 @@ impl Machine {
             stays_down: false,
             last_status: LastStatus::default(),
             disk,
+            disk_time: None,
+            calls: Vec::new(),
             settings,
             rng,
             bug,

@@ -4,7 +4,10 @@
 //! order, and arrive when the cut is mended, unless the connection is closed before. Datagrams that
 //! hit a cut are lost.
 
-use crate::world::{LinkId, MachineEvent, QueuedEvent, World, peer_links::PeerLinkEvent};
+use crate::{
+    cache::CacheEvent,
+    world::{LinkId, MachineEvent, QueuedEvent, Tapped, World, peer_links::PeerLinkEvent},
+};
 use base::Duration;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -69,15 +72,21 @@ impl World {
     /// Holds an event back if its bytes cannot travel now; otherwise returns it.
     pub(crate) fn hold_back(&mut self, event: QueuedEvent) -> Option<QueuedEvent> {
         let Some((channel, from, to)) = self.channel_of(&event) else { return Some(event) };
-        if let Some(blocked) = self.network.blocked.get_mut(&channel) {
-            blocked.events.push_back(event);
-            return None;
+        let passes = !self.network.blocked.contains_key(&channel)
+            && self.network.passes_event(from, to, &event);
+        if let QueuedEvent::Machine(
+            _,
+            MachineEvent::Peer(PeerLinkEvent::Frame { tapped: Some(number), .. }),
+        )
+        | QueuedEvent::Cache(CacheEvent::Packet { tapped: Some(number), .. }) = event
+        {
+            self.tap.report(if passes { Tapped::Arrived(number) } else { Tapped::Held(number) });
         }
-        if self.network.passes_event(from, to, &event) {
+        if passes {
             return Some(event);
         }
-        let blocked = BlockedChannel { from, to, events: VecDeque::from([event]) };
-        self.network.blocked.insert(channel, blocked);
+        let new = || BlockedChannel { from, to, events: VecDeque::new() };
+        self.network.blocked.entry(channel).or_insert_with(new).events.push_back(event);
         None
     }
 

@@ -5,7 +5,7 @@
 //! each lane, until a crash, a reset or a long stall ends the link.
 
 use crate::world::{
-    MachineEvent, QueuedEvent, World,
+    MachineEvent, QueuedEvent, TappedMessage, World,
     host_io::machine_address,
     network::{Channel, Endpoint},
 };
@@ -64,7 +64,7 @@ pub(crate) enum PeerLinkEvent {
     /// At the dialer: the connection is closed.
     Closed { link: u64, why: &'static str },
     /// At the receiver: a frame on a lane.
-    Frame { link: u64, lane: Lane, bytes: Bytes },
+    Frame { link: u64, lane: Lane, bytes: Bytes, tapped: Option<u64> },
     /// At the receiver: the dialer has closed a lane, and all its frames have arrived.
     LaneClosed { link: u64, lane: Lane },
     /// At the receiver: these connections are closed.
@@ -196,7 +196,9 @@ impl World {
                 let last = &mut lane_state[lane_index(lane)].last_arrival;
                 let at = self.now.after(latency).max(*last);
                 *last = at;
-                self.send_peer(at, to, PeerLinkEvent::Frame { link: id, lane, bytes });
+                let message = || Some(TappedMessage::Frame { from, to, bytes: bytes.clone() });
+                let tapped = self.tap.report_sent(at, message);
+                self.send_peer(at, to, PeerLinkEvent::Frame { link: id, lane, bytes, tapped });
                 if first {
                     self.schedule_frame_timeout(id, from, lane, self.now);
                 }
@@ -227,7 +229,7 @@ impl World {
                 self.remove_link(link, true);
             }
             PeerLinkEvent::Closed { link, why } => self.break_link(link, why),
-            PeerLinkEvent::Frame { link, lane, bytes } => {
+            PeerLinkEvent::Frame { link, lane, bytes, .. } => {
                 self.receive_frame(machine, link, lane, bytes)
             }
             PeerLinkEvent::LaneClosed { link, lane } => self.close_lane(machine, link, lane),
@@ -349,7 +351,8 @@ impl World {
                 // The machine is off. Its peer retransmits until the machine is back and resets the
                 // unknown connection.
                 let at = self.now.after(RETRANSMIT_INTERVAL);
-                return self.send_peer(at, machine, PeerLinkEvent::Frame { link, lane, bytes });
+                let frame = PeerLinkEvent::Frame { link, lane, bytes, tapped: None };
+                return self.send_peer(at, machine, frame);
             }
             return self.report_closed(link, "connection reset");
         };

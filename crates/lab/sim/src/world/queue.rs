@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 /// Events by time. Events of the same time keep the order in which they were scheduled.
 #[derive(Debug)]
-pub(crate) struct EventQueue<T> {
+pub struct EventQueue<T> {
     events: BTreeMap<(Instant, u64), T>,
     planned: u64,
 }
@@ -17,16 +17,17 @@ impl<T> Default for EventQueue<T> {
 }
 
 impl<T> EventQueue<T> {
-    pub(crate) fn push(&mut self, at: Instant, event: T) {
+    pub fn push(&mut self, at: Instant, event: T) {
         self.planned += 1;
         self.events.insert((at, self.planned), event);
     }
 
-    pub(crate) fn first(&self) -> Option<Instant> {
+    #[must_use]
+    pub fn first(&self) -> Option<Instant> {
         self.events.first_key_value().map(|((at, _), _)| *at)
     }
 
-    pub(crate) fn pop(&mut self) -> Option<(Instant, T)> {
+    pub fn pop(&mut self) -> Option<(Instant, T)> {
         self.events.pop_first().map(|((at, _), event)| (at, event))
     }
 }

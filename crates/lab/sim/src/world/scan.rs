@@ -17,7 +17,8 @@ use std::{
     sync::Arc,
 };
 
-const OPERATOR: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, 2, 0, 1)), 40_000);
+pub(super) const OPERATOR: SocketAddr =
+    SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, 2, 0, 1)), 40_000);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HttpReply {

@@ -55,6 +55,7 @@ const TABLE: &[Row] = &[
     row("migrate", 6),
     owner("cli", 6, &["migrate"]),
     row("sim", 6),
+    owner("lab", 6, &["sim"]),
     row("trine", 7),
     row("testkit", 7),
     row("xtask", 7),

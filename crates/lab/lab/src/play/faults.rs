@@ -1,0 +1,129 @@
+//! The steps that break and mend things.
+
+use super::{Planned, Player};
+use crate::{
+    story::{Fault, ProcessChange},
+    trace::{EventKind, Node, Process},
+};
+use base::Duration;
+use std::collections::BTreeSet;
+
+impl Player<'_> {
+    pub(super) fn inject(&mut self, fault: &Fault) {
+        let setup = self.setup;
+        let machine = |node: &Node| setup.machine(*node);
+        let is_between =
+            |a, b| move |link| link == (machine(a), machine(b)) || link == (machine(b), machine(a));
+        match fault {
+            Fault::Split(nodes) => {
+                let side: BTreeSet<usize> = nodes.iter().map(machine).collect();
+                self.set_cuts(true, |(from, to)| side.contains(&from) != side.contains(&to));
+            }
+            Fault::Cut { from, to, both_ways: true } => self.set_cuts(true, is_between(from, to)),
+            Fault::Cut { from, to, .. } => {
+                self.set_cuts(true, |link| link == (machine(from), machine(to)))
+            }
+            Fault::Mend(a, b) => self.set_cuts(false, is_between(a, b)),
+            Fault::Heal => {
+                self.links().for_each(|(from, to)| self.scene.set_latency(from, to, setup.latency));
+                self.set_cuts(false, |_| true);
+                (0..setup.machines).for_each(|machine| self.set_disk_time(machine, None));
+            }
+            Fault::Slow(node, latency) => {
+                let is_slow = |(from, to): &_| {
+                    node.as_ref().map(machine).is_none_or(|it| it == *from || it == *to)
+                };
+                self.links()
+                    .filter(is_slow)
+                    .for_each(|(from, to)| self.scene.set_latency(from, to, *latency));
+            }
+            Fault::SlowDisk(node, time) => self.set_disk_time(machine(node), Some(*time)),
+            Fault::Process(nodes, change) => {
+                nodes.iter().for_each(|node| self.change_process(*node, *change))
+            }
+        }
+    }
+
+    /// All directions between two machines.
+    fn links(&self) -> impl Iterator<Item = (usize, usize)> + use<> {
+        let machines = self.setup.machines;
+        (0..machines)
+            .flat_map(move |from| (0..machines).map(move |to| (from, to)))
+            .filter(|(from, to)| from != to)
+    }
+
+    fn set_cuts(&mut self, is_cut: bool, is_chosen: impl Fn((usize, usize)) -> bool) {
+        let before = self.cut.len();
+        for link in self.links().filter(|link| is_chosen(*link)) {
+            if if is_cut { self.cut.insert(link) } else { self.cut.remove(&link) } {
+                self.scene.set_cut(link.0, link.1, is_cut);
+            }
+        }
+        if self.cut.len() != before {
+            let setup = self.setup;
+            let pairs = |(from, to): &(usize, usize)| {
+                let to = *to;
+                setup
+                    .nodes_on(*from)
+                    .flat_map(move |from| setup.nodes_on(to).map(move |to| (from, to)))
+            };
+            let network = EventKind::Network {
+                sides: self.sides(),
+                cut: self.cut.iter().flat_map(pairs).collect(),
+            };
+            self.scene.recorder().record(None, network, false);
+        }
+    }
+
+    /// The groups of nodes between which nothing passes. Empty if there is only one.
+    fn sides(&self) -> Vec<Vec<Node>> {
+        let mut side_of: Vec<usize> = (0..self.setup.machines).collect();
+        for (from, to) in self.links().filter(|link| !self.cut.contains(link)) {
+            let (kept, merged) = (side_of[from].min(side_of[to]), side_of[from].max(side_of[to]));
+            side_of.iter_mut().filter(|side| **side == merged).for_each(|side| *side = kept);
+        }
+        let sides: BTreeSet<usize> = side_of.iter().copied().collect();
+        let members = |side: &usize| {
+            self.setup
+                .nodes
+                .iter()
+                .copied()
+                .filter(|node| side_of[self.setup.machine(*node)] == *side)
+                .collect()
+        };
+        if sides.len() > 1 { sides.iter().map(members).collect() } else { Vec::new() }
+    }
+
+    fn set_disk_time(&mut self, machine: usize, time: Option<Duration>) {
+        self.scene.set_disk_time(machine, time);
+        for node in self.setup.nodes_on(machine) {
+            self.scene.recorder().update(node, EventKind::Disk { slow: time.is_some() }, false);
+        }
+    }
+
+    /// A change that does not fit the state of the process does nothing, like `kill` for a process that has ended.
+    fn change_process(&mut self, node: Node, change: ProcessChange) {
+        let machine = self.setup.machine(node);
+        match (change, self.scene.recorder().states[&node].process) {
+            (ProcessChange::Pause(time), Process::Up) => {
+                self.set_processes(machine, Process::Up, Process::Paused);
+                let end = self.now().after(time);
+                self.agenda.push(end, Planned::Resume(machine));
+            }
+            (ProcessChange::Start, Process::Stopped)
+            | (ProcessChange::Stop, Process::Up)
+            | (ProcessChange::Kill, Process::Up | Process::Paused) => {}
+            _ => return,
+        }
+        self.scene.change_process(machine, change);
+    }
+
+    pub(super) fn set_processes(&mut self, machine: usize, from: Process, to: Process) {
+        let recorder = self.scene.recorder();
+        for node in self.setup.nodes_on(machine) {
+            if recorder.states[&node].process == from {
+                recorder.set_process(node, to);
+            }
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! The events that `until` can wait for.
+
+use crate::{
+    recorder::{News, Recorder},
+    state::{describe_record, describe_role},
+    story::Setup,
+    trace::{
+        Event, EventKind, Health, Listing, Message, Node, Process,
+        Protocol::{self, Distro, Gossip, Raft, Slots},
+    },
+};
+
+const ALL: &[Protocol] = &[Raft, Distro, Gossip, Slots];
+
+/// The words after `until` that name an event, and the clusters that have it.
+pub(crate) const MILESTONES: [(&str, &[Protocol]); 16] = [
+    ("sent", ALL),
+    ("arrived", ALL),
+    ("stopped", ALL),
+    ("leader", &[Raft]),
+    ("follower", &[Raft]),
+    ("candidate", &[Raft, Slots]),
+    ("stored", &[Raft, Distro]),
+    ("committed", &[Raft]),
+    ("removed", &[Raft, Distro]),
+    ("hidden", &[Distro]),
+    ("learned", &[Gossip]),
+    ("primary", &[Slots]),
+    ("replica", &[Slots]),
+    ("suspected", &[Slots]),
+    ("failed", &[Slots]),
+    ("voted", &[Slots]),
+];
+
+/// `until WORD [SUBJECT] [at NODE]`.
+pub(super) struct Wanted<'a> {
+    pub(super) word: &'a str,
+    pub(super) subject: Option<&'a str>,
+    pub(super) node: Option<Node>,
+}
+
+/// An event in the words of a story.
+struct Milestone {
+    word: &'static str,
+    /// Words that the event is about: values, instances, nodes, the type of a message.
+    subjects: String,
+    node: Node,
+    output: String,
+}
+
+impl Wanted<'_> {
+    /// Takes news until the wanted event, and describes that.
+    pub(super) fn find(&self, recorder: &mut Recorder, setup: &Setup) -> Option<String> {
+        while let Some(news) = recorder.news.pop_front() {
+            let (News::Recorded(position) | News::Arrived(position)) = news;
+            let event = &recorder.events[position];
+            let Some(found) = milestone(event, matches!(news, News::Arrived(_)), setup.protocol)
+            else {
+                continue;
+            };
+            let has_subject =
+                |subject| found.subjects.split([' ', ',']).any(|word| word == subject);
+            if found.word == self.word
+                && self.subject.is_none_or(has_subject)
+                && self.node.is_none_or(|node| node == found.node)
+            {
+                highlight(&mut recorder.events, position, setup);
+                return Some(found.output);
+            }
+        }
+        None
+    }
+}
+
+/// If a story waits for a routine message, its step is about that message, and about those of its kind that were sent with it.
+fn highlight(events: &mut [Event], position: usize, setup: &Setup) {
+    let Event { at, kind: EventKind::Message(awaited), .. } = events[position].clone() else {
+        return;
+    };
+    for event in events.iter_mut().filter(|event| event.at.0.abs_diff(at.0) < setup.latency) {
+        if matches!(&event.kind, EventKind::Message(it) if (it.name, &it.value) == (awaited.name, &awaited.value))
+        {
+            event.routine = false;
+        }
+    }
+}
+
+fn milestone(event: &Event, has_arrived: bool, protocol: Protocol) -> Option<Milestone> {
+    if let EventKind::Message(Message { from, to, name, value, .. }) = &event.kind {
+        let subjects =
+            value.as_ref().map_or_else(|| (*name).to_owned(), |value| format!("{name} {value}"));
+        let (word, node) = if has_arrived { ("arrived", *to) } else { ("sent", *from) };
+        return Some(Milestone {
+            word,
+            output: format!("{from} -> {to} {subjects}"),
+            subjects,
+            node,
+        });
+    }
+    let node = event.node?;
+    let (word, subjects, output) = match &event.kind {
+        EventKind::Role(role) => (role.role, node.to_string(), describe_role(role, protocol)),
+        EventKind::Process { state: Process::Stopped } => {
+            ("stopped", node.to_string(), "stopped".to_owned())
+        }
+        EventKind::Append(entry) => {
+            let value = entry.value.clone()?;
+            ("stored", value.clone(), format!("stores {value}"))
+        }
+        EventKind::Commit { value, .. } if !value.is_empty() => {
+            ("committed", value.clone(), format!("commits {value}"))
+        }
+        EventKind::Truncate { value, .. } if !value.is_empty() => {
+            ("removed", value.clone(), format!("removes {value}"))
+        }
+        EventKind::Record(record) => {
+            let (word, verb) = match record.state {
+                Listing::Listed => ("stored", "stores"),
+                Listing::Hidden => ("hidden", "hides"),
+                Listing::Gone => ("removed", "removes"),
+            };
+            (word, record.key.clone(), format!("{verb} {}", describe_record(record)))
+        }
+        EventKind::Learn { round } => {
+            ("learned", node.to_string(), format!("knows in round {round}"))
+        }
+        EventKind::Opinion { about, state: Health::Pfail } => {
+            ("suspected", about.to_string(), format!("suspects {about}"))
+        }
+        EventKind::Opinion { about, state: Health::Fail } => {
+            ("failed", about.to_string(), format!("marks {about} as failed"))
+        }
+        EventKind::Vote { candidate, term } => {
+            ("voted", candidate.to_string(), format!("votes for {candidate} epoch={term}"))
+        }
+        _ => return None,
+    };
+    Some(Milestone { word, subjects, node, output: format!("{node} {output}") })
+}

@@ -1,0 +1,272 @@
+//! Raft: clients that write and read configs, and the roles, timers, logs and messages of the nodes.
+
+use super::cluster::{Cluster, escaped, http_request, json};
+use crate::{
+    recorder::{Answer, Label, Weight},
+    trace::{Client, EventKind, LogEntry, Node, Outcome, Role, Time},
+};
+use base::LogIndex;
+use bytes::Bytes;
+use consensus::{InspectedEntry, MessageKind};
+use http::{Method, StatusCode};
+use node::ProposalMessage;
+use sim::{ClientEvent, ConfigOp};
+use std::collections::BTreeMap;
+
+pub(super) struct Logs {
+    /// Last index before the story. The entries up to it have formed the cluster, and are not shown.
+    before: u64,
+    /// By leader and follower: index of the last entry with a value that the follower has not acknowledged.
+    unacknowledged: BTreeMap<(Node, Node), LogIndex>,
+    /// The key whose name is not shown beside its values.
+    key: String,
+}
+
+impl Logs {
+    pub(super) fn after(before: u64, key: &str) -> Self {
+        Self { before, unacknowledged: BTreeMap::new(), key: key.to_owned() }
+    }
+
+    pub(super) fn label(
+        &mut self,
+        (from, to): (Node, Node),
+        message: &consensus::Message,
+    ) -> Label {
+        use Weight::{Data, Notable, Periodic, Routine};
+        let answer = |yes, no| Label::reply(if message.reject { no } else { yes }, Notable);
+        match message.kind() {
+            MessageKind::Append => {
+                let entries = message.inspect_entries().map(|entry| self.entry(&entry));
+                let values: Vec<_> = entries.filter_map(|it| Some((it.index, it.value?))).collect();
+                self.unacknowledged
+                    .extend(values.last().map(|(index, _)| ((from, to), LogIndex(*index))));
+                let values: Vec<String> = values.into_iter().map(|(_, value)| value).collect();
+                Label::new("Append", Routine).carrying(&values)
+            }
+            MessageKind::AppendReply if message.reject => Label::reply("Reject", Notable),
+            MessageKind::AppendReply => {
+                let awaited = self.unacknowledged.get(&(to, from)).copied();
+                if awaited.is_some_and(|index| index <= message.index()) {
+                    self.unacknowledged.remove(&(to, from));
+                }
+                Label::reply("Ack", if awaited.is_some() { Data } else { Routine })
+            }
+            MessageKind::PreVote => Label::new("PreVote", Notable),
+            MessageKind::PreVoteReply => answer("PreVoteOk", "PreVoteNo"),
+            MessageKind::Vote => Label::new("RequestVote", Notable),
+            MessageKind::VoteReply => answer("Vote", "VoteNo"),
+            MessageKind::Snapshot => Label::new("Snapshot", Notable),
+            MessageKind::TimeoutNow => Label::new("TimeoutNow", Notable),
+            MessageKind::Heartbeat => Label::new("Heartbeat", Periodic),
+            MessageKind::HeartbeatReply => Label::reply("HeartbeatAck", Periodic),
+            MessageKind::ReadIndex => Label::new("ReadIndex", Data),
+            MessageKind::ReadIndexReply => Label::reply("Confirm", Data),
+        }
+    }
+
+    fn entry(&self, entry: &InspectedEntry) -> LogEntry {
+        let value = entry.data.as_deref().and_then(|data| self.value(data));
+        let internal = value.is_none() && entry.data.as_ref().is_none_or(|data| !data.is_empty());
+        LogEntry { index: entry.index.0, term: entry.term.0, value, internal }
+    }
+
+    /// What the data of an entry writes, as one word.
+    fn value(&self, data: &[u8]) -> Option<String> {
+        let changes = node::published_changes(data);
+        let changes =
+            changes.iter().filter_map(|it| Some((&*it.key.data_id, &*it.to.as_ref()?.content)));
+        Some(self.describe(changes)).filter(|value| !value.is_empty())
+    }
+
+    fn describe<'a>(&self, changes: impl Iterator<Item = (&'a str, &'a str)>) -> String {
+        let describe = |(key, value): (&str, &str)| {
+            if key == self.key { value.to_owned() } else { format!("{key}={value}") }
+        };
+        changes.map(describe).collect::<Vec<_>>().join(",")
+    }
+
+    pub(super) fn label_proposal(&self, message: &ProposalMessage) -> Label {
+        match message {
+            ProposalMessage::Propose { entry, .. } => {
+                Label::new("Forward", Weight::Routine).carrying(self.value(entry).as_slice())
+            }
+            ProposalMessage::Refused { .. } => Label::reply("Refused", Weight::Notable),
+            ProposalMessage::Unknown { .. } => Label::reply("Unknown", Weight::Notable),
+        }
+    }
+}
+
+impl Cluster {
+    /// First index at which the shown log of a node can still change.
+    pub(super) fn first_open(&self, node: Node) -> LogIndex {
+        LogIndex(self.recorder.states[&node].commit.max(self.logs.before) + 1)
+    }
+
+    pub(super) fn observe_log(&mut self, node: Node, state: &consensus::Inspection) {
+        let term = Some(state.term.0);
+        let role = match state.role {
+            consensus::Role::Follower => Role::new("follower", term),
+            consensus::Role::PreCandidate => Role::new("pre-candidate", term),
+            consensus::Role::Candidate { votes } => Role {
+                votes: Some(votes),
+                needs: Some(state.quorum),
+                ..Role::new("candidate", term)
+            },
+            consensus::Role::Leader => Role::new("leader", term),
+        };
+        self.recorder.update(node, EventKind::Role(role), false);
+        let until = state.election_at.map(|at| self.story_time(node, at));
+        self.recorder.update(
+            node,
+            EventKind::Timer { until, full: Time(state.election_timeout_max) },
+            true,
+        );
+        self.observe_entries(node, state);
+        let (shown, index) = (&self.recorder.states[&node], state.commit.min(state.durable).0);
+        if index > shown.commit.max(self.logs.before) {
+            let value = shown.values(shown.commit + 1..=index);
+            let routine = value.is_empty() || self.recorder.is_loaded;
+            self.recorder.update(node, EventKind::Commit { index, value }, routine);
+        }
+    }
+
+    fn observe_entries(&mut self, node: Node, state: &consensus::Inspection) {
+        let shown = &self.recorder.states[&node];
+        let is_kept = |entry: &LogEntry| {
+            let replaces =
+                |new: &InspectedEntry| new.index.0 == entry.index && new.term.0 != entry.term;
+            entry.index <= state.durable.0 && !state.entries.iter().any(replaces)
+        };
+        if let Some((&index, _)) = shown.log.range(shown.commit + 1..).find(|(_, it)| !is_kept(it))
+        {
+            let value = shown.values(index..);
+            let routine = value.is_empty();
+            self.recorder.update(node, EventKind::Truncate { index, value }, routine);
+        }
+        for entry in &state.entries {
+            if !self.recorder.states[&node].log.contains_key(&entry.index.0) {
+                let entry = self.logs.entry(entry);
+                let routine = entry.value.is_none() || self.recorder.is_loaded;
+                self.recorder.update(node, EventKind::Append(entry), routine);
+            }
+        }
+    }
+
+    /// A node keeps its term and its log on disk, but not its role.
+    pub(super) fn forget_role(&mut self, node: Node) {
+        let term = self.recorder.states[&node].role.as_ref().and_then(|role| role.term);
+        self.recorder.update(node, EventKind::Role(Role::new("follower", term)), true);
+        self.recorder.update(node, EventKind::Timer { until: None, full: Time::default() }, true);
+    }
+
+    /// Publishes configs, all or none.
+    pub(super) fn publish(
+        &mut self,
+        client: &Client,
+        changes: &[(String, Option<String>)],
+        routine: bool,
+    ) {
+        let changes = || {
+            changes.iter().map(|(key, value)| (key.as_str(), value.as_deref().unwrap_or_default()))
+        };
+        let (server, value) = (self.server_of(client), self.logs.describe(changes()));
+        let text = format!("write {value}");
+        let id =
+            self.recorder.request(server.as_ref().unwrap_or(client), text, Some(value), routine);
+        let Some(server) = server else { return self.recorder.answer(id, Answer::no_node()) };
+        let count = changes().count() as u64;
+        for (number, (key, content)) in (0..).zip(changes()) {
+            let op = ConfigOp::Publish { content: content.to_owned(), cas: None };
+            self.add_history(id, ClientEvent::ConfigSent { number, key: key.to_owned(), op });
+        }
+        let body = changes()
+            .map(|(key, content)| serde_json::json!({ "data_id": key, "content": content }));
+        let request = http_request(
+            Method::POST,
+            "/v1/configs",
+            body.collect::<serde_json::Value>().to_string(),
+        );
+        self.call(server.node, request, move |this, response| {
+            let (answer, outcome) = match response {
+                Some(response) if response.status() == StatusCode::OK => {
+                    (Answer::new(Outcome::Ok, ""), sim::Outcome::Done)
+                }
+                Some(response) if response.status() != StatusCode::GATEWAY_TIMEOUT => {
+                    refusal(&response)
+                }
+                Some(_) | None => (Answer::new(Outcome::Unknown, ""), sim::Outcome::Unknown),
+            };
+            for number in 0..count {
+                this.add_history(
+                    id,
+                    ClientEvent::ConfigReplied { number, outcome: outcome.clone() },
+                );
+            }
+            this.recorder.answer(id, answer);
+        });
+    }
+
+    pub(super) fn read_config(
+        &mut self,
+        client: &Client,
+        key: &str,
+        level: Option<&str>,
+        routine: bool,
+    ) {
+        let server = self.server_of(client);
+        let words = [Some("read"), Some(key).filter(|key| *key != self.logs.key), level];
+        let text = words.into_iter().flatten().collect::<Vec<_>>().join(" ");
+        let id = self.recorder.request(server.as_ref().unwrap_or(client), text, None, routine);
+        let Some(server) = server else { return self.recorder.answer(id, Answer::no_node()) };
+        self.add_history(
+            id,
+            ClientEvent::ConfigSent { number: 0, key: key.to_owned(), op: ConfigOp::Query },
+        );
+        let query =
+            level.map(|level| format!("?consistency={}", escaped(level))).unwrap_or_default();
+        let request =
+            http_request(Method::GET, &format!("/v1/configs/{key}{query}"), String::new());
+        let shows_level = level.is_some();
+        self.call(server.node, request, move |this, response| {
+            let (answer, outcome) = match response {
+                Some(response)
+                    if [StatusCode::OK, StatusCode::NOT_FOUND].contains(&response.status()) =>
+                {
+                    content(&response, shows_level)
+                }
+                Some(response) => refusal(&response),
+                None => (Answer::no_node(), sim::Outcome::Unknown),
+            };
+            this.add_history(id, ClientEvent::ConfigReplied { number: 0, outcome });
+            this.recorder.answer(id, answer);
+        });
+    }
+
+    /// Tells the checkers of a call. Each call counts as a client of its own, because a client can have several pending.
+    fn add_history(&mut self, call: usize, event: ClientEvent) {
+        let machine = self.world_machine(self.recorder.calls[call].node);
+        self.world.record(sim::Event::Client { client: call, machine, event });
+    }
+}
+
+fn refusal(response: &http::Response<Bytes>) -> (Answer, sim::Outcome) {
+    let code = json(response)["code"].as_str().unwrap_or_default().to_owned();
+    (Answer::new(Outcome::Refused, code.clone()), sim::Outcome::Refused(code))
+}
+
+fn content(response: &http::Response<Bytes>, shows_level: bool) -> (Answer, sim::Outcome) {
+    let found = json(response)["content"].as_str().map(str::to_owned);
+    let level =
+        response.headers().get(edge::CONSISTENCY_HEADER).and_then(|level| level.to_str().ok());
+    let level = level.expect("each response names its level");
+    let value = found.as_deref().unwrap_or("nothing");
+    let text = if shows_level && level != "stale" {
+        format!("{value} · {level}")
+    } else {
+        value.to_owned()
+    };
+    let outcome = if level == "stale" { Outcome::Stale } else { Outcome::Ok };
+    let checked =
+        if level == "linearizable" { sim::Outcome::Found } else { sim::Outcome::FoundStale };
+    (Answer { found: found.clone(), ..Answer::new(outcome, text) }, checked(found))
+}

@@ -1,0 +1,235 @@
+//! Redis Cluster: clients that follow redirects, and the roles, leases, suspicions and messages of the stores.
+
+use super::cluster::{Cluster, Timer};
+use crate::{
+    recorder::{Answer, Label, Weight},
+    story::Operation,
+    trace::{Client, EventKind, Health, Node, Outcome, Protocol, Role, Time},
+};
+use base::{Duration, Instant};
+use slots::{Body, Bus, NodeDescription, NodeFlags, SlotSet, StoreId};
+use std::collections::BTreeMap;
+
+/// Time after which a client stops waiting for a store.
+const TIMEOUT: Duration = Duration::from_secs(1);
+const REDIRECTS_MAX: usize = 3;
+
+#[derive(Default)]
+pub(super) struct Stores {
+    names: BTreeMap<StoreId, Node>,
+    /// The slots that each store claims, and the end of its lease.
+    claims: BTreeMap<Node, (SlotSet, Option<Time>)>,
+    /// By client and slot: the owner that a redirect has named.
+    owners: BTreeMap<(String, u16), Node>,
+    pending: BTreeMap<usize, Command>,
+    pub(super) violations: Vec<String>,
+}
+
+struct Command {
+    client: Client,
+    slot: u16,
+    text: String,
+    written: Option<String>,
+    routine: bool,
+    redirects: usize,
+}
+
+impl Cluster {
+    pub(super) fn send_to_store(&mut self, client: &Client, operation: &Operation, routine: bool) {
+        let (key, written) = match operation {
+            Operation::Write(changes) => (&changes[0].0, changes[0].1.clone()),
+            Operation::Read { key, .. } => (key, None),
+            _ => unreachable!("`cluster slots` has no such step"),
+        };
+        let text = written
+            .as_ref()
+            .map_or_else(|| format!("GET {key}"), |value| format!("SET {key} {value}"));
+        let slot = slots::slot(key.as_bytes());
+        self.send_command(Command {
+            client: client.clone(),
+            slot,
+            text,
+            written,
+            routine,
+            redirects: 0,
+        });
+    }
+
+    /// Sends a command to the owner of its slot, or to the client's own store if the client knows no owner.
+    fn send_command(&mut self, command: Command) {
+        let Command { client, slot, text, written, routine, .. } = &command;
+        let owner = self.stores.owners.get(&(client.id.clone(), *slot)).copied();
+        let node = owner.or_else(|| Some(self.server_of(client)?.node)).unwrap_or(client.node);
+        let server = Client { id: client.id.clone(), node };
+        let id = self.recorder.request(&server, text.clone(), written.clone(), *routine);
+        self.world.call_store(
+            self.world_machine(client.node),
+            self.setup.store(node),
+            id as u64,
+            text,
+        );
+        self.timers.push(self.world.now().after(TIMEOUT), Timer::StoreTimeout(id));
+        self.stores.pending.insert(id, command);
+    }
+
+    /// Ends a call, unless it has timed out before.
+    pub(super) fn store_replied(&mut self, id: usize, reply: Option<Vec<u8>>) {
+        let Some(command) = self.stores.pending.remove(&id) else { return };
+        let route = (command.client.id.clone(), command.slot);
+        let reply = reply.map(|reply| String::from_utf8(reply).expect("keys and values are text"));
+        let words: Vec<&str> = reply.iter().flat_map(|reply| reply.split_whitespace()).collect();
+        let answer = match words[..] {
+            ["+OK"] => Answer::new(Outcome::Ok, ""),
+            ["$-1"] => Answer::new(Outcome::Ok, "nothing"),
+            [length, value] if length.starts_with('$') => {
+                Answer { found: Some(value.to_owned()), ..Answer::new(Outcome::Ok, value) }
+            }
+            ["-MOVED", slot, address] => {
+                let store =
+                    self.setup.cache_layout().store_at(address.parse().expect("an address"));
+                let owner = self.setup.store_name(store);
+                self.recorder
+                    .answer(id, Answer::new(Outcome::Refused, format!("MOVED {slot} {owner}")));
+                self.stores.owners.insert(route, owner);
+                if command.redirects < REDIRECTS_MAX {
+                    self.send_command(Command { redirects: command.redirects + 1, ..command });
+                }
+                return;
+            }
+            [error, ..] => Answer::new(Outcome::Refused, error.trim_start_matches('-')),
+            [] if command.written.is_some() => Answer::new(Outcome::Unknown, ""),
+            [] => Answer::new(Outcome::Refused, "no reply"),
+        };
+        // After a failure, a client asks for the owner again. It must not forget a newer one than it has tried.
+        if answer.outcome != Outcome::Ok
+            && self.stores.owners.get(&route) == Some(&self.recorder.calls[id].node)
+        {
+            self.stores.owners.remove(&route);
+        }
+        self.recorder.answer(id, answer);
+    }
+
+    pub(super) fn observe_stores(&mut self) {
+        let stores =
+            0..if self.setup.protocol == Protocol::Slots { self.setup.nodes.len() } else { 0 };
+        for store in stores.clone() {
+            let id = self.world.read_bus(store, Bus::id).expect("all stores run at the start");
+            self.stores.names.insert(id, self.setup.store_name(store));
+        }
+        stores.for_each(|store| self.observe_store(store));
+    }
+
+    pub(super) fn observe_store(&mut self, store: usize) {
+        let state =
+            self.world.read_bus(store, |bus| (bus.nodes(), bus.candidacy(), bus.write_lease()));
+        let Some((members, candidacy, lease)) = state else { return };
+        let node = self.setup.store_name(store);
+        for NodeDescription { id, flags, primary, config_epoch, slots, .. } in members {
+            let about = self.stores.names[&id];
+            if about != node {
+                self.recorder.update(
+                    node,
+                    EventKind::Opinion { about, state: health(flags) },
+                    false,
+                );
+                continue;
+            }
+            let of = primary.map(|primary| self.stores.names[&primary]);
+            let role = match (candidacy, of) {
+                (Some(it), _) => Role {
+                    votes: Some(it.votes),
+                    needs: Some(it.quorum),
+                    of,
+                    ..Role::new("candidate", Some(it.epoch))
+                },
+                (None, Some(_)) => Role { of, ..Role::new("replica", None) },
+                (None, None) => Role::new("primary", Some(config_epoch)),
+            };
+            self.recorder.update(node, EventKind::Role(role), false);
+            if self.stores.claims.get(&node).is_none_or(|(claimed, _)| *claimed != slots) {
+                self.recorder.update(
+                    node,
+                    EventKind::Slots { ranges: slots.ranges().collect() },
+                    false,
+                );
+                self.stores.claims.insert(node, (slots, None));
+            }
+        }
+        self.observe_lease(node, lease);
+    }
+
+    /// Records a lease, and checks that no other store has one for any of these slots.
+    pub(super) fn observe_lease(&mut self, node: Node, lease: Option<Instant>) {
+        let (until, now) = (lease.map(|end| self.story_time(node, end)), self.recorder.time());
+        let (slots, known) = &self.stores.claims[&node];
+        if until == *known {
+            return;
+        }
+        let rival = self.stores.claims.iter().find(|(other, (theirs, end))| {
+            **other != node && until > Some(now) && *end > Some(now) && !slots.is_disjoint(theirs)
+        });
+        self.stores.violations.extend(rival.map(|(rival, _)| {
+            format!("one writer: at {now}, {node} and {rival} have leases for one slot")
+        }));
+        self.stores.claims.entry(node).and_modify(|(_, known)| *known = until);
+        self.recorder.update(
+            node,
+            EventKind::Timer { until, full: Time(sim::NODE_TIMEOUT * 4 / 5) },
+            true,
+        );
+    }
+
+    /// Also records the vote, if the message is one.
+    pub(super) fn label_bus(&mut self, (from, to): (Node, Node), frame: &[u8]) -> Label {
+        let message = slots::Message::decode(frame).expect("own messages are valid");
+        let with_suspicions = |label, gossip: &slots::Gossip| {
+            let suspects = gossip.entries.iter().any(|entry| health(entry.flags) == Health::Pfail);
+            Label { value: suspects.then(|| "PFAIL".to_owned()), ..label }
+        };
+        match &message.body {
+            Body::Ping(gossip) => with_suspicions(Label::new("Ping", Weight::Periodic), gossip),
+            Body::Pong(gossip) => with_suspicions(Label::reply("Pong", Weight::Periodic), gossip),
+            Body::Fail(id) => Label {
+                value: Some(self.stores.names[id].to_string()),
+                ..Label::new("FAIL", Weight::Notable)
+            },
+            Body::FailoverAuthRequest => Label::new("AuthRequest", Weight::Notable),
+            Body::FailoverAuthAck => {
+                let term = message.header.current_epoch;
+                self.recorder.update(from, EventKind::Vote { candidate: to, term }, false);
+                Label::reply("AuthAck", Weight::Notable)
+            }
+            Body::Update(_) => Label::new("Update", Weight::Notable),
+            Body::Meet(_)
+            | Body::Publish(_)
+            | Body::PublishShard(_)
+            | Body::ManualFailoverStart
+            | Body::Unknown(_) => Label::new("Bus", Weight::Routine),
+        }
+    }
+}
+
+fn health(flags: NodeFlags) -> Health {
+    match (flags.any(NodeFlags::FAIL), flags.any(NodeFlags::PFAIL)) {
+        (true, _) => Health::Fail,
+        (false, true) => Health::Pfail,
+        (false, false) => Health::Ok,
+    }
+}
+
+pub(super) fn label_replication(bytes: &[u8]) -> Label {
+    let text = String::from_utf8_lossy(bytes);
+    let lines: Vec<&str> = text.lines().collect();
+    // In RESP, a line with its length precedes each argument.
+    let sets = lines.windows(5).filter(|command| command[0].eq_ignore_ascii_case("SET"));
+    let values: Vec<String> = sets.map(|command| command[4].to_owned()).collect();
+    if !values.is_empty() {
+        Label::new("SET", Weight::Notable).carrying(&values)
+    } else if text.starts_with("REDIS") {
+        Label::new("Snapshot", Weight::Notable)
+    } else if lines.contains(&"PSYNC") {
+        Label::new("PSYNC", Weight::Notable)
+    } else {
+        Label::new("Replication", Weight::Periodic)
+    }
+}

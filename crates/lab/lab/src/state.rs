@@ -1,0 +1,167 @@
+//! What the trace has told about a node so far.
+
+use crate::trace::{
+    EventKind, Health, Listing, LogEntry, Node, Process, Protocol, Record, Role, Time,
+};
+use std::{collections::BTreeMap, mem::replace};
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct NodeState {
+    pub(crate) process: Process,
+    has_slow_disk: bool,
+    pub(crate) role: Option<Role>,
+    timer: Option<Time>,
+    pub(crate) log: BTreeMap<u64, LogEntry>,
+    pub(crate) commit: u64,
+    pub(crate) records: BTreeMap<String, Record>,
+    pub(crate) digests: BTreeMap<Node, String>,
+    /// Round in which the node has learned the news.
+    pub(crate) learned: Option<u32>,
+    pub(crate) ranges: Vec<(u16, u16)>,
+    /// The stores that this one does not consider healthy.
+    opinions: BTreeMap<Node, Health>,
+}
+
+/// Sets or removes an entry. Returns whether that has changed the map.
+fn put<K: Ord + Clone, V: PartialEq + Clone>(
+    map: &mut BTreeMap<K, V>,
+    key: &K,
+    value: Option<&V>,
+) -> bool {
+    match value {
+        Some(value) => map.insert(key.clone(), value.clone()).as_ref() != Some(value),
+        None => map.remove(key).is_some(),
+    }
+}
+
+impl NodeState {
+    /// Returns whether the event has changed the state.
+    pub(crate) fn apply(&mut self, event: &EventKind) -> bool {
+        match event {
+            EventKind::Process { state } => replace(&mut self.process, *state) != *state,
+            EventKind::Disk { slow } => replace(&mut self.has_slow_disk, *slow) != *slow,
+            EventKind::Role(role) => self.role.replace(role.clone()).as_ref() != Some(role),
+            EventKind::Timer { until, .. } => replace(&mut self.timer, *until) != *until,
+            EventKind::Append(entry) => put(&mut self.log, &entry.index, Some(entry)),
+            EventKind::Truncate { index, .. } => !self.log.split_off(index).is_empty(),
+            EventKind::Commit { index, .. } => replace(&mut self.commit, *index) != *index,
+            EventKind::Record(record) => {
+                let kept = Some(record).filter(|record| record.state != Listing::Gone);
+                put(&mut self.records, &record.key, kept)
+            }
+            EventKind::Digest { owner, sum } => put(&mut self.digests, owner, sum.as_ref()),
+            EventKind::Learn { round } => {
+                self.learned.is_none() && self.learned.replace(*round).is_none()
+            }
+            EventKind::Forget => self.learned.take().is_some(),
+            EventKind::Slots { ranges } => replace(&mut self.ranges, ranges.clone()) != *ranges,
+            EventKind::Opinion { about, state } => {
+                put(&mut self.opinions, about, Some(state).filter(|state| **state != Health::Ok))
+            }
+            EventKind::Network { .. }
+            | EventKind::Message(_)
+            | EventKind::Request { .. }
+            | EventKind::Answer { .. }
+            | EventKind::Crash { .. }
+            | EventKind::Vote { .. } => true,
+        }
+    }
+
+    pub(crate) fn has_role(&self, name: &str) -> bool {
+        self.role.as_ref().is_some_and(|role| role.role == name)
+    }
+
+    /// The values of the log entries in a range of indexes, as words.
+    pub(crate) fn values(&self, indexes: impl std::ops::RangeBounds<u64>) -> String {
+        let values = self.log.range(indexes).filter_map(|(_, entry)| entry.value.as_deref());
+        values.collect::<Vec<_>>().join(" ")
+    }
+
+    fn listed(&self) -> impl Iterator<Item = &Record> {
+        self.records.values().filter(|record| record.state == Listing::Listed)
+    }
+
+    fn has_lease(&self, now: Time) -> bool {
+        self.timer.is_some_and(|until| until > now)
+    }
+
+    /// The state in words, without the name of the node. Values in parentheses are not committed.
+    pub(crate) fn describe(&self, protocol: Protocol, now: Time) -> String {
+        let Some(role) = self.role.as_ref().filter(|_| self.process != Process::Stopped) else {
+            return "stopped".to_owned();
+        };
+        let mut words = Vec::new();
+        match protocol {
+            Protocol::Raft => {
+                let open = self.values(self.commit + 1..);
+                let open = if open.is_empty() { open } else { format!("({open})") };
+                words.extend([describe_role(role, protocol), self.values(..=self.commit), open]);
+            }
+            Protocol::Distro => {
+                words.push(
+                    if self.listed().next().is_some() { "lists" } else { "lists nothing" }
+                        .to_owned(),
+                );
+                words.extend(self.listed().map(describe_record));
+            }
+            Protocol::Gossip => {
+                words.push(
+                    if self.learned.is_some() { "knows" } else { "does not know" }.to_owned(),
+                );
+            }
+            Protocol::Slots => {
+                words.push(describe_role(role, protocol));
+                words.extend(self.ranges.iter().map(|(first, last)| format!("{first}-{last}")));
+                if !self.ranges.is_empty() && !self.has_lease(now) {
+                    words.push("no-lease".to_owned());
+                }
+                let opinion = |(about, health): (&Node, &Health)| {
+                    format!("{about}={health:?}").to_lowercase()
+                };
+                words.extend(self.opinions.iter().map(opinion));
+            }
+        }
+        words.retain(|word| !word.is_empty());
+        words.join(" ")
+    }
+}
+
+pub(crate) fn describe_role(role: &Role, protocol: Protocol) -> String {
+    let unit = if protocol == Protocol::Slots { "epoch" } else { "term" };
+    let of = role.of.map(|primary| format!(" of {primary}"));
+    let term = role.term.map(|term| format!(" {unit}={term}"));
+    format!("{}{}{}", role.role, of.unwrap_or_default(), term.unwrap_or_default())
+}
+
+/// `A=blue@n1` is the instance `A` with the value `blue`, which `n1` owns.
+pub(crate) fn describe_record(record: &Record) -> String {
+    let value = record.value.as_ref().map(|value| format!("={value}")).unwrap_or_default();
+    format!("{}{value}@{}", record.key, record.owner)
+}
+
+/// Whether all nodes that are not stopped hold the same data, and could accept writes.
+pub(crate) fn agree(states: &BTreeMap<Node, NodeState>, protocol: Protocol, now: Time) -> bool {
+    let running = || states.values().filter(|state| state.process != Process::Stopped);
+    let Some(first) = running().next() else { return false };
+    let term = |state: &NodeState| state.role.as_ref().map(|role| role.term);
+    let lists_agree = running().all(|state| state.listed().eq(first.listed()));
+    match protocol {
+        Protocol::Raft => {
+            let is_current = |state: &NodeState| {
+                let is_committed = state.log.keys().all(|index| *index <= state.commit);
+                is_committed && state.commit == first.commit && term(state) == term(first)
+            };
+            lists_agree && running().all(is_current) && running().any(|it| it.has_role("leader"))
+        }
+        Protocol::Distro => lists_agree,
+        Protocol::Gossip => running().all(|state| state.learned.is_some()),
+        Protocol::Slots => {
+            let size = |(first, last): &(u16, u16)| usize::from(last - first) + 1;
+            let claimed: usize = running().flat_map(|state| &state.ranges).map(size).sum();
+            let is_stopped = |node| states[node].process == Process::Stopped;
+            let serves = |state: &NodeState| state.ranges.is_empty() || state.has_lease(now);
+            claimed == slots::SLOTS
+                && running().all(|state| serves(state) && state.opinions.keys().all(is_stopped))
+        }
+    }
+}

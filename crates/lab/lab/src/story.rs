@@ -1,0 +1,155 @@
+//! The story file: a conversation script with captions.
+//!
+//! ```text
+//! #en The title            a second pair is the short form for menus
+//! #zh 标题
+//! > cluster raft 3         a step
+//! > write n2 tom
+//! > until answer
+//! n2 ok                    its recorded output
+//! #en A caption            it ends a passage; a second pair is its note
+//! #zh 说明
+//! ```
+
+mod setup;
+mod step;
+mod words;
+
+pub(crate) use setup::Setup;
+pub(crate) use step::{Fault, Goal, Operation, ProcessChange, Request, Resilience, Step};
+pub(crate) use words::nearest;
+
+use crate::trace::Text;
+
+/// Maximum size of a story file.
+pub const TEXT_BYTES_MAX: usize = 64 << 10;
+
+/// A story without mistakes.
+#[derive(Clone, Debug)]
+pub struct Story {
+    pub(crate) name: String,
+    pub(crate) setup: Setup,
+    /// Comments before the first step.
+    pub(crate) head: Comments,
+    pub(crate) lines: Vec<Line>,
+}
+
+/// A step, and the lines of the file between it and the next one.
+#[derive(Clone, Debug)]
+pub(crate) struct Line {
+    pub(crate) number: usize,
+    /// The step as written, with its `> `.
+    pub(crate) text: String,
+    pub(crate) step: Step,
+    pub(crate) recorded: Vec<String>,
+    pub(crate) comments: Comments,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Comments {
+    /// All comments and empty lines, as written.
+    pub(crate) lines: Vec<String>,
+    /// At most two: a caption and its note.
+    pub(crate) captions: Vec<Text>,
+}
+
+/// A mistake in a story.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("line {line}: {why}")]
+pub struct StoryError {
+    /// Counts from 1.
+    pub line: usize,
+    pub why: String,
+}
+
+impl Story {
+    /// Reads the text of a story.
+    ///
+    /// # Errors
+    /// The first mistake. For a wrong word, it names the nearest valid one.
+    pub fn parse(name: &str, text: &str) -> Result<Self, StoryError> {
+        if text.len() > TEXT_BYTES_MAX {
+            let why = format!("a story has at most {TEXT_BYTES_MAX} bytes: shorten it");
+            return Err(StoryError { line: 1, why });
+        }
+        let (name, head) = (name.to_owned(), Comments::default());
+        let mut story = Self { name, setup: Setup::default(), head, lines: Vec::new() };
+        for (index, line) in text.trim_start_matches('\u{feff}').lines().enumerate() {
+            story.add(index + 1, line.trim()).map_err(|why| StoryError { line: index + 1, why })?;
+        }
+        if story.setup.nodes.is_empty() {
+            return Err(StoryError { line: 1, why: setup::NO_CLUSTER.to_owned() });
+        }
+        Ok(story)
+    }
+
+    fn add(&mut self, number: usize, line: &str) -> Result<(), String> {
+        if let Some(words) = line.strip_prefix('>') {
+            let step = Step::parse(words, &mut self.setup)?;
+            let (recorded, comments) = Default::default();
+            self.lines.push(Line { number, text: line.to_owned(), step, recorded, comments });
+        } else if line.is_empty() || line.starts_with('#') {
+            self.lines.last_mut().map_or(&mut self.head, |last| &mut last.comments).add(line)?;
+        } else {
+            let last = self.lines.last_mut().filter(|last| last.step.has_output());
+            let why = "no step before this line has an output: a step begins with `> `";
+            last.ok_or(why)?.recorded.push(line.to_owned());
+        }
+        Ok(())
+    }
+
+    /// Replaces the seed of the story.
+    #[must_use]
+    pub fn with_seed(mut self, seed: u64) -> Self {
+        if seed != self.setup.seed {
+            self.setup.seed = seed;
+            // The text of a trace must reproduce it.
+            let text = format!("> set seed {seed}");
+            match self.lines.iter_mut().rfind(|line| line.step == Step::SetSeed) {
+                Some(line) => line.text = text,
+                None => {
+                    let (step, recorded, comments) =
+                        (Step::SetSeed, Vec::new(), Comments::default());
+                    self.lines.insert(0, Line { number: 1, text, step, recorded, comments });
+                }
+            }
+        }
+        self
+    }
+
+    #[must_use]
+    pub fn title(&self) -> Text {
+        self.head.captions.first().cloned().unwrap_or_else(|| Text::new(&self.name, &self.name))
+    }
+
+    /// Short form of the title.
+    #[must_use]
+    pub fn topic(&self) -> Option<Text> {
+        self.head.captions.get(1).cloned()
+    }
+
+    /// The text of the first steps, one for each list of outputs.
+    pub(crate) fn transcript<'a>(&self, outputs: impl Iterator<Item = &'a Vec<String>>) -> String {
+        let mut lines: Vec<&String> = self.head.lines.iter().collect();
+        for (line, outputs) in self.lines.iter().zip(outputs) {
+            lines.extend([&line.text].into_iter().chain(outputs).chain(&line.comments.lines));
+        }
+        lines.into_iter().flat_map(|line| [line, "\n"]).collect()
+    }
+}
+
+impl Comments {
+    fn add(&mut self, line: &str) -> Result<(), String> {
+        if let Some(english) = line.strip_prefix("#en ") {
+            if self.captions.len() == 2 {
+                return Err("a third caption: a step has at most a caption and a note".to_owned());
+            }
+            self.captions.push(Text::new(english, english));
+        } else if let Some(chinese) = line.strip_prefix("#zh ") {
+            let caption = self.captions.last_mut().ok_or("`#zh` needs an `#en` line before it")?;
+            chinese.clone_into(&mut caption.zh);
+        }
+        self.lines.push(line.to_owned());
+        Ok(())
+    }
+}

@@ -1,0 +1,182 @@
+//! The steps that describe what runs: `cluster`, `set` and `client`.
+
+use super::words::{self, Words};
+use crate::trace::{Client, Node, Protocol};
+use base::Duration;
+use sim::CacheLayout;
+use std::ops::RangeInclusive;
+
+pub(super) const NO_CLUSTER: &str = "a story begins with a cluster, such as `> cluster raft 3`";
+
+/// Numbers of machines with nodes. Trine has at most seven voters.
+const FOUNDERS: RangeInclusive<u64> = 2..=7;
+const SPARES: RangeInclusive<u64> = 1..=2;
+/// Numbers of machines that run a primary and a replica each.
+const STORE_MACHINES: RangeInclusive<u64> = 3..=7;
+/// Numbers of primaries if each store has a machine of its own.
+const LONE_PRIMARIES: RangeInclusive<u64> = 3..=4;
+const GOSSIP_NODES: RangeInclusive<u64> = 2..=100;
+const CLIENTS_MAX: usize = 8;
+pub(super) const LATENCY: RangeInclusive<Duration> =
+    Duration::from_micros(100)..=Duration::from_secs(2);
+
+/// What a story runs.
+#[derive(Clone, Debug)]
+pub(crate) struct Setup {
+    pub(crate) protocol: Protocol,
+    /// In the order in which the page places them on its ring. Empty before the step `cluster`.
+    pub(crate) nodes: Vec<Node>,
+    pub(crate) machines: usize,
+    /// Machines that run from the start. The others join when a step starts them.
+    pub(crate) founders: usize,
+    pub(crate) clients: Vec<Client>,
+    pub(crate) seed: u64,
+    /// Usual time of a message.
+    pub(crate) latency: Duration,
+    /// The config, instance or cache key of steps that name none.
+    pub(crate) key: Option<String>,
+    /// Number of nodes to which a node gossips in each round.
+    pub(crate) fanout: Option<usize>,
+    /// Share of the gossip messages that get lost.
+    pub(crate) loss_percent: u64,
+    /// Whether a step has acted. From then on, `set` would come too late.
+    pub(super) has_begun: bool,
+    pub(super) has_sweep: bool,
+}
+
+impl Default for Setup {
+    fn default() -> Self {
+        Self {
+            protocol: Protocol::Raft,
+            nodes: Vec::new(),
+            machines: 0,
+            founders: 0,
+            clients: Vec::new(),
+            seed: 1,
+            latency: Duration::from_millis(5),
+            key: None,
+            fanout: None,
+            loss_percent: 0,
+            has_begun: false,
+            has_sweep: false,
+        }
+    }
+}
+
+impl Setup {
+    /// Reads the rest of `cluster PROTOCOL N` or `cluster PROTOCOL N+M`.
+    pub(super) fn read_cluster(&mut self, words: &mut Words<'_>) -> Result<(), String> {
+        if !self.nodes.is_empty() {
+            return Err("a story has only one cluster: remove this line".to_owned());
+        }
+        self.protocol = match words.one_of("a protocol", &["raft", "distro", "gossip", "slots"])? {
+            "raft" => Protocol::Raft,
+            "distro" => Protocol::Distro,
+            "gossip" => Protocol::Gossip,
+            _ => Protocol::Slots,
+        };
+        let size = words.next("the number of nodes")?;
+        let count = |word, range| {
+            Ok::<_, String>(words::number(word, "a number of nodes", range)? as usize)
+        };
+        let (founders, spares) = match (self.protocol, size.split_once('+')) {
+            (Protocol::Gossip, _) => (count(size, GOSSIP_NODES)?, 0),
+            (Protocol::Slots, None) => {
+                return count(size, STORE_MACHINES).map(|it| self.pair_stores(it));
+            }
+            (Protocol::Slots, Some((primaries, replicas))) => {
+                let primaries = count(primaries, LONE_PRIMARIES)?;
+                (primaries + count(replicas, primaries as u64..=primaries as u64)?, 0)
+            }
+            (_, None) => (count(size, FOUNDERS)?, 0),
+            (_, Some((founders, spares))) => (count(founders, FOUNDERS)?, count(spares, SPARES)?),
+        };
+        (self.founders, self.machines) = (founders, founders + spares);
+        self.nodes = (0..self.machines).map(Node::new).collect();
+        Ok(())
+    }
+
+    /// Gives each machine a primary, and the replica of the next machine's primary.
+    fn pair_stores(&mut self, machines: usize) {
+        (self.founders, self.machines) = (machines, machines);
+        let replica = |machine| Node { letter: 'r', index: (machine + 1) % machines };
+        self.nodes = (0..machines).flat_map(|it| [Node::new(it), replica(it)]).collect();
+    }
+
+    /// Reads the rest of `set NAME VALUE`. Returns the name.
+    pub(super) fn read_setting(&mut self, words: &mut Words<'_>) -> Result<&'static str, String> {
+        if self.has_begun {
+            return Err("`set` comes too late: move it right after `cluster`".to_owned());
+        }
+        let name = words.one_of("a setting", &["seed", "latency", "key", "fanout", "loss"])?;
+        match (name, self.protocol == Protocol::Gossip) {
+            ("seed", _) => self.seed = words.number("a seed", 0..=u64::MAX)?,
+            ("latency", _) => self.latency = words.duration(LATENCY)?,
+            ("key", false) => self.key = Some(words.name("a key")?),
+            ("key", true) => return Err("`cluster gossip` has no keys".to_owned()),
+            ("fanout", true) => self.fanout = Some(words.number("a fanout", 1..=10)? as usize),
+            ("loss", true) => {
+                let percent = words.next("a share such as `10%`")?.trim_end_matches('%');
+                self.loss_percent = words::number(percent, "a percentage", 0..=50)?;
+            }
+            _ => return Err(format!("`set {name}` needs `cluster gossip` before it")),
+        }
+        Ok(name)
+    }
+
+    /// Reads the rest of `client NAME NODE`.
+    pub(super) fn read_client(&mut self, words: &mut Words<'_>) -> Result<(), String> {
+        let client = Client { id: words.name("a name")?, node: words.node(&self.nodes)? };
+        if self.callers().any(|known| known.id == client.id) {
+            return Err(format!("`{}` exists already: choose another name", client.id));
+        }
+        if self.clients.len() == CLIENTS_MAX {
+            return Err(format!("a story has at most {CLIENTS_MAX} clients"));
+        }
+        self.clients.push(client);
+        Ok(())
+    }
+
+    /// All who can send requests: the clients, and for each node a client that has its name.
+    pub(super) fn callers(&self) -> impl Iterator<Item = Client> {
+        let at_nodes = self.nodes.iter().map(|node| Client { id: node.to_string(), node: *node });
+        self.clients.iter().cloned().chain(at_nodes)
+    }
+
+    pub(crate) fn key(&self) -> &str {
+        self.key.as_deref().unwrap_or(match self.protocol {
+            Protocol::Raft | Protocol::Gossip => "value",
+            Protocol::Distro => "X",
+            Protocol::Slots => "order:9",
+        })
+    }
+
+    /// The machine on which a node or store runs. Faults hit whole machines.
+    pub(crate) fn machine(&self, node: Node) -> usize {
+        (node.index + self.machines - usize::from(node.letter == 'r')) % self.machines
+    }
+
+    pub(crate) fn nodes_on(&self, machine: usize) -> impl Iterator<Item = Node> {
+        self.nodes.iter().copied().filter(move |node| self.machine(*node) == machine)
+    }
+
+    /// Number of a store in the simulator.
+    pub(crate) fn store(&self, node: Node) -> usize {
+        self.machine(node) + if node.letter == 'r' { self.machines } else { 0 }
+    }
+
+    pub(crate) fn store_name(&self, store: usize) -> Node {
+        let mut nodes = self.nodes.iter().copied();
+        nodes.find(|node| self.store(*node) == store).expect("each store has a name")
+    }
+
+    pub(crate) fn cache_layout(&self) -> CacheLayout {
+        CacheLayout {
+            machines: self.machines,
+            stores_per_machine: self.nodes.len() / self.machines,
+            clients: 0,
+            persist: store::Persist::Everysec,
+            ..CacheLayout::default()
+        }
+    }
+}

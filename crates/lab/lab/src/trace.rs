@@ -1,0 +1,376 @@
+//! The result of a run. Its JSON form is all that the page of the lab knows.
+
+use base::Duration;
+use serde::{Serialize, Serializer};
+use std::fmt;
+
+/// Version of the JSON form. Readers skip unknown kinds of events, so new kinds need no new version.
+pub const FORMAT: u32 = 1;
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Trace {
+    pub format: u32,
+    pub source: &'static str,
+    /// Version of Trine. Another build may give another trace for the same text and seed.
+    pub version: &'static str,
+    pub story: String,
+    pub seed: u64,
+    pub protocol: Protocol,
+    /// The panel that shows the state of the nodes.
+    pub panel: &'static str,
+    /// Usual time of a message.
+    pub hop: Time,
+    /// The step that "write here" adds, with `{node}` in the place of the node.
+    pub write: String,
+    pub title: Text,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub topic: Option<Text>,
+    pub nodes: Vec<TracedNode>,
+    pub clients: Vec<Client>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key: Option<Key>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub spread: Option<Dissemination>,
+    pub steps: Vec<Passage>,
+    /// Sorted by time.
+    pub events: Vec<Event>,
+    /// The story with the outputs of this run.
+    pub text: String,
+    /// Outputs that differ from the recorded ones, steps that could not end, and violations found by checkers.
+    pub failures: Vec<String>,
+}
+
+/// Virtual time since the start of the story. In JSON: milliseconds with three decimals.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Time(pub Duration);
+
+impl Serialize for Time {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_f64(self.0.as_micros() as f64 / 1000.0)
+    }
+}
+
+impl fmt::Display for Time {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&format!("{:.3} s", self.0.as_secs_f64()))
+    }
+}
+
+/// A node, or a store of the cache: `n1`, `n2` and so on. `r1` is the store that starts as the replica of `n1`, in clusters with
+/// two stores on each machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Node {
+    pub(crate) letter: char,
+    /// Counts from 0, so it is one less than the number in the name.
+    pub(crate) index: usize,
+}
+
+impl Node {
+    pub(crate) const fn new(index: usize) -> Self {
+        Self { letter: 'n', index }
+    }
+}
+
+impl fmt::Display for Node {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", self.letter, self.index + 1)
+    }
+}
+
+impl Serialize for Node {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Text {
+    pub en: String,
+    pub zh: String,
+}
+
+impl Text {
+    pub(crate) fn new(en: impl Into<String>, zh: impl Into<String>) -> Self {
+        Self { en: en.into(), zh: zh.into() }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Protocol {
+    Raft,
+    Distro,
+    /// SWIM, by which nodes know each other.
+    Gossip,
+    /// Redis Cluster: hash slots, and the gossip of its bus.
+    Slots,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct TracedNode {
+    pub id: Node,
+    /// Number of its colour; none in clusters with more nodes than colours.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub colour: Option<usize>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Client {
+    pub id: String,
+    /// The node beside which it runs. It reaches what that node's machine reaches.
+    pub node: Node,
+}
+
+/// The key of a story about the cache.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Key {
+    pub name: String,
+    pub slot: u16,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Dissemination {
+    pub fanout: usize,
+    pub sweep: Vec<SweepRow>,
+}
+
+/// The cost of one piece of news in a cluster of one size.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SweepRow {
+    pub nodes: usize,
+    /// Rounds until all nodes know.
+    pub rounds: u32,
+    /// Size of one incremental exchange between two nodes, of which only one knows.
+    pub bytes: usize,
+    /// Size of the same exchange if it sends all members.
+    pub bytes_full: usize,
+}
+
+/// The part of a story that one caption describes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Passage {
+    /// End of the part.
+    pub at: Time,
+    /// Its steps and their outputs.
+    pub lines: Vec<String>,
+    pub say: Text,
+    pub note: Option<Text>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Event {
+    pub at: Time,
+    /// The node whose state changes, or that receives a request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub node: Option<Node>,
+    #[serde(flatten)]
+    pub kind: EventKind,
+    /// Whether the event is background, such as a heartbeat.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub routine: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(tag = "kind", rename_all = "lowercase")]
+pub enum EventKind {
+    /// All cut directions. `sides` is empty unless they separate the nodes into groups.
+    Network {
+        sides: Vec<Vec<Node>>,
+        cut: Vec<(Node, Node)>,
+    },
+    Message(Message),
+    Request {
+        id: usize,
+        client: String,
+        text: String,
+    },
+    Answer {
+        id: usize,
+        outcome: Outcome,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        text: Option<String>,
+    },
+    Process {
+        state: Process,
+    },
+    Disk {
+        slow: bool,
+    },
+    Role(Role),
+    /// The election timer or the write lease ends at `until`, and lasts at most `full`.
+    Timer {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        until: Option<Time>,
+        full: Time,
+    },
+    /// An entry has become durable.
+    Append(LogEntry),
+    /// The entries from `index` on are removed. `value` lists their values.
+    Truncate {
+        index: u64,
+        value: String,
+    },
+    /// The entries up to `index` are committed. `value` lists the values of those that were not before.
+    Commit {
+        index: u64,
+        value: String,
+    },
+    Record(Record),
+    /// The instance with this name has died.
+    Crash {
+        key: String,
+    },
+    /// Checksum of the records of one owner, shortened.
+    Digest {
+        owner: Node,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        sum: Option<String>,
+    },
+    Learn {
+        round: u32,
+    },
+    /// Newer news has replaced what the node knows.
+    Forget,
+    /// The slots that a store claims, as first and last slot.
+    Slots {
+        ranges: Vec<(u16, u16)>,
+    },
+    Opinion {
+        about: Node,
+        state: Health,
+    },
+    Vote {
+        #[serde(rename = "for")]
+        candidate: Node,
+        term: u64,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Message {
+    pub from: Node,
+    pub to: Node,
+    #[serde(rename = "type")]
+    pub name: &'static str,
+    /// What it carries, as words.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
+    /// Time at which it reaches its receiver or a cut.
+    pub end: Time,
+    pub fate: Fate,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub reply: bool,
+    /// If it carries the news of a story about gossip: the round in which it was sent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub round: Option<u32>,
+    /// Whether its receiver knew the news already.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub duplicate: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Fate {
+    Arrived,
+    Lost,
+    /// It waits at a cut. If it is delivered after the heal, that is a second message.
+    Held,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Outcome {
+    Ok,
+    /// A read that its node could not confirm, and has marked so.
+    Stale,
+    /// The request has had no effect.
+    Refused,
+    /// A write that may or may not take effect.
+    Unknown,
+}
+
+impl fmt::Display for Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Ok => "ok",
+            Self::Stale => "stale",
+            Self::Refused => "refused",
+            Self::Unknown => "unknown",
+        })
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Process {
+    #[default]
+    Up,
+    Paused,
+    Stopped,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Role {
+    /// `leader`, `follower`, `pre-candidate`, `candidate`, `peer`, `primary` or `replica`.
+    pub role: &'static str,
+    /// Term of Raft, or epoch of the slots.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub term: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub votes: Option<usize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub needs: Option<usize>,
+    /// Primary of a replica.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub of: Option<Node>,
+}
+
+impl Role {
+    pub(crate) const fn new(role: &'static str, term: Option<u64>) -> Self {
+        Self { role, term, votes: None, needs: None, of: None }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct LogEntry {
+    pub index: u64,
+    pub term: u64,
+    /// What a client has written; none in a no-op, and in Trine's own entries.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
+    /// Whether it is an entry of Trine itself, such as a change of the members.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub internal: bool,
+}
+
+/// The registration of an instance.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Record {
+    pub key: String,
+    pub owner: Node,
+    /// The versions of a key are numbered in the order of their creation.
+    pub version: usize,
+    pub state: Listing,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Listing {
+    Listed,
+    /// Its owner has been gone for too long.
+    Hidden,
+    Gone,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Health {
+    Ok,
+    /// Suspected by this store.
+    Pfail,
+    /// Suspected by a majority of the primaries.
+    Fail,
+}

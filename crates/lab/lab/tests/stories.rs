@@ -1,0 +1,49 @@
+//! Each story is a test: its outputs must equal the recorded ones. `UPDATE_GOLDENFILES=1` records them anew; then read the
+//! captions, which may have become false.
+
+use lab::{STORIES, find_story};
+use std::path::Path;
+
+fn check(test: &str) {
+    let name = test.replace('_', "-");
+    let trace = find_story(&name).expect("a story").play();
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("stories/{name}.txt"));
+    testkit::golden(&file, &trace.text);
+    let violations: Vec<_> =
+        trace.failures.iter().filter(|it| !it.contains("`: recorded `")).collect();
+    assert!(violations.is_empty(), "{violations:?}");
+    let captions =
+        trace.steps.iter().flat_map(|step| [Some(&step.say), step.note.as_ref()]).flatten();
+    let captions: Vec<_> = captions.chain([&trace.title]).chain(&trace.topic).collect();
+    assert_eq!(
+        captions.len(),
+        trace.text.matches("#en ").count(),
+        "each caption has a moment of its own"
+    );
+    assert_eq!(
+        captions.len(),
+        trace.text.matches("#zh ").count(),
+        "each caption has both languages"
+    );
+}
+
+macro_rules! stories {
+    ($($name:ident)+) => {
+        $(#[test] fn $name() { check(stringify!($name)) })+
+
+        #[test]
+        fn every_story_is_listed_and_tested() {
+            let listed: Vec<String> = STORIES.iter().map(|story| story.name.replace('-', "_")).collect();
+            assert_eq!(listed, [$(stringify!($name)),+]);
+            let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("stories").read_dir();
+            assert_eq!(files.expect("the folder of stories").count(), listed.len());
+        }
+    };
+}
+
+stories! {
+    election sally bob_and_tom old_log_cannot_lead batching transfer
+    responsible_node new_node verify_and_repair node_dies two_plus_one
+    rumour moved failover three_plus_three
+    strong_or_eventual stale_list
+}

@@ -1,5 +1,6 @@
 import { svelte } from '@sveltejs/vite-plugin-svelte'
 import { defineConfig } from 'vitest/config'
+import { standalone } from './scripts/standalone.ts'
 
 /** Server behind `npm run dev`. */
 const server = process.env.TRINE_SERVER ?? 'http://127.0.0.1:8848'
@@ -7,7 +8,7 @@ const server = process.env.TRINE_SERVER ?? 'http://127.0.0.1:8848'
 export default defineConfig({
   // Relative, so that the console also works below a path of a reverse proxy.
   base: './',
-  plugins: [svelte({ configFile: false })],
+  plugins: [svelte({ configFile: false }), standalone()],
   build: {
     target: 'es2023',
     // Inlined files would need a weaker content security policy.

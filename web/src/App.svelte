@@ -13,6 +13,7 @@
   import StaleNotice from './components/StaleNotice.svelte'
   import { cluster } from './lib/cluster.svelte'
   import { drawFavicon } from './lib/favicon'
+  import { hasLab } from './lib/has_lab.svelte'
   import { handleKey } from './lib/keys'
   import { rights } from './lib/me.svelte'
   import { notice } from './lib/notice.svelte'
@@ -47,10 +48,11 @@
 
   live.start()
   rights.start()
+  hasLab.start()
 
   $effect(() => {
-    document.documentElement.lang = preferences.language === 'zh' ? 'zh-CN' : 'en'
-    document.documentElement.dataset.theme = preferences.theme
+    // `trine lab serve` has no node.
+    if (hasLab.current && live.problem?.status === 404) location.replace('#/lab')
   })
   $effect(() => {
     const nodes = cluster.nodes.map((node) => ({ colour: cluster.colourNumber(node), isApart: cluster.apart.includes(node) }))

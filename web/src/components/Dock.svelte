@@ -1,6 +1,6 @@
 <!-- Navigation on a phone. -->
 <script lang="ts">
-  import { NAVIGATION, parentPage } from '../lib/pages'
+  import { navigation, parentPage } from '../lib/pages'
   import { link, router } from '../lib/router.svelte'
   import { t } from '../lib/text'
   import Icon from './Icon.svelte'
@@ -10,7 +10,7 @@
 </script>
 
 <nav class="dock" aria-label={t('frame.nav')}>
-  {#each NAVIGATION.filter(({ page }) => SHOWN.includes(page)) as { page, text, icon } (page)}
+  {#each navigation().filter(({ page }) => SHOWN.includes(page)) as { page, text, icon } (page)}
     <a href={link(page)} aria-current={parentPage(router.route.page) === page ? 'page' : undefined}><Icon name={icon} /><span>{t(text)}</span></a>
   {/each}
   <button onclick={more}><Icon name="more" /><span>{t('frame.more')}</span></button>

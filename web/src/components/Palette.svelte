@@ -5,7 +5,7 @@
   import type { ConfigSummary, List, ServiceSummary } from '../api/types'
   import { match } from '../lib/match'
   import { configCommand, serviceCommand } from '../lib/page_commands'
-  import { NAVIGATION } from '../lib/pages'
+  import { navigation } from '../lib/pages'
   import { preferences } from '../lib/preferences.svelte'
   import { link, router } from '../lib/router.svelte'
   import { t } from '../lib/text'
@@ -30,7 +30,7 @@
 
   const open = (href: string) => () => (location.hash = href)
   const own = $derived<Entry[]>([
-    ...NAVIGATION.map(({ page, text, icon }) => ({ text: t(text), detail: t('palette.page'), icon, run: open(link(page)) })),
+    ...navigation().map(({ page, text, icon }) => ({ text: t(text), detail: t('palette.page'), icon, run: open(link(page)) })),
     { text: t('palette.theme'), detail: t('palette.action'), icon: 'theme', run: preferences.switchTheme },
     { text: t('palette.language'), detail: t('palette.action'), icon: 'more', run: preferences.switchLanguage },
     ...(session.login ? [{ text: t('palette.leave'), detail: t('palette.action'), icon: 'leave' as const, command: 'trine logout', run: logOut }] : []),

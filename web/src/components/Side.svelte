@@ -6,7 +6,7 @@
   import type { List } from '../api/types'
   import { cluster } from '../lib/cluster.svelte'
   import { count } from '../lib/format'
-  import { NAVIGATION, parentPage } from '../lib/pages'
+  import { navigation, parentPage } from '../lib/pages'
   import { preferences } from '../lib/preferences.svelte'
   import { DEFAULT_NAMESPACE, link, router } from '../lib/router.svelte'
   import { t } from '../lib/text'
@@ -38,7 +38,7 @@
   </a>
   <button class="find" onclick={find}><Icon name="search" /><span>{t('frame.find')}</span><kbd>Ctrl K</kbd></button>
   <nav aria-label={t('frame.nav')}>
-    {#each NAVIGATION as { page, text, icon } (page)}
+    {#each navigation() as { page, text, icon } (page)}
       <a href={link(page)} aria-current={parentPage(router.route.page) === page ? 'page' : undefined}>
         <Icon name={icon} /><span>{t(text)}</span>
         {#if counts.data?.[page] !== undefined}<small>{count(counts.data[page])}</small>{/if}

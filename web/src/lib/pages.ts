@@ -1,4 +1,5 @@
 import type { IconName } from '../components/Icon.svelte'
+import { hasLab } from './has_lab.svelte'
 import type { TextKey } from './text'
 
 interface PageLink {
@@ -7,8 +8,7 @@ interface PageLink {
   icon: IconName
 }
 
-/** Pages of the navigation. */
-export const NAVIGATION: PageLink[] = [
+const PAGES: PageLink[] = [
   { page: '', text: 'nav.overview', icon: 'overview' },
   { page: 'services', text: 'nav.services', icon: 'services' },
   { page: 'configs', text: 'nav.configs', icon: 'configs' },
@@ -18,6 +18,10 @@ export const NAVIGATION: PageLink[] = [
   { page: 'cluster', text: 'nav.cluster', icon: 'cluster' },
   { page: 'access', text: 'nav.access', icon: 'access' },
 ]
+const LAB: PageLink = { page: 'lab', text: 'nav.lab', icon: 'lab' }
+
+/** Pages of the navigation. */
+export const navigation = () => (hasLab.current ? [...PAGES, LAB] : PAGES)
 
 /** Page of the navigation that contains a detail page. */
 export const parentPage = (page: string) => ({ service: 'services', config: 'configs' })[page] ?? page

@@ -27,6 +27,12 @@ class Preferences {
     this.#store()
   }
 
+  /** Sets language and theme of the document. */
+  apply = () => {
+    document.documentElement.lang = this.language === 'zh' ? 'zh-CN' : 'en'
+    document.documentElement.dataset.theme = this.theme
+  }
+
   #store() {
     localStorage.setItem(STORAGE_KEY, JSON.stringify({ language: this.language, theme: this.theme }))
   }

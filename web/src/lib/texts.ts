@@ -1,4 +1,4 @@
-// Every text of the console: English, then Chinese. `{name}` is a value; both languages have the same ones.
+// Every text of the console, except those of the lab: English, then Chinese. `{name}` is a value; both languages have the same ones.
 // `{n|service|services}` is the first form if the value `n` is 1, otherwise the second.
 // Texts are plain sentences. Names, ids, commands and the words of Nacos (Data ID, Leader) are not translated.
 
@@ -27,6 +27,9 @@ export const texts = {
   'nav.explain': ['Explain', '溯源'],
   'nav.cluster': ['Cluster', '集群'],
   'nav.access': ['Access', '权限'],
+  'nav.lab': ['Lab', '实验室'],
+  'lab.invite': ['Watch Raft, Distro and gossip at work, and break them.', '观看 Raft、Distro 和 Gossip 如何工作，再亲手制造故障。'],
+  'lab.open': ['Open the lab', '进入实验室'],
   'time.agreed': ['All nodes agreed during the last hour', '最近一小时各节点数据一致'],
   'time.differed': ['The nodes differed {n|once|{n} times} during the last hour', '最近一小时各节点有 {n} 次不一致'],
   'time.hint': ['The last hour: one line per node, broken while it listed other instances than the others. Drag to look back.', '最近一小时：每条线是一个节点，断开处表示它列出的实例与其他节点不同。拖动可回看。'],

@@ -4,6 +4,7 @@
   import type { CacheStatus, Cluster, ConfigSummary, List, Load, ServiceSummary, Warnings } from '../api/types'
   import Attention from '../components/Attention.svelte'
   import ClusterPicture from '../components/ClusterPicture.svelte'
+  import Icon from '../components/Icon.svelte'
   import Page from '../components/Page.svelte'
   import Plane from '../components/Plane.svelte'
   import ProblemView from '../components/ProblemView.svelte'
@@ -14,6 +15,7 @@
   import { cluster } from '../lib/cluster.svelte'
   import { curl, showCommand } from '../lib/command.svelte'
   import { bytes, count } from '../lib/format'
+  import { hasLab } from '../lib/has_lab.svelte'
   import { link, router } from '../lib/router.svelte'
   import { t, type TextKey } from '../lib/text'
   import { cacheOutage } from '../lib/warnings'
@@ -61,6 +63,9 @@
     <Headline warnings={known?.items} />
     <ClusterPicture {clients} />
   </div>
+  {#if hasLab.current}
+    <p class="invitation"><Icon name="lab" /><span class="grow">{t('lab.invite')}</span><a class="button strong" href="#/lab">{t('lab.open')}</a></p>
+  {/if}
   <div class="planes">
     <Plane title={t('plane.registry')} href={link('services')} figures={[
       figure('figure.services', status.counts.services),
@@ -90,6 +95,7 @@
 
 <style>
   .top { display: grid; grid-template-columns: minmax(0, 1fr) 400px; gap: var(--s5); align-items: center; }
+  .invitation { display: flex; align-items: center; gap: var(--s3); padding: var(--s2) var(--s2) var(--s2) var(--s4); border-radius: var(--round); background: var(--paper); }
   .planes { display: grid; grid-template-columns: repeat(4, minmax(0, 1fr)); border-block: 1px solid var(--line); }
   .two { display: grid; grid-template-columns: repeat(2, minmax(0, 1fr)); gap: var(--s7); margin-top: var(--s2); }
   @media (max-width: 1180px) {

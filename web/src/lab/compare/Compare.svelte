@@ -1,0 +1,59 @@
+<!-- The same faults for each protocol, the measures of one fault, and three questions. -->
+<script lang="ts">
+  import { router } from '../../lib/router.svelte'
+  import Key from '../components/Key.svelte'
+  import { compareLink, NETWORKS, SIZES } from '../links'
+  import { local, t } from '../text'
+  import type { Comparison, StorySummary } from '../trace'
+  import { adviceFor, type Answers } from './advice'
+  import Matrix from './Matrix.svelte'
+  import Measures from './Measures.svelte'
+  import Questions from './Questions.svelte'
+
+  let { comparison, stories, canRun }: { comparison: Comparison; stories: StorySummary[]; canRun: boolean } = $props()
+
+  let answers = $state<Answers>({})
+  const { nodes, network, faults, length, from, until } = $derived(comparison)
+  const advice = $derived(adviceFor(answers))
+  const fault = $derived(faults.find(({ id }) => id === router.route.query.get('fault')) ?? faults.find(({ sides }) => sides.length > 1) ?? faults[0])
+</script>
+
+<svelte:head><title>{t('compare.title')} · Trine</title></svelte:head>
+
+<header>
+  <h1>{t('compare.title')}</h1>
+  <span class="grow"></span>
+  {#if canRun}
+    <div class="tabs" role="group" aria-label={t('compare.size')}>
+      {#each SIZES as n}<button aria-pressed={n === nodes} onclick={() => (location.hash = compareLink({ nodes: n, network }))}>{t('compare.nodes', { n })}</button>{/each}
+    </div>
+    <div class="tabs" role="group" aria-label={t('compare.network')}>
+      {#each NETWORKS as each}<button aria-pressed={each === network} onclick={() => (location.hash = compareLink({ nodes, network: each }))}>{t(`compare.${each}`)}</button>{/each}
+    </div>
+  {:else}<small>{t('compare.nodes', { n: nodes })} · {t(`compare.${network}`)}</small>{/if}
+</header>
+<div id="page">
+  {#if comparison.say}<p class="caption">{local(comparison.say)}</p>{/if}
+  <div class="axis">
+    <small>{t('compare.axis', { length, from, until })}</small>
+    <Key items={[['accepted', 'compare.accepted'], ['stale', 'compare.stale'], ['refused', 'compare.refused']]} />
+  </div>
+  <Matrix {comparison} current={fault} advised={advice} />
+  <div class="below">
+    <Measures {comparison} {fault} advised={advice} />
+    <Questions bind:answers {advice} {stories} />
+  </div>
+</div>
+<footer class="command"><span aria-hidden="true">$</span><code>trine lab compare --nodes {nodes} --network {network}</code></footer>
+
+<style>
+  #page { gap: var(--s1); }
+  .axis { display: flex; flex-wrap: wrap; justify-content: space-between; gap: 0 var(--s4); }
+  .below { display: grid; grid-template-columns: minmax(0, 1fr) 360px; gap: var(--s4) var(--s6); padding-top: var(--s3); border-top: 1px solid var(--line); }
+  @media (max-width: 1200px) {
+    .below { grid-template-columns: minmax(0, 1fr); }
+  }
+  @media (max-width: 760px) {
+    .command { display: none; }
+  }
+</style>

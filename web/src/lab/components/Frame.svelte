@@ -1,0 +1,68 @@
+<script lang="ts">
+  import '../drawing.css'
+  import '../lab.css'
+  import { router } from '../../lib/router.svelte'
+  import Compare from '../compare/Compare.svelte'
+  import { COMPARE, compareLink, currentSetup } from '../links'
+  import { type Contents, type Source, SourceError } from '../source'
+  import { t } from '../text'
+  import Loaded from './Loaded.svelte'
+  import Side from './Side.svelte'
+  import Story from './Story.svelte'
+
+  let { source }: { source: Source } = $props()
+
+  let contents = $state.raw<Contents>()
+  const name = $derived(router.route.parts[0] || (contents?.stories[0]?.story ?? COMPARE))
+  const [fault, protocol] = $derived(router.route.parts.slice(1))
+  const { nodes, network } = $derived(currentSetup())
+  const isComparison = $derived(name === COMPARE && contents?.hasComparison)
+  /** A file with one story needs no list. */
+  const isAlone = $derived(contents !== undefined && contents.stories.length + Number(contents.hasComparison) < 2)
+
+  async function loadCell() {
+    const { faults } = await source.comparison({ nodes, network })
+    const run = faults.find(({ id }) => id === fault)?.runs[protocol]
+    if (!run) throw new SourceError(t('error.absent', { name: `${fault}/${protocol}` }))
+    return source.cell(run)
+  }
+
+  function skip(event: Event) {
+    event.preventDefault()
+    document.getElementById('main')?.focus()
+  }
+</script>
+
+<a class="skip" href="#main" onclick={skip}>{t('frame.skip')}</a>
+<div class={['frame lab', { alone: isAlone }]}>
+  <Side {contents} current={name} {isAlone} />
+  <main id="main" tabindex="-1">
+    <Loaded load={async () => (contents = await source.contents())}>
+      {#snippet children({ stories })}
+        {#key JSON.stringify([name, fault, protocol, nodes, network])}
+          {#if !isComparison}
+            <Loaded load={() => source.story(name)} waiting={t('frame.running')}>
+              {#snippet children(trace)}<Story {trace} {source} isBuiltIn={source.branch !== undefined} />{/snippet}
+            </Loaded>
+          {:else if protocol}
+            <Loaded load={loadCell} waiting={t('frame.running')}>
+              {#snippet children(trace)}<Story {trace} {source} up="{compareLink({ nodes, network })}&fault={encodeURIComponent(fault)}" />{/snippet}
+            </Loaded>
+          {:else}
+            <Loaded load={() => source.comparison({ nodes, network })} waiting={t('compare.running')}>
+              {#snippet children(comparison)}<Compare {comparison} {stories} canRun={source.branch !== undefined} />{/snippet}
+            </Loaded>
+          {/if}
+        {/key}
+      {/snippet}
+    </Loaded>
+  </main>
+</div>
+
+<style>
+  .alone { grid-template: auto minmax(0, 1fr) / minmax(0, 1fr); max-width: 1180px; margin: auto; }
+  .alone main { height: auto; border: 0; }
+  @media (max-width: 760px) {
+    .frame { grid-template-rows: auto minmax(0, 1fr); }
+  }
+</style>

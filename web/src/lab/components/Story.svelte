@@ -1,0 +1,143 @@
+<script lang="ts">
+  import { onDestroy, untrack } from 'svelte'
+  import Icon from '../../components/Icon.svelte'
+  import { router } from '../../lib/router.svelte'
+  import Logs from '../panels/Logs.svelte'
+  import Records from '../panels/Records.svelte'
+  import Slots from '../panels/Slots.svelte'
+  import Spread from '../panels/Spread.svelte'
+  import { Player } from '../player.svelte'
+  import { Recording } from '../recording'
+  import { type Source, SourceError } from '../source'
+  import { local, t } from '../text'
+  import type { Trace } from '../trace'
+  import Caption from './Caption.svelte'
+  import Controls from './Controls.svelte'
+  import Drawing from './Drawing.svelte'
+  import Failure from './Failure.svelte'
+  import Script from './Script.svelte'
+
+  const PANELS = { logs: Logs, records: Records, spread: Spread, slots: Slots }
+
+  interface Props {
+    trace: Trace
+    source: Source
+    /** Whether the program knows the story by its name. */
+    isBuiltIn?: boolean
+    /** Link to the comparison that contains this run. */
+    up?: string
+  }
+  let { trace: original, source, isBuiltIn = false, up }: Props = $props()
+
+  const linkedStep = $derived((Math.floor(Number(router.route.query.get('step'))) || 1) - 1)
+  const player = untrack(() => new Player(new Recording(original), linkedStep))
+  let withRoutine = $state(false)
+  /** The recordings that free play has left, and the times at which it did. */
+  let earlier = $state.raw<{ recording: Recording; at: number }[]>([])
+  let isRunning = $state(false)
+  let problem = $state.raw<SourceError>()
+
+  const recording = $derived(player.recording)
+  const trace = $derived(recording.trace)
+  const isStage = $derived(router.route.query.get('view') !== 'spacetime')
+  const Panel = $derived(PANELS[trace.panel])
+  const file = $derived(`${original.story.replace(/[^\w.-]/g, '-')}.txt`)
+
+  // The address names the step, so that it can be shared.
+  $effect(() => {
+    if (linkedStep !== untrack(() => player.step)) untrack(() => player.jump(linkedStep))
+  })
+  $effect(() => {
+    const step = player.step
+    untrack(() => router.update({ step: step > 0 ? String(step + 1) : '' }))
+  })
+  onDestroy(player.halt)
+
+  async function addLine(line: string) {
+    const left = { recording, at: player.now }
+    isRunning = true
+    problem = undefined
+    try {
+      player.seek(left.at, new Recording(await source.branch!(trace, left.at, line)))
+      earlier = [...earlier, left]
+      player.toggle()
+    } catch (error) {
+      if (!(error instanceof SourceError)) throw error
+      problem = error
+    } finally {
+      isRunning = false
+    }
+  }
+
+  function undo() {
+    const { recording, at } = earlier.at(-1)!
+    earlier = earlier.slice(0, -1)
+    problem = undefined
+    player.seek(at, recording)
+  }
+
+  function press(event: KeyboardEvent) {
+    const target = event.target as Element
+    if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || target.closest('[popover], select, .scrolls')) return
+    const actions: Record<string, (() => void) | undefined> = {
+      ArrowRight: player.next,
+      ArrowLeft: player.back,
+      Home: () => player.jump(0),
+      End: () => player.jump(Infinity),
+      ' ': target.closest('button') ? undefined : player.toggle,
+    }
+    const action = actions[event.key]
+    if (!action) return
+    event.preventDefault()
+    action()
+  }
+</script>
+
+<svelte:head><title>{local(original.title)} · Trine</title></svelte:head>
+<svelte:window onkeydown={press} />
+
+<Controls {player} />
+<header>
+  {#if up}<a class="up" href={up} aria-label={t('compare.back')}><Icon name="back" /></a>{/if}
+  <h1>{local(original.title)}</h1>
+  <span class="grow"></span>
+  <div class="tabs">
+    <button aria-pressed={isStage} onclick={() => router.update({ view: '' })}>{t('view.stage')}</button>
+    <button aria-pressed={!isStage} onclick={() => router.update({ view: 'spacetime' })}>{t('view.spacetime')}</button>
+    {#if recording.events('message').some(({ routine }) => routine)}
+      <label><input type="checkbox" bind:checked={withRoutine} onkeydown={(event) => event.key === ' ' && event.stopPropagation()}>{t('view.routine')}</label>
+    {/if}
+  </div>
+</header>
+<div id="page">
+  {#if trace.failures.length > 0}<Failure title={t('error.failures', { n: trace.failures.length })} lines={trace.failures} />{/if}
+  {#if problem}<Failure title={problem.message} lines={problem.details} />{/if}
+  <div class="story" aria-busy={isRunning}>
+    <Caption {recording} step={player.step} />
+    <Drawing {player} {isStage} {withRoutine} addLine={source.branch && !isRunning ? addLine : undefined} canPlay={source.branch !== undefined} />
+    <Script {player} {file} changedAt={earlier.length > 0 ? Math.min(...earlier.map(({ at }) => at)) : undefined}>
+      {#if isRunning}{t('play.running')}
+      {:else if earlier.length > 0}{t('play.changed')} <button class="undo" onclick={undo}>{t('play.undo')}</button>
+      {:else}{t(source.branch ? 'play.hint' : 'play.recorded')}{/if}
+    </Script>
+    <Panel {recording} moment={player.state} />
+  </div>
+</div>
+<footer class="command">
+  <span aria-hidden="true">$</span><code>trine lab run {isBuiltIn && earlier.length === 0 ? original.story : file} --seed {trace.seed}</code>
+</footer>
+
+<style>
+  #page { display: block; }
+  .story { display: grid; grid-template-columns: minmax(0, 1fr) 228px; gap: 0 var(--s5); }
+  [aria-busy="true"] { cursor: progress; }
+  label { display: flex; align-items: center; gap: 6px; padding: 0 var(--s1) 0 10px; font: var(--t-row); color: var(--ink-2); white-space: nowrap; cursor: pointer; }
+  input { margin: 0; accent-color: var(--ink); }
+  .undo { text-decoration: underline; color: var(--ink); }
+  @media (max-width: 1100px) {
+    .story { display: flex; flex-direction: column; }
+  }
+  @media (max-width: 760px) {
+    .command { display: none; }
+  }
+</style>

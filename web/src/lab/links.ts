@@ -1,0 +1,19 @@
+// Addresses in the lab: `#/lab/STORY?step=9&view=spacetime`, `#/lab/compare?nodes=5&network=lan`, `#/lab/compare/FAULT/PROTOCOL`.
+
+import { format, router } from '../lib/router.svelte'
+import type { Setup } from './trace'
+
+export const COMPARE = 'compare'
+export const SIZES = [3, 5, 7]
+export const NETWORKS = ['lan', 'wan'] as const
+
+export const storyLink = (story: string) => format({ page: 'lab', parts: [story], query: new URLSearchParams() })
+
+/** Link to the comparison, or to a cell with the ids of its fault and protocol. */
+export const compareLink = ({ nodes, network }: Setup, ...cell: string[]) =>
+  format({ page: 'lab', parts: [COMPARE, ...cell], query: new URLSearchParams({ nodes: String(nodes), network }) })
+
+export function currentSetup(): Setup {
+  const { query } = router.route
+  return { nodes: SIZES.find((nodes) => String(nodes) === query.get('nodes')) ?? 5, network: query.get('network') === 'wan' ? 'wan' : 'lan' }
+}

@@ -1,0 +1,79 @@
+<script lang="ts">
+  import { clamp, distinct } from '../geometry'
+  import { textWidth } from '../measure'
+  import type { Recording, State } from '../recording'
+  import { t } from '../text'
+  import { appliedEntry, copiesOf, entryLook, entryText, indexesOf, removedAt, termHue } from './logs'
+  import NodeTable from './NodeTable.svelte'
+  import Panel from './Panel.svelte'
+
+  /** A narrower column has short words. */
+  const ROOMY_COLUMN = 200
+
+  let { recording, moment }: { recording: Recording; moment: State } = $props()
+
+  let width = $state(0)
+  const isNarrow = $derived(width < 640)
+  const values = $derived(distinct(recording.events('append').flatMap(({ value }) => value ?? [])))
+  const longest = $derived(Math.max(20, ...values.map((value) => textWidth(value, 'code'))))
+  const resultWidth = $derived(isNarrow ? clamp(longest + 18, 50, 110) : clamp(longest + 80, 110, 220))
+  const columnMin = $derived(Math.max(longest + (isNarrow ? 34 : 54), isNarrow ? 70 : 112, recording.events('truncate').length > 0 ? (isNarrow ? 86 : 140) : 0))
+  const indexes = $derived(indexesOf(recording, moment, Math.max(2, Math.floor((width - resultWidth - 26) / columnMin))))
+  const isRoomy = $derived((width - resultWidth) / indexes.length >= ROOMY_COLUMN)
+  const newest = $derived(Math.max(...moment.nodes.map((node) => appliedEntry(node)?.index ?? 0)))
+</script>
+
+<Panel title="logs.title" key={[['dashed', 'logs.uncommitted'], ['solid', 'logs.just_now'], ['tinted', 'logs.committed'], ['struck', 'logs.removed']]} bind:width>
+  <NodeTable {recording} {moment} name={t('logs.title')}>
+    {#snippet head()}
+      {#each indexes as index}
+        {const copies = $derived(copiesOf(moment, index))}
+        <th scope="col">
+          {isRoomy ? t('logs.entry', { index }) : `#${index}`}
+          {#if copies.length > 0}
+            · {#each copies as { term, count }, at}{at > 0 ? '+' : ''}<b class="who {termHue(recording, term)}">{count}</b>{/each}{isRoomy ? ` ${t('logs.copies', { count: moment.nodes.length })}` : `/${moment.nodes.length}`}
+          {/if}
+        </th>
+      {/each}
+      <th scope="col" class="result" style:width="{resultWidth}px">{t('logs.value')}</th>
+    {/snippet}
+    {#snippet cells(node)}
+      {#each indexes as index}
+        {const entry = $derived(node.log.get(index))}
+        {const removed = $derived(removedAt(node, index))}
+        <td>
+          <div class="pair">
+            {#if removed}<del>{entryText(removed)}<span class="unseen">{t('logs.removed')}</span></del>{/if}
+            {#if entry}
+              <span class="cell {termHue(recording, entry.term)} {entryLook(node, entry)}" title={entryText(entry)}>
+                {#if entry.value}<span class="value">{entry.value}</span>{:else}<em class={isNarrow || (removed && !isRoomy) ? 'unseen' : 'value'}>{entryText(entry)}</em>{/if}
+                <small>{isRoomy ? t('stage.term', { term: entry.term }) : `t${entry.term}`}</small>
+                <span class="unseen">{t(index > node.commit ? 'logs.uncommitted' : 'logs.committed')}</span>
+              </span>
+            {:else}<span class="cell vacant"></span>{/if}
+          </div>
+        </td>
+      {/each}
+      {const applied = $derived(appliedEntry(node))}
+      {const isStale = $derived((applied?.index ?? 0) < newest)}
+      <td class={['result', { warn: isStale }]}>
+        <code>{isStale && isNarrow ? '≠' : ''}{applied?.value ?? '–'}</code>
+        {#if isStale}<small class={{ unseen: isNarrow }}>{t('logs.old')}</small>{/if}
+      </td>
+    {/snippet}
+  </NodeTable>
+</Panel>
+
+<style>
+  .pair { display: flex; align-items: center; gap: var(--s1); }
+  .value { overflow: hidden; text-overflow: ellipsis; }
+  .cell small { margin-left: auto; }
+  del { position: relative; max-width: 50%; padding: 1px var(--s2); overflow: hidden; text-overflow: ellipsis; border-radius: 4px; background: var(--bad-wash); color: var(--bad); font-weight: 600; }
+  .result { padding: 0 0 0 var(--s3); }
+  .result small { color: inherit; }
+  @media (max-width: 760px) {
+    th, .cell small { font-size: 11px; }
+    .result { padding-left: var(--s1); }
+    del { padding-inline: 3px; font-size: 12px; }
+  }
+</style>

@@ -1,0 +1,37 @@
+// The logs of the nodes, side by side. An entry has the colour of the leader that made it.
+
+import { clamp, distinct, range } from '../geometry'
+import type { Entry, NodeState, Recording, State } from '../recording'
+import { t } from '../text'
+
+/** At most `columns` indexes. They follow the newest entry. */
+export function indexesOf(recording: Recording, { nodes }: State, columns: number): number[] {
+  const all = distinct(recording.events('append').map(({ index }) => index))
+  if (all.length === 0) return []
+  const first = Math.min(...all)
+  const count = Math.min(columns, Math.max(...all) - first + 1)
+  const newest = Math.max(first, ...nodes.flatMap(({ log }) => [...log.keys()]))
+  return range(count).map((at) => clamp(newest - count + 1, first, newest) + at)
+}
+
+export const termHue = (recording: Recording, term: number) => recording.hue(recording.events('role').find((event) => event.role === 'leader' && event.term === term)?.node)
+
+export const entryText = ({ value, internal }: Entry) => value ?? t(internal ? 'logs.internal' : 'logs.empty')
+
+export function entryLook({ commit, earlierCommit }: NodeState, { index, value }: Entry) {
+  return index > commit ? 'dashed' : value && index > earlierCommit ? 'solid' : 'tinted'
+}
+
+/** The entry that a node has removed at an index, unless it has the same one again. */
+export const removedAt = ({ removed, log }: NodeState, index: number) => removed.findLast((entry) => entry.index === index && entry.term !== log.get(index)?.term)
+
+/** The newest committed entry with a value. */
+export function appliedEntry({ log, commit }: NodeState): Entry | undefined {
+  return [...log.values()].filter(({ index, value }) => value && index <= commit).sort((a, b) => a.index - b.index).at(-1)
+}
+
+/** Number of nodes that have each term's entry at an index. */
+export function copiesOf({ nodes }: State, index: number) {
+  const terms = nodes.flatMap(({ log }) => log.get(index)?.term ?? [])
+  return distinct(terms).map((term) => ({ term, count: terms.filter((each) => each === term).length }))
+}

@@ -1,0 +1,157 @@
+// The stage: nodes on a ring, links, the cut, the messages of this step, and the clients.
+
+import { cardsOf, clientName } from './cards'
+import { between, clamp, distance, distinct, line, type Point, towards } from './geometry'
+import type { Layout } from './layout'
+import { shorten, textWidth } from './measure'
+import { isCut, type NodeState, type Recording, type State, timeLeft } from './recording'
+import { type Arrow, messageLook, messageName, Room } from './shapes'
+import { answerText, t } from './text'
+import type { Message } from './trace'
+
+/** Offsets for the name of a message whose arrow is too short. */
+const NEARBY = [[0, 0], [-26, 0], [26, 0], [0, -18], [0, 18], [44, 0], [-44, 0], [44, 18], [0, 34]]
+const LABEL_WIDTH_MAX = 104
+const LABEL_LINE = 17
+
+type Wall = [Point, Point]
+
+/** A straight wall, if the sides are two arcs of the ring. Other cuts show only as broken links. */
+function wallOf({ nodes, sides }: State, { places }: Layout): Wall | undefined {
+  const side = (id: string) => sides.findIndex((ids) => ids.includes(id))
+  const gaps = nodes.map(({ id }, at) => [id, nodes[(at + 1) % nodes.length].id]).filter(([a, b]) => side(a) !== side(b))
+  if (gaps.length !== 2 || nodes.length < 3) return undefined
+  const [a, b] = gaps.map(([one, other]) => between(places[one], places[other], 0.5))
+  return [towards(a, b, -34), towards(b, a, -34)]
+}
+
+/** Share of the way between two points at which a message is stopped. */
+function shareToWall(from: Point, to: Point, wall?: Wall): number {
+  if (!wall) return 0.5
+  const offset = ({ x, y }: Point) => (wall[1].x - wall[0].x) * (y - wall[0].y) - (wall[1].y - wall[0].y) * (x - wall[0].x)
+  const share = offset(from) / (offset(from) - offset(to))
+  return share > 0 && share < 1 ? share : 0.5
+}
+
+/** The newest message for each direction, and no reply that a newer request has followed. Messages with a value come first. */
+export function shownMessages({ messages, now }: State, withRoutine: boolean): Message[] {
+  const weight = (message: Message) => (message.routine ? 0 : message.value || message.end > now ? 2 : message.duplicate ? 0.5 : 1)
+  const newest = new Map<string, Message>()
+  for (const message of messages) {
+    const direction = `${message.from} ${message.to}`
+    const known = newest.get(direction)
+    if ((withRoutine || !message.routine) && (!known || weight(message) >= weight(known))) newest.set(direction, message)
+  }
+  return [...newest.values()].filter(({ reply, from, to, at }) => {
+    const request = newest.get(`${to} ${from}`)
+    return !(reply && request && !request.routine && request.at > at)
+  })
+}
+
+/** An arrow grows while its message travels, and stays until the step ends. */
+function flightOf(message: Message, hue: string, now: number, { places, radius, isCrowd, width, ring }: Layout, wall?: Wall) {
+  const [a, b] = [places[message.from], places[message.to]]
+  const length = distance(a, b) || 1
+  // In a crowd, arrows bend inwards to pass the neighbours. Elsewhere, each direction keeps to its side of the link.
+  const bend = isCrowd ? towards(between(a, b, 0.5), { x: width / 2 + 1, y: ring / 2 + 1 }, Math.max(0, 90 - length / 4)) : undefined
+  const aside = ({ x, y }: Point) => ({ x: x + ((a.y - b.y) / length) * 4, y: y + ((b.x - a.x) / length) * 4 })
+  const from = bend ? towards(a, bend, radius) : aside(towards(a, b, radius + 10))
+  const goal = bend ? towards(b, bend, radius + 5) : aside(towards(b, a, radius + 10))
+  const hasArrived = message.fate === 'arrived'
+  const stop = between(from, goal, shareToWall(from, goal, wall))
+  const last = hasArrived ? goal : towards(stop, from, Math.min(9, distance(stop, from) / 2))
+  const done = now >= message.end ? 1 : clamp((now - message.at) / (message.end - message.at), 0.05, 1)
+  const middle = (hasArrived && bend) || between(from, last, 0.5)
+  const passed = between(from, middle, done)
+  const to = between(passed, between(middle, last, done), done)
+  const arrow: Arrow = { from, to, bend: passed, look: messageLook(message, hue), isStopped: !hasArrived && done === 1 }
+  return { message, hue, last, arrow }
+}
+
+/** Names each type of message once, on its longest arrow that has room. */
+function nameFlights(flights: ReturnType<typeof flightOf>[], room: Room) {
+  const length = ({ message, arrow, last }: (typeof flights)[0]) => distance(arrow.from, last) + (message.fate === 'arrived' ? 1000 : 0)
+  const ranked = flights.toSorted((a, b) => Number(!a.message.value) - Number(!b.message.value) || length(b) - length(a))
+  for (const name of distinct(ranked.map(({ message }) => messageName(message)))) {
+    const alike = ranked.filter(({ message }) => messageName(message) === name)
+    const on = [0.5, 0.35, 0.65, 0.2].flatMap((share) => alike.map(({ arrow, last, hue }) => ({ ...between(arrow.from, last, share), look: hue })))
+    room.place(shorten(name, 170), '', NEARBY.flatMap(([dx, dy]) => on.map((spot) => ({ ...spot, x: spot.x + dx, y: spot.y + dy }))))
+  }
+}
+
+function ownedText({ id, records }: NodeState): string[] {
+  const keys = [...records.values()].filter(({ owner, state }) => owner === id && state !== 'gone').map(({ key }) => key)
+  const text = t('stage.owns', { keys: keys.join(' ') })
+  return keys.length === 0 ? [] : [keys.length > 1 && textWidth(text) > LABEL_WIDTH_MAX ? t('stage.owns_many', { n: keys.length }) : text]
+}
+
+function roleLines(node: NodeState, now: number): string[] {
+  if (node.process !== 'up') return [t(`process.${node.process}`)]
+  if (!node.role) return []
+  const { role, term, votes, needs, of } = node.role
+  if (role === 'peer') return ownedText(node)
+  const name = t(`role.${role}`)
+  if (role === 'primary' && timeLeft(node, now) === 0) return [name, t('stage.no_lease')]
+  if (role === 'candidate' && needs) return [name, t('stage.votes', { votes: votes ?? 0, needs })]
+  if (of) return [name, t('stage.of', { of })]
+  return term === undefined ? [name] : [name, t(role === 'primary' || role === 'replica' ? 'stage.epoch' : 'stage.term', { term })]
+}
+
+/** Labels stand outside of the ring, where no link runs. */
+function labelsOf(node: NodeState, now: number, { places, width, margin }: Layout, room: Room) {
+  const { x, y, dx, dy } = places[node.id]
+  const lines = roleLines(node, now).map((text) => shorten(text, LABEL_WIDTH_MAX))
+  if (lines.length === 0) return []
+  const half = Math.max(...lines.map((text) => textWidth(text))) / 2
+  const isLevel = Math.abs(dy) < 0.2
+  const outward = Math.abs(dy) < 0.7 ? Math.sign(dx) * (half - 8) : 0
+  const middle = clamp(x + outward, margin + half + 2, width - margin - half - 2)
+  const top = (isLevel ? dx < 0 : dy < 0) ? y - 15 - LABEL_LINE * lines.length : y + 41
+  room.take({ x: middle, y: top - 4 + (LABEL_LINE * (lines.length - 1)) / 2 }, 2 * half + 4, LABEL_LINE * lines.length + 2)
+  return lines.map((text, at) => ({ text, x: middle, y: top + LABEL_LINE * at, isFirst: at === 0 }))
+}
+
+/** A filled disc leads, may write, or knows. */
+function discOf(recording: Recording, node: NodeState, { now, since }: State, { places }: Layout) {
+  const role = node.role?.role
+  const isUp = node.process === 'up'
+  const left = timeLeft(node, now)
+  const isActive = recording.trace.panel === 'spread' ? node.learned !== undefined : role === 'leader' || role === 'peer' || (role === 'primary' && left > 0)
+  const look = [recording.hue(node.id), isUp ? role : 'down', isUp && isActive && 'filled'].filter(Boolean).join(' ')
+  return { ...places[node.id], id: node.id, look, timer: isUp && node.timer ? left : undefined, hasNews: node.learned !== undefined && node.learned.at > since }
+}
+
+export function stageOf(recording: Recording, state: State, layout: Layout, withRoutine: boolean) {
+  const { places, radius, isCrowd, margin, width, ring } = layout
+  const room = new Room(width, ring)
+  for (const place of Object.values(places)) room.take(place, 2 * radius + 16, 2 * radius + 16)
+  for (const x of [0, width]) room.take({ x, y: ring / 2 }, 2 * margin, ring)
+  const wall = wallOf(state, layout)
+  const labels = isCrowd ? [] : state.nodes.flatMap((node) => labelsOf(node, state.now, layout, room))
+  const flights = shownMessages(state, withRoutine).map((message) => flightOf(message, recording.hue(message.from), state.now, layout, wall))
+  for (const { last } of flights) room.take(last, 14, 14)
+  if (!isCrowd) nameFlights(flights, room)
+  const idle = layout.links.filter((link) => !flights.some(({ message: { from, to, fate } }) => fate === 'arrived' && link.includes(from) && link.includes(to)))
+  return {
+    links: idle.map(([a, b]) => ({ path: line(places[a], places[b]), isCut: isCut(state, a, b) })),
+    wall: wall && line(...wall),
+    cards: cardsOf(recording, state, layout),
+    arrows: flights.map(({ arrow }) => arrow),
+    tags: room.tags,
+    discs: state.nodes.map((node) => discOf(recording, node, state, layout)),
+    labels,
+  }
+}
+
+/** The stage, for those who cannot see it. */
+export function stageInWords(recording: Recording, { sides, cut, nodes, calls, now }: State): string {
+  const network = sides.length > 1 ? t('words.split', { sides: sides.map((ids) => ids.join(' ')).join(' / ') })
+    : cut.length > 0 ? t('words.cut', { links: cut.map((link) => link.join(' → ')).join(', ') }) : ''
+  const plain = (node: NodeState) => t(recording.trace.panel !== 'spread' ? 'words.up' : node.learned ? 'words.knows' : 'words.unaware')
+  const newest = new Map(calls.map((call) => [call.client, call]))
+  return [
+    network,
+    ...nodes.map((node) => `${node.id}: ${roleLines(node, now).join(', ') || plain(node)}.`),
+    ...[...newest.values()].map(({ client, node, text, answer }) => `${clientName(recording, client)} ${t('stage.via', { node })}: ${text}, ${answerText(answer)}.`),
+  ].join(' ')
+}

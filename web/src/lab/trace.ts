@@ -1,0 +1,151 @@
+// The JSON of `/v1/lab`. Times of a trace are virtual milliseconds, times of a comparison seconds.
+
+export interface Pair {
+  en: string
+  zh: string
+}
+
+export type Group = 'raft' | 'distro' | 'gossip' | 'choosing'
+
+export interface StorySummary {
+  story: string
+  group?: Group
+  title: Pair
+  topic?: Pair | null
+}
+
+export type Role = 'leader' | 'follower' | 'candidate' | 'pre-candidate' | 'peer' | 'primary' | 'replica'
+export type Outcome = 'ok' | 'stale' | 'refused' | 'unknown'
+export type Link = [from: string, to: string]
+export type SlotRange = [first: number, last: number]
+
+interface Fields {
+  network: { sides: string[][]; cut: Link[] }
+  message: {
+    from: string
+    to: string
+    type: string
+    value?: string
+    end: number
+    fate: 'arrived' | 'lost' | 'held'
+    reply?: boolean
+    round?: number
+    duplicate?: boolean
+  }
+  request: { id: number; client: string; node: string; text: string }
+  answer: { id: number; outcome: Outcome; text?: string }
+  process: { node: string; state: 'up' | 'paused' | 'stopped' }
+  role: { node: string; role: Role; term?: number; votes?: number; needs?: number; of?: string }
+  /** An election timer or a lease. Without `until`, the node has none. */
+  timer: { node: string; until?: number; full?: number }
+  /** Without `value`, a no-op, or an `internal` entry of Trine. */
+  append: { node: string; index: number; term: number; value?: string; internal?: boolean }
+  truncate: { node: string; index: number }
+  commit: { node: string; index: number }
+  record: { node: string; key: string; owner: string; version: number; state: 'listed' | 'hidden' | 'gone' }
+  digest: { node: string; owner: string; sum?: string }
+  learn: { node: string; round: number }
+  slots: { node: string; ranges: SlotRange[] }
+  opinion: { node: string; about: string; state: 'ok' | 'pfail' | 'fail' }
+  vote: { node: string; for: string; term: number }
+}
+
+export type Kind = keyof Fields
+/** `routine` marks heartbeats and the like. */
+export type TraceEvent<K extends Kind = Kind> = { [Each in K]: { at: number; kind: Each; routine?: boolean } & Fields[Each] }[K]
+export type Message = TraceEvent<'message'>
+
+export interface Step {
+  /** Time at which the step rests. It begins after the step before. */
+  at: number
+  lines: string[]
+  say: Pair
+  note?: Pair | null
+}
+
+export interface Client {
+  id: string
+  node: string
+}
+
+export interface Sweep {
+  fanout: number
+  sweep: { nodes: number; rounds: number; bytes: number; bytesFull: number }[]
+}
+
+export interface Trace extends StorySummary {
+  seed: number
+  panel: 'logs' | 'records' | 'spread' | 'slots'
+  /** Usual duration of a message. */
+  hop: number
+  /** Line of a story that writes at `{node}`. */
+  write?: string
+  nodes: { id: string; colour?: number }[]
+  clients: Client[]
+  steps: Step[]
+  /** Sorted by `at`. */
+  events: TraceEvent[]
+  /** The story file of this run. */
+  text: string
+  failures: string[]
+  spread?: Sweep
+  key?: { name: string; slot: number }
+}
+
+/** A measure over several seeds. */
+export interface Spread {
+  median: number
+  min: number
+  max: number
+}
+
+export type Trouble = [from: number, until: number, state: 'refused' | 'stale']
+
+export interface Run {
+  sides: { write: Trouble[]; read: Trouble[]; writes: Spread; reads: Spread; stale: Spread; staleness: Spread }[]
+  lost: Spread
+  /** `null` if the nodes never agreed. */
+  agree: Spread | null
+  say: Pair
+  story: string
+  text: string
+}
+
+/** Nodes are numbered from 0, which leads. */
+export interface Fault {
+  id: string
+  name: Pair
+  detail: Pair
+  note?: Pair | null
+  sides: Pair[]
+  cut: [number, number][]
+  dead?: number[]
+  slow?: number[]
+  runs: Record<string, Run | undefined>
+}
+
+export interface Protocol {
+  id: string
+  name: string
+  holds: Pair
+  /** Milliseconds. */
+  latency: Spread
+  messages: Spread
+  bytes: Spread
+  fsyncs: Spread
+}
+
+export interface Setup {
+  nodes: number
+  network: 'lan' | 'wan'
+}
+
+export interface Comparison extends Setup {
+  seeds: number[]
+  length: number
+  from: number
+  until: number
+  say?: Pair | null
+  protocols: Protocol[]
+  faults: Fault[]
+}

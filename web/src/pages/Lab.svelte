@@ -1,0 +1,6 @@
+<script lang="ts">
+  import Frame from '../lab/components/Frame.svelte'
+  import { server } from '../lab/server'
+</script>
+
+<Frame source={server} />

@@ -258,6 +258,15 @@ test('namespace with content is deleted only after a second confirmation', async
   await dialog.waitFor({ state: 'detached' })
 })
 
+test('server without a lab does not offer it', async () => {
+  const { page } = tab
+  await go('/lab')
+  await page.getByRole('heading', { name: 'This server has no lab' }).waitFor()
+  await Promise.all([page.waitForResponse('**/v1/lab/stories'), go('/')])
+  await page.locator('.planes').waitFor()
+  expect(await page.locator('a[href^="#/lab"]').count()).toBe(0)
+})
+
 test('another node answers on request', async () => {
   const { page } = tab
   await go('/services')

@@ -12,6 +12,7 @@ export type Entry = TraceEvent<'append'>
 export interface NodeState {
   id: string
   process: 'up' | 'paused' | 'stopped'
+  hasSlowDisk?: boolean
   role?: TraceEvent<'role'>
   timer?: TraceEvent<'timer'>
   log: Map<number, Entry>
@@ -49,12 +50,14 @@ export interface State extends Cluster {
 function apply(node: NodeState, event: TraceEvent) {
   switch (event.kind) {
     case 'process': node.process = event.state; break
+    case 'disk': node.hasSlowDisk = event.slow; break
     case 'role': node.role = event; break
     case 'timer': node.timer = event.until ? event : undefined; break
     case 'append': node.log.set(event.index, event); break
     case 'record': node.records.set(event.key, event); break
     case 'digest': node.digests.set(event.owner, event.sum); break
     case 'learn': node.learned = event; break
+    case 'forget': node.learned = undefined; break
     case 'slots': node.ranges = event.ranges; break
     case 'opinion': node.opinions.set(event.about, event.state); break
     case 'vote': node.vote = event; break

@@ -63,8 +63,8 @@ function flightsOf(recording: Recording, now: number, axes: Axes, cuts: Cut[], w
 }
 
 /** Requests and answers that are in view, newest first. */
-function callsOf({ calls }: State, axes: Axes) {
-  return calls.flatMap(({ at, client, node, text, answer }) => {
+function callsOf({ calls }: State, axes: Axes, withRoutine: boolean) {
+  return calls.filter(({ routine }) => withRoutine || !routine).flatMap(({ at, client, node, text, answer }) => {
     const shift = (time: number, dx: number) => ({ x: axes.x(time) + dx, y: axes.y(client) })
     const sides = client === node ? [-13, 13] : axes.y(client) < axes.y(node) ? [-13] : [13]
     const request = { at, client, sides, text, look: 'n0', arrow: { from: shift(at, -6), to: axes.point(at, node), look: 'n0' } }
@@ -77,6 +77,7 @@ function callsOf({ calls }: State, axes: Axes) {
 function noteOf(event: TraceEvent, state: State): string | undefined {
   if (event.kind === 'role' && (event.role === 'leader' || event.role === 'primary') && event.at > 0) return t(`time.${event.role}`, { term: event.term ?? '' })
   if (event.kind === 'process' && event.state !== 'up' && event.at > 0) return t(`process.${event.state}`)
+  if (event.kind === 'disk' && event.slow) return t('stage.slow_disk')
   if (event.kind === 'record' && event.state === 'hidden') return t('time.hidden', { key: event.key })
   if (event.kind === 'opinion' && event.state === 'fail') return `${event.about} FAIL`
   if (event.kind !== 'truncate') return undefined
@@ -105,7 +106,7 @@ export function spacetimeOf(recording: Recording, state: State, layout: Layout, 
     ...cut, walls: nodes.slice(1).filter(({ id }, at) => isCut(cut, nodes[at].id, id)).map(({ id }) => axes.y(id) - axes.pitch / 2),
   }))
   const flights = flightsOf(recording, now, axes, cuts, withRoutine)
-  const calls = callsOf(state, axes)
+  const calls = callsOf(state, axes, withRoutine)
   const callArrows = calls.map(({ arrow }) => arrow).filter(({ from, to }) => from.y !== to.y)
   const seen = recording.trace.events.filter(({ at }) => at >= axes.first && at <= now)
   const rests = recording.trace.steps.filter(({ at }) => at >= axes.first && at <= now).reverse()

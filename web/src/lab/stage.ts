@@ -97,10 +97,16 @@ function roleLines(node: NodeState, now: number): string[] {
   return term === undefined ? [name] : [name, t(role === 'primary' || role === 'replica' ? 'stage.epoch' : 'stage.term', { term })]
 }
 
+/** At most two lines. */
+function nodeLines(node: NodeState, now: number): string[] {
+  const lines = roleLines(node, now)
+  return node.hasSlowDisk ? [...lines.slice(0, 1), t('stage.slow_disk')] : lines
+}
+
 /** Labels stand outside of the ring, where no link runs. */
 function labelsOf(node: NodeState, now: number, { places, width, margin }: Layout, room: Room) {
   const { x, y, dx, dy } = places[node.id]
-  const lines = roleLines(node, now).map((text) => shorten(text, LABEL_WIDTH_MAX))
+  const lines = nodeLines(node, now).map((text) => shorten(text, LABEL_WIDTH_MAX))
   if (lines.length === 0) return []
   const half = Math.max(...lines.map((text) => textWidth(text))) / 2
   const isLevel = Math.abs(dy) < 0.2
@@ -151,7 +157,7 @@ export function stageInWords(recording: Recording, { sides, cut, nodes, calls, n
   const newest = new Map(calls.map((call) => [call.client, call]))
   return [
     network,
-    ...nodes.map((node) => `${node.id}: ${roleLines(node, now).join(', ') || plain(node)}.`),
+    ...nodes.map((node) => `${node.id}: ${nodeLines(node, now).join(', ') || plain(node)}.`),
     ...[...newest.values()].map(({ client, node, text, answer }) => `${clientName(recording, client)} ${t('stage.via', { node })}: ${text}, ${answerText(answer)}.`),
   ].join(' ')
 }

@@ -35,6 +35,7 @@ interface Fields {
   request: { id: number; client: string; node: string; text: string }
   answer: { id: number; outcome: Outcome; text?: string }
   process: { node: string; state: 'up' | 'paused' | 'stopped' }
+  disk: { node: string; slow: boolean }
   role: { node: string; role: Role; term?: number; votes?: number; needs?: number; of?: string }
   /** An election timer or a lease. Without `until`, the node has none. */
   timer: { node: string; until?: number; full?: number }
@@ -42,9 +43,11 @@ interface Fields {
   append: { node: string; index: number; term: number; value?: string; internal?: boolean }
   truncate: { node: string; index: number }
   commit: { node: string; index: number }
-  record: { node: string; key: string; owner: string; version: number; state: 'listed' | 'hidden' | 'gone' }
+  record: { node: string; key: string; owner: string; version: number; state: 'listed' | 'hidden' | 'gone'; value?: string }
   digest: { node: string; owner: string; sum?: string }
   learn: { node: string; round: number }
+  /** Other news replaces the news that the node knows. Rounds start again. */
+  forget: { node: string }
   slots: { node: string; ranges: SlotRange[] }
   opinion: { node: string; about: string; state: 'ok' | 'pfail' | 'fail' }
   vote: { node: string; for: string; term: number }
@@ -70,6 +73,7 @@ export interface Client {
 
 export interface Sweep {
   fanout: number
+  /** The bytes are those of one exchange between two nodes. */
   sweep: { nodes: number; rounds: number; bytes: number; bytesFull: number }[]
 }
 

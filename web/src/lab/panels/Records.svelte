@@ -15,8 +15,8 @@
   const keys = $derived(distinct(recording.events('record').map(({ key }) => key)))
   const owners = $derived(recording.trace.nodes.map(({ id }) => id).filter((id) => recording.events('digest').some(({ owner, sum }) => owner === id && sum)))
   const listWidth = $derived(clamp(textWidth(`≠${keys.join(' ')}`, 'code') + 16, 56, 240))
-  const isRoomy = $derived(width >= 36 + 130 * keys.length + 96 * owners.length + listWidth)
-  const keyWidth = $derived(Math.max(62, ...keys.map((key) => textWidth(key) + 8)))
+  const keyWidth = $derived(Math.max(62, ...[...keys, ...recording.events('record').map(({ value }) => `v9 ${value ?? ''}`)].map((text) => textWidth(text) + 8)))
+  const isRoomy = $derived(width >= 36 + (keyWidth + 68) * keys.length + 96 * owners.length + listWidth)
   const running = $derived(moment.nodes.filter(({ process }) => process !== 'stopped'))
 
   /** The keys whose newest record is listed. Among equal versions, that of the owner counts. */
@@ -48,7 +48,7 @@
         <td class={{ tight: !isRoomy }}>
           {#if record}
             {const [look, text] = $derived(lookOf(record))}
-            <span class="cell {recording.hue(record.owner)} {look}"><small>v{record.version}</small>{t(text)}</span>
+            <span class="cell {recording.hue(record.owner)} {look}"><small>v{record.version} {record.value}</small>{t(text)}</span>
           {:else if isRunning && current.includes(key)}<span class="cell lacks">{t('records.missing')}</span>
           {:else}<span class="cell vacant"></span>{/if}
         </td>

@@ -13,8 +13,12 @@
 
   const count = $derived(moment.nodes.length)
   const { fanout, sweep } = $derived(recording.trace.spread ?? { fanout: 1, sweep: [] })
-  const messages = $derived(recording.events('message').filter(({ round }) => round))
-  const rounds = $derived([...messages, ...recording.events('learn')].reduce((last, { round }) => Math.max(last, round!), 1))
+  /** The time of the current news. */
+  const began = $derived(recording.events('forget').findLast(({ at }) => at <= moment.now)?.at ?? 0)
+  const replaced = $derived(recording.events('forget').find(({ at }) => at > began)?.at ?? Infinity)
+  const isCurrent = ({ at, round }: { at: number; round?: number }) => round && at >= began && at < replaced
+  const messages = $derived(recording.events('message').filter(isCurrent))
+  const rounds = $derived([...messages, ...recording.events('learn').filter(isCurrent)].reduce((last, { round }) => Math.max(last, round!), 1))
   const ended = $derived(messages.filter(({ end }) => end <= moment.now))
   const reached = $derived(Math.max(ended.at(-1)?.round ?? 0, ...moment.nodes.map(({ learned }) => learned?.round ?? 0)))
   const busiest = $derived(Math.max(1, ...range(rounds).map((at) => messages.filter(({ round }) => round === at + 1).length)))

@@ -1,6 +1,6 @@
 //! The command line of the binary.
 
-use crate::serve;
+use crate::{lab, serve};
 use clap::{Parser, Subcommand};
 use cli::{EXIT_CODES, GlobalOptions};
 
@@ -28,6 +28,9 @@ pub(crate) enum Command {
     Dev(serve::Dev),
     /// Run a node
     Server(serve::Server),
+    /// Watch the protocols at work, and break them
+    #[command(subcommand)]
+    Lab(lab::Verb),
     /// Commands for a running server.
     #[command(flatten)]
     Client(cli::Command),
@@ -170,6 +173,7 @@ mod tests {
             "migrate nacos.sql --utc-offset +08:00 --dry-run",
             "migrate status nacos://nacos@10.0.0.1",
             "reload",
+            "lab serve --listen 127.0.0.1:0",
             "openapi",
             "completion zsh",
             "-o json --server h:1 --token-file f status",

@@ -2,6 +2,7 @@
 #![forbid(unsafe_code)]
 
 mod arguments;
+mod lab;
 mod serve;
 
 use arguments::{Cli, Command};
@@ -26,6 +27,7 @@ fn main() -> ExitCode {
     match arguments.command {
         Command::Dev(dev) => serve::dev(dev),
         Command::Server(server) => serve::server(server),
+        Command::Lab(verb) => lab::run(verb),
         Command::Client(command) => cli::run(Cli::command, &arguments.global, command),
     }
 }

@@ -1,10 +1,14 @@
-//! `trine dev` and `trine server`: run nodes in this process.
+//! `trine dev`, `trine server` and `trine lab serve`: commands that serve until a stop signal.
 
 mod banner;
 mod dev;
+mod lab;
 mod logs;
 mod signals;
 
+pub use lab::{LabServe, lab};
+
+use crate::lab::Routes;
 use server::{
     Auth, CacheCluster, Flags, Listen, ListenerKind, LogLevel, RunningServer, Settings,
     SettingsSource, StartError,
@@ -14,7 +18,10 @@ use std::{
     convert::Infallible,
     path::PathBuf,
     process::ExitCode,
-    sync::atomic::{AtomicBool, Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 use tracing::Instrument;
@@ -170,6 +177,8 @@ async fn serve(
     };
     let start = async {
         let mut bound = server::bind(settings.clone()).await?;
+        // Only `trine dev` has no source of settings.
+        bound.lab = source.is_none().then(|| Arc::new(Routes) as _);
         bound.source = source;
         bound.start().await
     };

@@ -1,7 +1,7 @@
 //! Values for a scrape of the metrics, copied at one moment. `server` assigns the metric names.
 
 use crate::{Host, LinkCounts, mutex::lock};
-use access::{Action, Principal, Resource};
+use access::{Action, Denial, Principal, Resource};
 use base::{Duration, LogIndex, Now, Term};
 use edge::Views;
 use std::{collections::BTreeMap, sync::Arc};
@@ -82,6 +82,18 @@ impl Host {
         let access = self.views.access();
         let principal = access.authenticate(token, now.unix_ms).unwrap_or(Principal::Anonymous);
         access.allows(&principal, Action::Read, &Resource::Server).is_ok()
+    }
+
+    /// Checks that this access token belongs to an administrator.
+    ///
+    /// # Errors
+    /// The reason, and the name of the user if the token is valid.
+    pub fn check_administrator(&self, now: Now, token: &str) -> Result<(), (Denial, Arc<str>)> {
+        let access = self.views.access();
+        let principal = access.authenticate(token, now.unix_ms);
+        let principal = principal.map_err(|error| (error.denial(), Arc::default()))?;
+        let allowed = access.allows(&principal, Action::Write, &Resource::Server);
+        allowed.map_err(|_| (Denial::NoRight, principal.name().into()))
     }
 
     /// Whether a part of a request contains a valid token; see `access::View::finds_token`.

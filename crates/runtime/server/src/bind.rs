@@ -1,7 +1,7 @@
 //! Listeners of a server, and the addresses that it advertises.
 
 use crate::{
-    CacheCluster, CacheSettings, Settings, SettingsSource, StartError,
+    CacheCluster, CacheSettings, LabRoutes, Settings, SettingsSource, StartError,
     http::listener::HttpListener,
     name_server::NameServer,
     peer::Tls,
@@ -15,6 +15,7 @@ use edge::ListenerKind;
 use membership::{Address, Secret};
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
+    sync::Arc,
     time::Duration,
 };
 use tokio::net::{TcpListener, UdpSocket, lookup_host};
@@ -45,6 +46,8 @@ pub struct BoundServer {
     /// Source from which a reload reads the settings again. If `None`, a reload only reads the
     /// certificates.
     pub source: Option<SettingsSource>,
+    /// Routes under `/v1/lab/`. If `None`, these paths do not exist.
+    pub lab: Option<Arc<dyn LabRoutes>>,
     pub(crate) api: Option<HttpListener>,
     pub(crate) grpc: Option<HttpListener>,
     pub(crate) metrics: Option<HttpListener>,
@@ -88,7 +91,19 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
         settings.listen.peer = socket.local_addr().ok();
     }
     let cache = open_cache(&settings.cache)?;
-    Ok(BoundServer { settings, source: None, api, grpc, metrics, console, udp, dns, peer, cache })
+    Ok(BoundServer {
+        settings,
+        source: None,
+        lab: None,
+        api,
+        grpc,
+        metrics,
+        console,
+        udp,
+        dns,
+        peer,
+        cache,
+    })
 }
 
 /// Opens the listeners of each store.

@@ -22,6 +22,7 @@ mod bind;
 mod clock;
 mod health_checks;
 mod http;
+mod lab;
 pub mod limits;
 mod load_report;
 mod log;
@@ -52,6 +53,7 @@ pub use self::tls::{
 };
 pub use bind::{BoundServer, bind, bind_cluster};
 pub use edge::ListenerKind;
+pub use lab::{LabError, LabFuture, LabListener, LabNode, LabRequest, LabRoutes};
 pub use nacos_console::NacosConsoleError;
 pub use peer::PeerCertificates;
 pub use server::{RunningServer, SettingsSource, StartError, new_password, start};

@@ -5,7 +5,7 @@ mod reload;
 mod shutdown;
 
 use crate::{
-    Auth, BoundServer, Plaintext, Settings, TlsError,
+    Auth, BoundServer, LabNode, Plaintext, Settings, TlsError,
     accept::ConnectionPermits,
     bind,
     clock::Clock,
@@ -103,6 +103,8 @@ pub struct RunningServer {
     /// Listen address for DNS, if open.
     pub dns: Option<SocketAddr>,
     stores: Vec<StoreHandle>,
+    /// State of new client connections. `None` only during the start.
+    shared: Option<watch::Receiver<SharedState>>,
     phase: watch::Sender<Phase>,
     stop_timeout: Duration,
     rng: Rng,
@@ -145,7 +147,8 @@ impl BoundServer {
         let (tls, client_tls) = (self.tls()?, self.client_tls()?);
         let listen_addresses = self.listen_addresses();
         let nacos_console = self.nacos_console()?;
-        let Self { settings, source, api, grpc, metrics, console, udp, dns, peer, cache } = self;
+        let Self { settings, source, lab, api, grpc, metrics, console, udp, dns, peer, cache } =
+            self;
         metrics::record_start();
         let clock = Clock::start();
         let mut rng = Rng::from_seed(random_seed()?);
@@ -171,6 +174,7 @@ impl BoundServer {
             host: host.clone(),
             clock,
             stores: Vec::new(),
+            shared: None,
             phase: phase_sender,
             stop_timeout: settings.stop_timeout,
             rng: shutdown_rng,
@@ -197,6 +201,7 @@ impl BoundServer {
             stores: server.stores.iter().map(|store| store.metrics.clone()).collect(),
             tls: client_tls,
             nacos_console,
+            lab,
             certificates: certificates.clone(),
             ..shared_state(&settings, host.clone(), clock, peer_log)
         };
@@ -246,6 +251,7 @@ fn shared_state(
         metrics_access: MetricsAccess::new(None),
         origin_policy: Arc::new(OriginPolicy { allowed: Vec::new(), login: true }),
         nacos_console: None,
+        lab: None,
         is_console_port: false,
         peer_log,
         stores: Arc::default(),
@@ -333,6 +339,7 @@ impl RunningServer {
             let task = listener.run(shared.clone(), permits.clone(), phase.clone());
             self.listeners.push(spawn(task.instrument(self.span.clone())));
         }
+        self.shared = Some(shared);
         sender
     }
 
@@ -370,6 +377,15 @@ impl RunningServer {
     #[must_use]
     pub fn span(&self) -> &Span {
         &self.span
+    }
+
+    /// This node, for a `LabListener`.
+    ///
+    /// # Panics
+    /// Never, because the start has created the state.
+    #[must_use]
+    pub fn lab_node(&self) -> LabNode {
+        LabNode { shared: self.shared.clone().expect("set by the start"), api: self.api }
     }
 
     /// Whether the node serves clients.

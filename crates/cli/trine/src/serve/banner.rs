@@ -92,6 +92,21 @@ pub(super) fn server(settings: &Settings, running: &RunningServer, elapsed: Dura
     print_line!("  ready in {} ms", elapsed.as_millis());
 }
 
+/// Prints the start message of `trine lab serve`.
+pub(super) fn lab(address: SocketAddr) {
+    let (version, page) = (env!("CARGO_PKG_VERSION"), lab_page(address));
+    if super::IS_JSON.load(Ordering::Relaxed) {
+        return print_line!("{}", json!({ "version": version, "lab": address }));
+    }
+    print_line!("\n  trine {version}  the lab, without a cluster");
+    print_line!("  lab       {page}");
+    print_line!("  ready.   Open this address in a browser\n");
+}
+
+fn lab_page(address: SocketAddr) -> String {
+    format!("http://{address}/#/lab")
+}
+
 /// Prints the start message for `-o json`, on one line.
 fn print_json(nodes: &[RunningServer], password: Option<&str>) {
     let describe = |node: &RunningServer| {

@@ -1,8 +1,9 @@
 //! `trine dev`: one node, or a cluster of several nodes in this process.
 
 use super::{NOT_STARTED, STOPPED, banner, fail, fail_halted, signals::Signals, with_advice};
+use crate::lab::Routes;
 use server::{Auth, BoundServer, CacheCluster, Flags, Listen, RunningServer, Settings, StartError};
-use std::{convert::Infallible, net::SocketAddr, process::ExitCode, task::Poll};
+use std::{convert::Infallible, net::SocketAddr, process::ExitCode, sync::Arc, task::Poll};
 
 /// Distance between the ports of two successive nodes.
 const PORT_DISTANCE: u16 = 10;
@@ -131,7 +132,8 @@ fn share_password(settings: &mut [Settings]) -> Result<Option<String>, StartErro
 async fn start(settings: Vec<Settings>) -> Result<Vec<RunningServer>, StartError> {
     let bound: Vec<BoundServer> = server::bind_cluster(settings).await?;
     let mut nodes = Vec::new();
-    for node in bound {
+    for mut node in bound {
+        node.lab = Some(Arc::new(Routes));
         nodes.push(node.start().await?);
     }
     Ok(nodes)

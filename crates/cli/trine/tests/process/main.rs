@@ -6,6 +6,7 @@ mod cluster;
 mod command_line;
 mod harness;
 mod kill;
+mod lab;
 mod lifecycle;
 mod migrate;
 mod password_reset;

@@ -11,7 +11,7 @@ use super::{
     response_body::ResponseBody,
 };
 use crate::{
-    Auth, Settings,
+    Auth, LabRoutes, Settings,
     clock::Clock,
     metrics::{MetricsAccess, requests::RequestCounters},
     nacos_console::{self, NacosConsole},
@@ -58,6 +58,8 @@ pub(crate) struct SharedState {
     pub(crate) metrics_access: MetricsAccess,
     pub(crate) origin_policy: Arc<OriginPolicy>,
     pub(crate) nacos_console: Option<Arc<NacosConsole>>,
+    /// Routes under `/v1/lab/`, if the program has added some.
+    pub(crate) lab: Option<Arc<dyn LabRoutes>>,
     /// Whether the listener serves only the console of Nacos, without a context path.
     pub(crate) is_console_port: bool,
     pub(crate) peer_log: Arc<PeerLog>,

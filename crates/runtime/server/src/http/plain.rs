@@ -9,7 +9,7 @@ use super::{
     request_body::{BodyError, BodyUsage, RequestBody},
     response_body::{Parts, ResponseBody, StreamBody},
 };
-use crate::{metrics, nacos_console, settings::limits::Limits, web_console};
+use crate::{lab, metrics, nacos_console, settings::limits::Limits, web_console};
 use base::Limit;
 use bytes::Bytes;
 use host::{Arrival, Sending, StreamId};
@@ -111,6 +111,13 @@ async fn respond(
     if let Some(response) = connection.shared.origin_policy.intercept(&head) {
         return Ok(response);
     }
+    if let Some(routes) = lab_routes(connection, &head) {
+        let client = forwarded.unwrap_or(connection.remote.ip());
+        // Boxed, so that the future of every other request stays small.
+        return Ok(
+            Box::pin(lab::serve(routes, Some(&connection.shared), client, &head, body)).await
+        );
+    }
     let body = match query {
         None => Some(body),
         Some(query) => long_query::join(query, &mut head, body),
@@ -139,6 +146,14 @@ async fn respond(
         })),
         _ => Err(Rejection::stopping()),
     }
+}
+
+/// The routes of the lab, if there are some and the request is for them.
+fn lab_routes(
+    connection: &HttpConnection,
+    head: &http::request::Parts,
+) -> Option<Arc<dyn lab::LabRoutes>> {
+    connection.shared.lab.as_ref().filter(|_| lab::serves(head.uri.path())).cloned()
 }
 
 /// Reads the body of a request. Also returns the room that it keeps until the response is ready.
@@ -172,6 +187,9 @@ async fn read_body(
 /// Returns the maximum body length for this path, and the `Limit` under which the metrics count a rejection. Trine's own API
 /// allows the size of a config plus a margin. The config plane checks the size of the config itself.
 pub(crate) fn body_limit(limits: &Limits, path: &str) -> (usize, Limit) {
+    if lab::serves(path) {
+        return (limits.request_body_bytes_max, nacos::limits::REQUEST_BODY);
+    }
     if !nacos::serves(path) {
         return (limits.config_body_bytes_max + CONFIG_MARGIN_BYTES, nacos::limits::CONFIG_BODY);
     }

@@ -2,8 +2,9 @@
 
 use super::{plain::text_response, request_body::BodyError, response_body::ResponseBody};
 use api_types::Problem;
-use base::{Limit, NodeId};
+use base::Limit;
 use http::{HeaderValue, Method, Response, StatusCode, header};
+use std::fmt::Display;
 
 /// Reason to refuse a request. The connection cannot be used again, because the rest of the request is not read.
 #[derive(Debug)]
@@ -95,7 +96,7 @@ impl Rejection {
         &self,
         method: &Method,
         path: &str,
-        node: NodeId,
+        node: impl Display,
     ) -> Response<ResponseBody> {
         let mut response = if api::serves(path) {
             let (status, place) = (self.status.as_u16(), format!("{method} {path} on {node}"));
@@ -117,6 +118,7 @@ impl Rejection {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use base::NodeId;
 
     fn respond(rejection: &Rejection, path: &str) -> (String, String) {
         let response = rejection.response(&Method::PUT, path, NodeId(3));

@@ -1,0 +1,21 @@
+//! `trine lab`: its commands, and its routes under `/v1/lab/`.
+
+mod routes;
+
+pub(crate) use routes::Routes;
+
+use crate::serve;
+use std::process::ExitCode;
+
+/// Commands of the lab.
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum Verb {
+    /// Serve the page of the lab on loopback, without a cluster
+    Serve(serve::LabServe),
+}
+
+pub(crate) fn run(verb: Verb) -> ExitCode {
+    match verb {
+        Verb::Serve(args) => serve::lab(&args),
+    }
+}

@@ -36,6 +36,7 @@ use serde::de::DeserializeOwned;
 use std::{
     error::Error,
     io,
+    net::SocketAddr,
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering},
@@ -183,6 +184,15 @@ impl Client {
     /// The server that has received the last request, or receives the first.
     fn server(&self) -> &Server {
         &self.servers[self.current.load(Ordering::Relaxed)]
+    }
+
+    pub(crate) fn servers(&self) -> &[Server] {
+        &self.servers
+    }
+
+    /// The same client, with its token, for another port without TLS.
+    pub(crate) fn with_server_at(&self, address: SocketAddr) -> Self {
+        Self { servers: vec![address.into()], current: Arc::default(), ..self.clone() }
     }
 
     /// The same client with a longer timeout.

@@ -17,6 +17,7 @@ mod data_directory;
 mod drain;
 mod events;
 mod explain;
+pub(crate) mod faults;
 mod follow;
 mod health;
 mod instance;

@@ -7,7 +7,7 @@ mod options;
 mod output;
 mod problem;
 
-pub use command::Command;
+pub use command::{Command, faults::FaultVerb};
 pub use options::GlobalOptions;
 pub use problem::EXIT_CODES;
 
@@ -17,11 +17,25 @@ use std::process::ExitCode;
 /// Runs a command and prints its error. `program` defines the whole command line, for completion and manual pages.
 #[must_use]
 pub fn run(program: fn() -> clap::Command, global: &GlobalOptions, command: Command) -> ExitCode {
+    run_to_end(global, command::run(program, global, command))
+}
+
+/// Runs a command for the faults of `trine dev`, and prints its error.
+#[must_use]
+pub fn run_fault(global: &GlobalOptions, verb: FaultVerb) -> ExitCode {
+    run_to_end(global, async {
+        command::faults::run(&client::Client::new(global)?, global.output, verb).await?;
+        Ok(Exit::Done.into())
+    })
+}
+
+fn run_to_end(
+    global: &GlobalOptions,
+    command: impl Future<Output = Result<ExitCode, Failure>>,
+) -> ExitCode {
     output::set_format(global.output);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let result = runtime
-        .map_err(not_started)
-        .and_then(|runtime| runtime.block_on(command::run(program, global, command)));
+    let result = runtime.map_err(not_started).and_then(|runtime| runtime.block_on(command));
     result.unwrap_or_else(|failure| {
         failure.print(global.output);
         failure.exit.into()

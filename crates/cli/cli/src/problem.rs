@@ -116,6 +116,12 @@ impl Failure {
         self
     }
 
+    /// Replaces the advice.
+    pub(crate) fn with_next(mut self, next: &str) -> Self {
+        next.clone_into(&mut self.problem.next);
+        self
+    }
+
     pub(crate) fn code(&self) -> &str {
         &self.problem.code
     }

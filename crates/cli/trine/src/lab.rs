@@ -12,10 +12,14 @@ use std::process::ExitCode;
 pub(crate) enum Verb {
     /// Serve the page of the lab on loopback, without a cluster
     Serve(serve::LabServe),
+    /// Commands for the cluster of `trine dev`.
+    #[command(flatten)]
+    Fault(cli::FaultVerb),
 }
 
-pub(crate) fn run(verb: Verb) -> ExitCode {
+pub(crate) fn run(global: &cli::GlobalOptions, verb: Verb) -> ExitCode {
     match verb {
         Verb::Serve(args) => serve::lab(&args),
+        Verb::Fault(verb) => cli::run_fault(global, verb),
     }
 }

@@ -27,7 +27,7 @@ fn main() -> ExitCode {
     match arguments.command {
         Command::Dev(dev) => serve::dev(dev),
         Command::Server(server) => serve::server(server),
-        Command::Lab(verb) => lab::run(verb),
+        Command::Lab(verb) => lab::run(&arguments.global, verb),
         Command::Client(command) => cli::run(Cli::command, &arguments.global, command),
     }
 }

@@ -6,23 +6,18 @@ mod lab;
 mod logs;
 mod signals;
 
+pub use dev::FaultControl;
 pub use lab::{LabServe, lab};
 
-use crate::lab::Routes;
 use server::{
-    Auth, CacheCluster, Flags, Listen, ListenerKind, LogLevel, RunningServer, Settings,
-    SettingsSource, StartError,
+    Auth, CacheCluster, Flags, Listen, ListenerKind, LogLevel, Settings, SettingsSource, StartError,
 };
 use std::{
     collections::BTreeMap,
     convert::Infallible,
     path::PathBuf,
     process::ExitCode,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
-    time::Duration,
+    sync::atomic::{AtomicBool, Ordering},
 };
 use tracing::Instrument;
 
@@ -103,16 +98,12 @@ pub fn dev(dev: Dev) -> ExitCode {
         let why = "`trine dev` needs no login, so it listens on loopback only";
         return fail(INVALID_SETTINGS, why, "use `trine server` to accept other machines");
     }
-    let cluster = (dev.nodes > 1).then(|| dev::node_settings(&settings, dev.nodes));
-    let cluster = match cluster.transpose() {
-        Ok(cluster) => cluster,
+    let nodes = match dev::node_settings(&settings, dev.nodes) {
+        Ok(nodes) => nodes,
         Err(why) => return fail(INVALID_SETTINGS, "the settings are invalid", &why),
     };
     let _ = logs::start(settings.log_format, settings.log_level.unwrap_or(LogLevel::Warn));
-    match cluster {
-        Some(cluster) => run(dev::serve(cluster)),
-        None => run(serve(settings, None, banner::dev)),
-    }
+    run(dev::serve(nodes))
 }
 
 pub fn server(server: Server) -> ExitCode {
@@ -136,7 +127,7 @@ pub fn server(server: Server) -> ExitCode {
         tracing::info!(names = unused.join(" "), "settings of Nacos without effect");
     }
     let source = SettingsSource { flags, file: server.file, variables, set_log_level };
-    run(serve(settings, Some(source), banner::server))
+    run(serve(settings, source))
 }
 
 /// Drops `--token-file` if its value comes from `TRINE_TOKEN_FILE`. That variable names the login
@@ -161,11 +152,7 @@ fn run(server: impl Future<Output = ExitCode>) -> ExitCode {
     result
 }
 
-async fn serve(
-    settings: Settings,
-    source: Option<SettingsSource>,
-    print_banner: fn(&Settings, &RunningServer, Duration),
-) -> ExitCode {
+async fn serve(settings: Settings, source: SettingsSource) -> ExitCode {
     #[expect(clippy::disallowed_methods, reason = "the banner shows the duration of the start")]
     let started = std::time::Instant::now();
     // Handle signals before the ports open, so that an early signal does not kill the process during the start.
@@ -177,9 +164,7 @@ async fn serve(
     };
     let start = async {
         let mut bound = server::bind(settings.clone()).await?;
-        // Only `trine dev` has no source of settings.
-        bound.lab = source.is_none().then(|| Arc::new(Routes) as _);
-        bound.source = source;
+        bound.source = Some(source);
         bound.start().await
     };
     let running = match start.await {
@@ -193,7 +178,7 @@ async fn serve(
         running.ready().await;
         tokio::join!(running.cache_decided(), running.named());
         if running.is_ready() {
-            print_banner(&settings, &running, started.elapsed());
+            banner::server(&settings, &running, started.elapsed());
         }
         std::future::pending::<Infallible>().await
     };

@@ -18,6 +18,7 @@ mod config_rollout;
 mod configs;
 mod dates;
 mod events;
+mod faults;
 mod journal;
 mod load;
 mod locks;
@@ -61,6 +62,7 @@ pub use configs::{
 };
 pub use dates::{ago, moment, parse_rfc3339, rfc3339};
 pub use events::{ConfigName, LostEvents, RefusedTopic, ServicesVersion, TopicEvent};
+pub use faults::{DevNode, FaultChange, Faults, LAB_PORT_OFFSET, RunState};
 pub use journal::{Event, EventId, Explanation, History, NodeState};
 pub use load::Load;
 pub use locks::{Acquisition, Grant, Lock, Renewal};

@@ -4,7 +4,7 @@ use crate::{
     CacheCluster, CacheSettings, LabRoutes, Settings, SettingsSource, StartError,
     http::listener::HttpListener,
     name_server::NameServer,
-    peer::Tls,
+    peer::{Dialer, TcpDialer, Tls},
     resp::CacheListener,
     server::random_seed,
     settings::cluster::{Advertise, PEER_PORT, format_address},
@@ -18,6 +18,7 @@ use std::{
     sync::Arc,
     time::Duration,
 };
+use storage::{Location, MemoryDisk};
 use tokio::net::{TcpListener, UdpSocket, lookup_host};
 
 /// Connections that may wait to be accepted. The kernel lowers it to `net.core.somaxconn`.
@@ -41,13 +42,17 @@ const EXTERNAL_ADDRESS: SocketAddr =
 /// A server whose listeners are open, but which has not started yet. New connections wait in the
 /// backlog of the sockets.
 pub struct BoundServer {
-    /// Settings of the server. They can still be changed, except for the listen addresses.
+    /// Settings of the server. They can still be changed, except for the listen addresses and the data directory.
     pub settings: Settings,
     /// Source from which a reload reads the settings again. If `None`, a reload only reads the
     /// certificates.
     pub source: Option<SettingsSource>,
     /// Routes under `/v1/lab/`. If `None`, these paths do not exist.
     pub lab: Option<Arc<dyn LabRoutes>>,
+    /// The data directory, or a new disk in memory.
+    pub disk: Location,
+    /// Opens the connections to other nodes.
+    pub dialer: Arc<dyn Dialer>,
     pub(crate) api: Option<HttpListener>,
     pub(crate) grpc: Option<HttpListener>,
     pub(crate) metrics: Option<HttpListener>,
@@ -91,10 +96,14 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
         settings.listen.peer = socket.local_addr().ok();
     }
     let cache = open_cache(&settings.cache)?;
+    let in_memory = || Location::Memory(MemoryDisk::default());
+    let disk = settings.data.clone().map_or_else(in_memory, Location::Directory);
     Ok(BoundServer {
         settings,
         source: None,
         lab: None,
+        disk,
+        dialer: Arc::new(TcpDialer),
         api,
         grpc,
         metrics,
@@ -174,6 +183,27 @@ impl BoundServer {
     #[must_use]
     pub fn peer(&self) -> Option<SocketAddr> {
         self.peer.as_ref()?.local_addr().ok()
+    }
+
+    /// Settings that open the same ports again: they have the assigned ports instead of port 0. Several stores keep port
+    /// 0, because the settings can only describe successive ports for them.
+    #[must_use]
+    pub fn settings_with_ports(&self) -> Settings {
+        let mut settings = self.settings.clone();
+        for edge::ListenAddress { kind, address } in self.listen_addresses() {
+            let setting = match kind {
+                ListenerKind::Api => &mut settings.listen.api,
+                ListenerKind::Grpc => &mut settings.listen.grpc,
+                ListenerKind::Peer => &mut settings.listen.peer,
+                ListenerKind::Metrics => &mut settings.listen.metrics,
+                ListenerKind::Console => &mut settings.listen.console,
+                ListenerKind::Dns => &mut settings.listen.dns,
+                ListenerKind::Redis if self.cache.len() == 1 => &mut settings.cache.listen,
+                ListenerKind::Redis | ListenerKind::Bus => continue,
+            };
+            *setting = Some(address);
+        }
+        settings
     }
 
     /// Addresses of the open listeners, as the status of the node reports them.

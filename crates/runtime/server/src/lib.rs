@@ -55,7 +55,7 @@ pub use bind::{BoundServer, bind, bind_cluster};
 pub use edge::ListenerKind;
 pub use lab::{LabError, LabFuture, LabListener, LabNode, LabRequest, LabRoutes};
 pub use nacos_console::NacosConsoleError;
-pub use peer::PeerCertificates;
+pub use peer::{DialFuture, Dialer, PeerCertificates};
 pub use server::{RunningServer, SettingsSource, StartError, new_password, start};
 pub use settings::{
     Auth, Flags, Listen, LogFormat, LogLevel, Settings, SettingsError,

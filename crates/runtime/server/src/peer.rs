@@ -49,6 +49,8 @@ use host::{Host, KeyName};
 use introduction::Refusal;
 pub(crate) use log::PeerLog;
 use membership::{LinkRefusal, Secret};
+pub(crate) use socket::TcpDialer;
+pub use socket::{DialFuture, Dialer};
 use std::{fmt, io, sync::Arc, time::Duration};
 pub use tls::PeerCertificates;
 pub(crate) use tls::Tls;
@@ -58,6 +60,7 @@ pub(crate) use tls::Tls;
 pub(crate) struct PeerContext {
     host: Arc<Host>,
     clock: Clock,
+    dialer: Arc<dyn Dialer>,
     tls: Tls,
     peer_log: Arc<PeerLog>,
     handshakes_max: usize,
@@ -69,6 +72,7 @@ impl PeerContext {
     pub(crate) fn new(
         host: Arc<Host>,
         clock: Clock,
+        dialer: Arc<dyn Dialer>,
         tls: Tls,
         peer_log: Arc<PeerLog>,
         limits: &Limits,
@@ -76,6 +80,7 @@ impl PeerContext {
         Self {
             host,
             clock,
+            dialer,
             tls,
             peer_log,
             handshakes_max: limits.peer_handshakes_max,

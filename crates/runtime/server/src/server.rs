@@ -34,7 +34,6 @@ use host::{Host, KeyName, StartedHost};
 use reload::Reloader;
 pub use reload::SettingsSource;
 use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
-use storage::Location;
 use tokio::{
     net::TcpListener,
     sync::{Notify, oneshot, watch},
@@ -147,17 +146,18 @@ impl BoundServer {
         let (tls, client_tls) = (self.tls()?, self.client_tls()?);
         let listen_addresses = self.listen_addresses();
         let nacos_console = self.nacos_console()?;
-        let Self { settings, source, lab, api, grpc, metrics, console, udp, dns, peer, cache } =
-            self;
+        let Self {
+            settings, source, lab, disk, dialer, api, grpc, metrics, console, udp, dns, ..
+        } = self;
+        let (peer, cache) = (self.peer, self.cache);
         metrics::record_start();
         let clock = Clock::start();
         let mut rng = Rng::from_seed(random_seed()?);
         let shutdown_rng = rng.fork();
         let data = settings.data.as_deref();
-        let location = settings.data.clone().map_or(Location::Memory, Location::Directory);
         let mode_before = data.and_then(log::accessible_to_others);
         let host_settings = host_settings(&settings, listen_addresses, cluster);
-        let StartedHost { host, worker } = Host::begin(host_settings, clock.now(), rng, location)?;
+        let StartedHost { host, worker } = Host::begin(host_settings, clock.now(), rng, disk)?;
         let threads = Threads::start(&host, clock, worker).map_err(StartError::no_thread)?;
         let (phase_sender, phase) = watch::channel(Phase::Serving);
         let (state_changed, waker) = waker::notify_all();
@@ -192,7 +192,8 @@ impl BoundServer {
         let follow = follow_certificates(certificates.clone(), phase.clone());
         server.tasks.push(spawn(follow.instrument(span.clone())));
         let peer_log = Arc::new(PeerLog::default());
-        let peers = PeerContext::new(host.clone(), clock, tls, peer_log.clone(), &settings.limits);
+        let peers =
+            PeerContext::new(host.clone(), clock, dialer, tls, peer_log.clone(), &settings.limits);
         span.in_scope(|| server.spawn_peer_tasks(peers, peer, settings.listen.peer, &phase));
         let permits = ConnectionPermits::new(&settings.limits);
         server.spawn_name_server(dns, &permits, &phase);

@@ -9,7 +9,7 @@ use std::{
     os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt, PermissionsExt},
     path::{Path, PathBuf},
     sync::{
-        Arc, Mutex,
+        Arc, Mutex, MutexGuard,
         atomic::{AtomicBool, Ordering},
     },
 };
@@ -35,10 +35,23 @@ pub(crate) const LOCK_FILE: &str = "lock";
 pub enum Location {
     /// A directory of the file system, created if missing. Only one node can use it at a time.
     Directory(PathBuf),
-    /// Memory: the data is lost with the [`crate::Disk`] (`--memory`).
-    Memory,
+    /// Memory: the data is lost with the last clone of this value and its [`crate::Disk`] (`--memory`).
+    Memory(MemoryDisk),
     /// A simulated disk with faults.
     Simulated(SimDisk),
+}
+
+/// Files in memory. Clones share them, so a node can start again with the data of an earlier one.
+#[derive(Clone, Debug, Default)]
+pub struct MemoryDisk {
+    files: Arc<Mutex<BTreeMap<&'static str, MemoryFile>>>,
+    is_open: Arc<AtomicBool>,
+}
+
+impl MemoryDisk {
+    fn files(&self) -> MutexGuard<'_, BTreeMap<&'static str, MemoryFile>> {
+        self.files.lock().expect("lock holders never panic")
+    }
 }
 
 impl Location {
@@ -47,7 +60,7 @@ impl Location {
     pub fn is_used(&self) -> bool {
         match self {
             Self::Directory(path) => path.join(crate::log::FILE).exists(),
-            Self::Memory => false,
+            Self::Memory(disk) => disk.files().contains_key(crate::log::FILE),
             Self::Simulated(disk) => disk.exists(crate::log::FILE),
         }
     }
@@ -59,7 +72,7 @@ impl Location {
                 let error = io::Error::new(error.kind(), format!("{}: {error}", path.display()));
                 io_error("the data directory", &error)
             })?,
-            Self::Memory => Vec::new(),
+            Self::Memory(disk) => disk.files().keys().map(|name| (*name).to_owned()).collect(),
             Self::Simulated(disk) => disk.names(),
         };
         Ok(names.into_iter().find(|name| !ignored.contains(&name.as_str())))
@@ -91,7 +104,7 @@ pub(crate) trait RawFile: fmt::Debug + Send + Sync {
 #[derive(Clone, Debug)]
 pub(crate) enum Area {
     Directory(Arc<Directory>),
-    Memory(Arc<Mutex<BTreeMap<&'static str, MemoryFile>>>),
+    Memory(Arc<MemoryArea>),
     Simulated(Arc<SimArea>),
 }
 
@@ -101,6 +114,16 @@ pub(crate) struct Directory {
     reserve_held: AtomicBool,
     /// Holds the lock on the directory. The lock ends with the process, even after a crash.
     _lock: File,
+}
+
+/// An open disk in memory. The disk is in use until this value is dropped.
+#[derive(Debug)]
+pub(crate) struct MemoryArea(MemoryDisk);
+
+impl Drop for MemoryArea {
+    fn drop(&mut self) {
+        self.0.is_open.store(false, Ordering::Release);
+    }
 }
 
 /// An open simulated disk. The disk is in use until this value is dropped.
@@ -122,7 +145,10 @@ impl Area {
             Location::Directory(path) => {
                 Directory::open(path).map(|d| Self::Directory(Arc::new(d)))
             }
-            Location::Memory => Ok(Self::Memory(Arc::default())),
+            Location::Memory(disk) if disk.is_open.swap(true, Ordering::AcqRel) => {
+                Err(Error::InUse { location: "the disk in memory".into() })
+            }
+            Location::Memory(disk) => Ok(Self::Memory(Arc::new(MemoryArea(disk)))),
             Location::Simulated(disk) => match disk.open() {
                 Some(generation) => Ok(Self::Simulated(Arc::new(SimArea { disk, generation }))),
                 None => Err(Error::InUse { location: "the simulated disk".into() }),
@@ -135,10 +161,7 @@ impl Area {
             Self::Directory(directory) => {
                 directory.file(name).map_err(|error| io_error(name, &error))
             }
-            Self::Memory(files) => {
-                let mut files = files.lock().expect("lock holders never panic");
-                Ok(Box::new(files.entry(name).or_default().clone()))
-            }
+            Self::Memory(area) => Ok(Box::new(area.0.files().entry(name).or_default().clone())),
             Self::Simulated(area) => Ok(Box::new(area.disk.file(name, area.generation))),
         }
     }
@@ -147,9 +170,7 @@ impl Area {
     pub(crate) fn exists(&self, name: &'static str) -> bool {
         match self {
             Self::Directory(directory) => directory.path.join(name).exists(),
-            Self::Memory(files) => {
-                files.lock().expect("lock holders never panic").contains_key(name)
-            }
+            Self::Memory(area) => area.0.files().contains_key(name),
             Self::Simulated(area) => area.disk.exists(name),
         }
     }
@@ -170,8 +191,8 @@ impl Area {
                     .and_then(|()| File::open(path)?.sync_all())
                     .map_err(|error| io_error(to, &error))
             }
-            Self::Memory(files) => {
-                let mut files = files.lock().expect("lock holders never panic");
+            Self::Memory(area) => {
+                let mut files = area.0.files();
                 let file = files.remove(from).unwrap_or_default();
                 files.insert(to, file);
                 Ok(())

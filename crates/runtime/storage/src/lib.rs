@@ -57,7 +57,7 @@ mod snapshot;
 mod tables;
 mod warm_start;
 
-pub use area::{Location, RESERVE_BYTES};
+pub use area::{Location, MemoryDisk, RESERVE_BYTES};
 pub use backup::{
     BACKUP_VERSION, BackupDecoder, BackupError, BackupHeader, BackupPart, BackupWriter,
 };

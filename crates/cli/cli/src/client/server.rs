@@ -2,7 +2,7 @@
 
 use std::{
     fmt,
-    net::{IpAddr, Ipv4Addr, Ipv6Addr},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
     str::FromStr,
 };
 
@@ -41,6 +41,13 @@ impl Server {
         (&self.host, self.port)
     }
 
+    /// Address of the server, if it is on the loopback interface.
+    pub(crate) fn loopback_address(&self) -> Option<SocketAddr> {
+        let is_localhost = self.host == "localhost";
+        let ip = if is_localhost { Ipv4Addr::LOCALHOST.into() } else { self.host.parse().ok()? };
+        IpAddr::is_loopback(&ip).then(|| SocketAddr::new(ip, self.port))
+    }
+
     /// Value of the `Host` header.
     pub(crate) fn authority(&self) -> String {
         if self.host.contains(':') {
@@ -53,6 +60,12 @@ impl Server {
 impl Default for Server {
     fn default() -> Self {
         Self { uses_tls: false, host: "127.0.0.1".to_owned(), port: PORT }
+    }
+}
+
+impl From<SocketAddr> for Server {
+    fn from(address: SocketAddr) -> Self {
+        Self { uses_tls: false, host: address.ip().to_string(), port: address.port() }
     }
 }
 

@@ -1,21 +1,37 @@
 //! Routes under `/v1/lab/`, in `trine dev` and `trine lab serve`.
 
+use crate::serve::FaultControl;
+use serde_json::json;
 use server::{LabError, LabFuture, LabRequest, LabRoutes};
 use std::sync::Arc;
 
 /// The routes and their state. One value serves all nodes of the process.
-pub(crate) struct Routes;
+pub(crate) struct Routes {
+    /// `None` in `trine lab serve`, which has no nodes.
+    faults: Option<FaultControl>,
+}
 
 impl Routes {
+    pub(crate) fn new(faults: Option<FaultControl>) -> Self {
+        Self { faults }
+    }
+
     /// Returns the JSON document for a request. It runs on the threads of the nodes, so long work needs `spawn_blocking`.
     async fn answer(&self, request: LabRequest) -> Result<String, LabError> {
         match (request.method.as_str(), request.path.as_str()) {
-            ("GET", "faults") => {
-                let (what, why) = ("there is no cluster to break", "this lab controls no nodes");
-                Err(LabError::new(404, "not-found", what, why, "start some with `trine dev`"))
+            ("GET", "faults") => Ok(json!(self.faults()?.faults()).to_string()),
+            ("POST", "faults") => {
+                Ok(json!(self.faults()?.change(&request.json()?).await?).to_string())
             }
             _ => Err(request.not_found()),
         }
+    }
+
+    fn faults(&self) -> Result<&FaultControl, LabError> {
+        self.faults.as_ref().ok_or_else(|| {
+            let (what, why) = ("there is no cluster to break", "this lab controls no nodes");
+            LabError::new(404, "not-found", what, why, "start some with `trine dev`")
+        })
     }
 }
 

@@ -5,6 +5,7 @@ use server::{Auth, RunningServer, Settings};
 use std::{
     io::Write,
     net::{Ipv4Addr, SocketAddr},
+    path::Path,
     sync::atomic::Ordering,
     time::Duration,
 };
@@ -16,72 +17,54 @@ macro_rules! print_line {
     }};
 }
 
-/// Prints the start message of `trine dev`: addresses, password, warnings, and a command to try.
-pub(super) fn dev(settings: &Settings, running: &RunningServer, elapsed: Duration) {
-    if super::IS_JSON.load(Ordering::Relaxed) {
-        let password = running.take_generated_password().filter(|_| needs_password(settings));
-        return print_json(std::slice::from_ref(running), password.as_deref());
-    }
-    print_line!("\n  trine {}  one node, {}", env!("CARGO_PKG_VERSION"), data_location(settings));
-    print_listeners(settings, running);
-    if needs_password(settings) {
-        print_generated_password(running);
-    }
-    if settings.auth == Auth::Off {
-        print_line!("  login     off: every user of this machine has full access");
-    }
-    print_line!("  ready in {} ms.   Try:  {}\n", elapsed.as_millis(), example(running));
-}
-
-/// Prints the start message of `trine dev` with several nodes.
-pub(super) fn cluster(
+/// Prints the start message of `trine dev`: addresses, password, warnings, and a command to try. There is at least one node.
+pub(super) fn dev(
     settings: &[Settings],
-    nodes: &[RunningServer],
-    password: Option<&str>,
+    nodes: &[&RunningServer],
+    shared_password: Option<&str>,
+    lab: SocketAddr,
     elapsed: Duration,
 ) {
+    let (first, version) = (&settings[0], env!("CARGO_PKG_VERSION"));
+    let generated = nodes[0].take_generated_password();
+    let password = shared_password.or(generated.as_deref()).filter(|_| needs_password(first));
     if super::IS_JSON.load(Ordering::Relaxed) {
-        return print_json(nodes, password);
+        return print_json(nodes, password, Some(lab));
     }
-    let data = match settings.first().and_then(|settings| settings.data.as_deref()?.parent()) {
-        Some(path) => format!("data in {}", path.display()),
-        None => "data in memory only".to_owned(),
-    };
-    print_line!(
-        "\n  trine {}  {} nodes in this process, {data}",
-        env!("CARGO_PKG_VERSION"),
-        nodes.len()
-    );
-    for (node, settings) in nodes.iter().zip(settings) {
-        print_line!("  node {}", node.name());
-        print_listeners(settings, node);
+    if let [node] = nodes {
+        print_line!("\n  trine {version}  one node, {}", data_location(first.data.as_deref()));
+        print_listeners(first, node);
+    } else {
+        let data = data_location(first.data.as_deref().and_then(Path::parent));
+        print_line!("\n  trine {version}  {} nodes in this process, {data}", nodes.len());
+        for (node, settings) in nodes.iter().zip(settings) {
+            print_line!("  node {}", node.name());
+            print_listeners(settings, node);
+        }
     }
-    if let Some(password) = password {
-        print_line!(
-            "  admin     user nacos  password {password}   (shown once; `trine login` stores a token)"
-        );
-    }
-    if settings.iter().any(|settings| settings.auth == Auth::Off) {
+    print_password(password);
+    if first.auth == Auth::Off {
         print_line!("  login     off: every user of this machine has full access");
     }
-    let addresses: Vec<String> =
-        nodes.iter().filter_map(|node| node.api).map(|api| api.to_string()).collect();
-    print_line!("  servers   {}   (server address for SDKs)", addresses.join(","));
-    if let Some(node) = nodes.first() {
-        print_line!("  ready in {} ms.   Try:  {}\n", elapsed.as_millis(), example(node));
+    if nodes.len() > 1 {
+        let addresses: Vec<String> =
+            nodes.iter().filter_map(|node| node.api).map(|api| api.to_string()).collect();
+        print_line!("  servers   {}   (server address for SDKs)", addresses.join(","));
     }
+    print_line!("  lab       {}   (watch Raft, Distro and gossip, and break them)", lab_page(lab));
+    print_line!("  ready in {} ms.   Try:  {}\n", elapsed.as_millis(), example(nodes[0]));
 }
 
 /// Prints the start message of `trine server`: like `dev`, without advice for beginners.
 pub(super) fn server(settings: &Settings, running: &RunningServer, elapsed: Duration) {
     if super::IS_JSON.load(Ordering::Relaxed) {
         let password = running.take_generated_password();
-        return print_json(std::slice::from_ref(running), password.as_deref());
+        return print_json(&[running], password.as_deref(), None);
     }
     let (version, name) = (env!("CARGO_PKG_VERSION"), running.name());
-    print_line!("trine {version}  node {name}, {}", data_location(settings));
+    print_line!("trine {version}  node {name}, {}", data_location(settings.data.as_deref()));
     print_listeners(settings, running);
-    print_generated_password(running);
+    print_password(running.take_generated_password().as_deref());
     match settings.auth {
         Auth::On => {}
         Auth::Off => print_line!("  login     OFF: every client has full access"),
@@ -108,8 +91,8 @@ fn lab_page(address: SocketAddr) -> String {
 }
 
 /// Prints the start message for `-o json`, on one line.
-fn print_json(nodes: &[RunningServer], password: Option<&str>) {
-    let describe = |node: &RunningServer| {
+fn print_json(nodes: &[&RunningServer], password: Option<&str>, lab: Option<SocketAddr>) {
+    let describe = |node: &&RunningServer| {
         json!({
             "node": node.name(),
             "api": node.api,
@@ -122,17 +105,21 @@ fn print_json(nodes: &[RunningServer], password: Option<&str>) {
     };
     let nodes: Vec<_> = nodes.iter().map(describe).collect();
     let version = env!("CARGO_PKG_VERSION");
-    print_line!("{}", json!({ "version": version, "nodes": nodes, "admin_password": password }));
+    let mut message = json!({ "version": version, "nodes": nodes, "admin_password": password });
+    if let Some(lab) = lab {
+        message["lab"] = json!(lab);
+    }
+    print_line!("{message}");
 }
 
 /// Whether a generated administrator password must be shown: logins are enabled now, or the data is
 /// kept on disk, so a later start may enable them.
-pub(super) fn needs_password(settings: &Settings) -> bool {
+fn needs_password(settings: &Settings) -> bool {
     settings.auth != Auth::Off || settings.data.is_some()
 }
 
-fn data_location(settings: &Settings) -> String {
-    match &settings.data {
+fn data_location(data: Option<&Path>) -> String {
+    match data {
         Some(path) => format!("data in {}", path.display()),
         None => "data in memory only".to_owned(),
     }
@@ -163,8 +150,8 @@ fn print_listeners(settings: &Settings, running: &RunningServer) {
     }
 }
 
-fn print_generated_password(running: &RunningServer) {
-    if let Some(password) = running.take_generated_password() {
+fn print_password(password: Option<&str>) {
+    if let Some(password) = password {
         print_line!(
             "  admin     user nacos  password {password}   (shown once; `trine login` stores a token)"
         );

@@ -1,9 +1,19 @@
 //! `trine dev`: one node, or a cluster of several nodes in this process.
+//!
+//! `trine lab` breaks this cluster from outside the servers: `network` cuts their links, and `nodes` ends and starts them.
+
+mod faults;
+mod network;
+mod nodes;
+
+pub use faults::FaultControl;
 
 use super::{NOT_STARTED, STOPPED, banner, fail, fail_halted, signals::Signals, with_advice};
-use crate::lab::Routes;
-use server::{Auth, BoundServer, CacheCluster, Flags, Listen, RunningServer, Settings, StartError};
-use std::{convert::Infallible, net::SocketAddr, process::ExitCode, sync::Arc, task::Poll};
+use api_types::LAB_PORT_OFFSET;
+use nodes::Nodes;
+use server::{Auth, CacheCluster, Flags, LabListener, Listen, Settings, StartError};
+use std::{net::SocketAddr, process::ExitCode};
+use tokio::sync::Notify;
 
 /// Distance between the ports of two successive nodes.
 const PORT_DISTANCE: u16 = 10;
@@ -29,6 +39,9 @@ pub(super) fn with_defaults(mut flags: Flags) -> Flags {
 /// # Errors
 /// A message for the user, if some settings cannot be combined.
 pub(super) fn node_settings(base: &Settings, nodes: u16) -> Result<Vec<Settings>, String> {
+    if nodes == 1 {
+        return Ok(vec![base.clone()]);
+    }
     let cluster = &base.cluster;
     if cluster.is_configured() || cluster.expect.is_some() {
         return Err(
@@ -72,7 +85,7 @@ fn shift_port(address: SocketAddr, by: u16) -> Result<SocketAddr, String> {
     Ok(SocketAddr::new(address.ip(), port))
 }
 
-/// Runs several nodes until a stop signal.
+/// Runs the nodes until a stop signal.
 pub(super) async fn serve(mut settings: Vec<Settings>) -> ExitCode {
     #[expect(clippy::disallowed_methods, reason = "the banner shows the duration of the start")]
     let started = std::time::Instant::now();
@@ -82,35 +95,23 @@ pub(super) async fn serve(mut settings: Vec<Settings>) -> ExitCode {
             return fail(NOT_STARTED, "signal handlers cannot be installed", &error.to_string());
         }
     };
-    let is_first_start =
-        settings.iter().all(|settings| settings.data.as_ref().is_none_or(|data| !data.exists()));
-    let needs_password = settings.iter().any(banner::needs_password);
-    let password = match share_password(&mut settings) {
-        Ok(password) => password.filter(|_| is_first_start && needs_password),
+    let (mut nodes, lab, password) = match start(&mut settings).await {
+        Ok(started) => started,
         Err(error) => return fail(NOT_STARTED, "the nodes did not start", &with_advice(&error)),
     };
-    let nodes = match start(settings.clone()).await {
-        Ok(nodes) => nodes,
-        Err(error) => return fail(NOT_STARTED, "the nodes did not start", &with_advice(&error)),
-    };
-    let show_banner = async {
-        for node in &nodes {
-            node.ready().await;
-            node.cache_decided().await;
-            node.named().await;
-        }
-        if nodes.iter().all(RunningServer::is_ready) {
-            banner::cluster(&settings, &nodes, password.as_deref(), started.elapsed());
-        }
-        std::future::pending::<Infallible>().await
+    let hangup = Notify::new();
+    let supervise = async {
+        nodes.ready().await?;
+        let running: Vec<_> = nodes.running().collect();
+        banner::dev(&settings, &running, password.as_deref(), lab, started.elapsed());
+        nodes.follow_orders(&hangup).await
     };
     tokio::select! {
         biased;
-        never = show_banner => match never {},
-        halt = first_halted(&nodes) => fail_halted(&halt),
-        () = signals.stop(|| nodes.iter().for_each(RunningServer::reload)) => tokio::select! {
+        Err(halt) = supervise => fail_halted(&halt),
+        () = signals.stop(|| hangup.notify_one()) => tokio::select! {
             biased;
-            () = stop(nodes) => ExitCode::from(STOPPED),
+            () = nodes.stop() => ExitCode::from(STOPPED),
             () = signals.stop(|| {}) => super::exit_at_once(),
         }
     }
@@ -129,36 +130,34 @@ fn share_password(settings: &mut [Settings]) -> Result<Option<String>, StartErro
     Ok(Some(password))
 }
 
-async fn start(settings: Vec<Settings>) -> Result<Vec<RunningServer>, StartError> {
-    let bound: Vec<BoundServer> = server::bind_cluster(settings).await?;
-    let mut nodes = Vec::new();
-    for mut node in bound {
-        node.lab = Some(Arc::new(Routes));
-        nodes.push(node.start().await?);
-    }
-    Ok(nodes)
+/// Starts the nodes and the lab. Also returns the lab's address, and a password that several nodes share and must show.
+async fn start(
+    settings: &mut [Settings],
+) -> Result<(Nodes, SocketAddr, Option<String>), StartError> {
+    let is_first_start =
+        settings.iter().all(|settings| settings.data.as_ref().is_none_or(|data| !data.exists()));
+    let (bound, password) = if let [only] = settings {
+        (vec![server::bind(only.clone()).await?], None)
+    } else {
+        let password = share_password(settings)?.filter(|_| is_first_start);
+        (server::bind_cluster(settings.to_vec()).await?, password)
+    };
+    let lab = open_lab(bound[0].settings_with_ports().listen.api).await.map_err(|error| {
+        StartError::System { resource: "a port for the lab", problem: error.to_string() }
+    })?;
+    let address = lab.address;
+    let nodes = Nodes::start(bound, address).await?;
+    tokio::spawn(lab.serve(nodes.routes.clone(), Some(nodes.front())));
+    Ok((nodes, address, password))
 }
 
-async fn first_halted(nodes: &[RunningServer]) -> host::Halt {
-    let mut halted: Vec<_> = nodes.iter().map(|node| Box::pin(node.halted())).collect();
-    std::future::poll_fn(|context| {
-        let halt = halted.iter_mut().find_map(|halted| match halted.as_mut().poll(context) {
-            Poll::Ready(halt) => Some(halt),
-            Poll::Pending => None,
-        });
-        halt.map_or(Poll::Pending, Poll::Ready)
-    })
-    .await
-}
-
-/// Stops all nodes at the same time. If they stopped one after the other, each would hand its
-/// clients to the next.
-async fn stop(nodes: Vec<RunningServer>) {
-    let tasks: Vec<_> = nodes.into_iter().map(|node| tokio::spawn(node.stop())).collect();
-    for task in tasks {
-        if let Err(error) = task.await {
-            tracing::error!(%error, "node panicked while stopping");
-        }
+/// Opens the lab's port beside the API of the first node, where the command line looks for it, or else any free port.
+async fn open_lab(api: Option<SocketAddr>) -> std::io::Result<LabListener> {
+    let api = api.unwrap_or_else(|| ([127, 0, 0, 1], 0).into());
+    let beside = SocketAddr::new(api.ip(), api.port().saturating_sub(LAB_PORT_OFFSET));
+    match LabListener::bind(beside).await {
+        Ok(lab) => Ok(lab),
+        Err(_) => LabListener::bind(SocketAddr::new(api.ip(), 0)).await,
     }
 }
 

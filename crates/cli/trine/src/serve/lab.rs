@@ -42,6 +42,6 @@ async fn serve(address: SocketAddr) -> ExitCode {
     tokio::select! {
         biased;
         () = signals.stop(|| {}) => ExitCode::from(STOPPED),
-        never = listener.serve(Arc::new(Routes), None) => match never {},
+        never = listener.serve(Arc::new(Routes::new(None)), None) => match never {},
     }
 }

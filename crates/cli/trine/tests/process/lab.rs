@@ -1,5 +1,7 @@
 //! The routes under `/v1/lab/`: where they exist, and who may use them.
 
+mod faults;
+
 use crate::harness::{Home, Server, http::Connection};
 use std::net::SocketAddr;
 
@@ -46,7 +48,7 @@ fn lab_serve_refuses_other_machines() {
 #[test]
 fn dev_protects_lab_like_the_rest_of_the_api() {
     let dev = Server::start(&Home::new(), &format!("{DEV} --limits-request-body 1KiB"));
-    for port in dev.addresses("nacos") {
+    for port in [dev.address("nacos"), dev.address("lab")] {
         check_protection(port);
         let (status, body) = send(port, "POST", "/v1/lab/nothing", "", &"x".repeat(1_025));
         assert!(status == 413 && body.contains(r#""code":"too-large""#), "{body}");
@@ -68,10 +70,11 @@ fn lab_with_logins_admits_only_administrators() {
         (String::new(), 401),
         ("authorization: Bearer a.b.c\r\n".to_owned(), 401),
         (bearer("reader", "a long password"), 403),
-        (bearer("nacos", dev.password()), 404),
+        (bearer("nacos", dev.password()), 200),
     ] {
-        let port = dev.address("nacos");
-        assert_eq!(send(port, "GET", "/v1/lab/nothing", &headers, "").0, expected, "{headers}");
+        for port in [dev.address("nacos"), dev.address("lab")] {
+            assert_eq!(send(port, "GET", "/v1/lab/faults", &headers, "").0, expected, "{headers}");
+        }
     }
 }
 
@@ -90,4 +93,5 @@ fn server_has_no_route_of_the_lab() {
             }
         }
     }
+    assert!(server.fails(3, "lab kill n1").contains("only `trine dev` has faults"));
 }

@@ -177,7 +177,9 @@ async fn connect(
     let mut step = Step::Connect;
     let handshake = async {
         let addresses = lookup_host(dial.address.as_str()).await.map_err(PeerError::Unresolved)?;
-        let socket = socket::connect(addresses).await.map_err(PeerError::at(Step::Connect))?;
+        let socket = socket::connect(&*peers.dialer, addresses)
+            .await
+            .map_err(PeerError::at(Step::Connect))?;
         socket::configure(&socket, peers.stall_timeout);
         step = Step::Tls;
         let host = host_of(&dial.address);

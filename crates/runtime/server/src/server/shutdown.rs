@@ -1,4 +1,4 @@
-//! Orderly stop of a server: its clients move to other nodes first, and its queued data reaches the disk.
+//! End of a server. In an orderly stop, its clients move to other nodes first. Its queued data reaches the disk.
 
 use super::RunningServer;
 use crate::resp::StoreThread;
@@ -23,6 +23,22 @@ impl RunningServer {
         self.shut_down().instrument(span).await;
     }
 
+    /// Ends the server as `SIGKILL` ends a process: connections close, and neither clients nor nodes are notified. Writes that
+    /// wait for the disk still reach it, as those in the page cache would. On return, ports and files are free.
+    pub async fn kill(mut self) {
+        let _ = self.phase.send(Phase::Stopped);
+        for listener in self.listeners.drain(..) {
+            let _ = listener.await;
+        }
+        let (host, clock, span) = (self.host.clone(), self.clock, self.span.clone());
+        let deadline = Instant::now() + self.stop_timeout;
+        self.end_tasks_and_threads(deadline).instrument(span).await;
+        // Connections and `Host` refer to each other, so both would stay in memory. Nobody learns of this any more.
+        for connection in host.transports() {
+            host.close(clock.now(), connection, "the node was killed");
+        }
+    }
+
     async fn shut_down(mut self) {
         let start = Instant::now();
         tracing::info!(timeout_s = self.stop_timeout.as_secs_f64(), "stopping");
@@ -42,6 +58,13 @@ impl RunningServer {
         }
         self.leave(start + self.stop_timeout.mul_f32(0.9)).await;
         let _ = self.phase.send(Phase::Stopped);
+        let deadline = start + self.stop_timeout;
+        self.end_tasks_and_threads(deadline).await;
+        tracing::info!("stopped");
+    }
+
+    /// Waits for all work that `Phase::Stopped` ends.
+    async fn end_tasks_and_threads(self, deadline: Instant) {
         for task in self.tasks {
             let _ = task.await;
         }
@@ -54,10 +77,9 @@ impl RunningServer {
         let stores_end = tokio::task::spawn_blocking(move || StoreThread::stop_all(stores));
         let node_end = tokio::task::spawn_blocking(move || threads.stop());
         let threads_end = async { tokio::join!(stores_end, node_end) };
-        if tokio::time::timeout_at(start + self.stop_timeout, threads_end).await.is_err() {
+        if tokio::time::timeout_at(deadline, threads_end).await.is_err() {
             tracing::warn!("stop timeout reached: the disk is still writing");
         }
-        tracing::info!("stopped");
     }
 
     /// Transfers the node's leadership and announces that it leaves, so that the peers need not

@@ -50,7 +50,7 @@ fn data_directory_is_exclusive_and_keeps_its_data() {
 
 #[test]
 fn memory_disk_keeps_data_across_reopen() {
-    let (mut disk, _) = Disk::open(Location::Memory).unwrap();
+    let (mut disk, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
     disk.append(&[put(vec![entry(1, "a")])]).unwrap();
     disk.apply_rows(1, &[row("k", "v")]).unwrap();
     disk.checkpoint().unwrap();
@@ -75,7 +75,7 @@ fn appended_writes_share_one_transaction() {
 
 #[test]
 fn ranges_work_in_both_directions_within_one_table() {
-    let (mut disk, _) = Disk::open(Location::Memory).unwrap();
+    let (mut disk, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
     let rows: Vec<_> = [(0, "z"), (1, "a"), (1, "b"), (1, "c"), (2, "a"), (255, "a"), (255, "b")]
         .into_iter()
         .map(|(table, key)| Row { table, key: key.into(), value: Some(key.into()) })
@@ -123,7 +123,7 @@ proptest! {
 
     #[test]
     fn rows_behave_like_a_sorted_map(changes: Vec<(u8, Vec<u8>, Option<Vec<u8>>)>) {
-        let (mut disk, _) = Disk::open(Location::Memory).unwrap();
+        let (mut disk, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
         let mut model = BTreeMap::new();
         for (n, (table, key, value)) in changes.into_iter().enumerate() {
             let table = table % 3;

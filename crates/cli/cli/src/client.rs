@@ -161,6 +161,18 @@ impl Client {
         Self::with_login(global, token::load(&global.server)?, None)
     }
 
+    /// A client for nodes that need neither a login nor TLS. It tries them in order, from the one at `first`.
+    pub(crate) fn without_login(addresses: &[SocketAddr], first: usize) -> Self {
+        Self {
+            servers: addresses.iter().map(|&address| address.into()).collect(),
+            current: Arc::new(AtomicUsize::new(first % addresses.len())),
+            token: None,
+            tls_options: TlsOptions::default(),
+            tls: None,
+            timeout: Duration::from_secs(10),
+        }
+    }
+
     fn with_login(
         global: &GlobalOptions,
         stored: Option<Login>,

@@ -3,11 +3,13 @@
 
 mod client;
 mod command;
+mod demo;
 mod options;
 mod output;
 mod problem;
 
 pub use command::{Command, faults::FaultVerb};
+pub use demo::Demo;
 pub use options::GlobalOptions;
 pub use problem::EXIT_CODES;
 

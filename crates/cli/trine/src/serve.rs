@@ -65,6 +65,9 @@ pub struct Dev {
     /// Number of nodes; several form a cluster in this process, with ports 10 apart
     #[arg(long, value_name = "N", default_value_t = DEV_NODES, value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: u16,
+    /// Fill the cluster with a small shop: services with live instances, configs, keys and a lock
+    #[arg(long, conflicts_with = "data")]
+    demo: bool,
     #[command(flatten)]
     flags: Flags,
 }
@@ -98,12 +101,16 @@ pub fn dev(dev: Dev) -> ExitCode {
         let why = "`trine dev` needs no login, so it listens on loopback only";
         return fail(INVALID_SETTINGS, why, "use `trine server` to accept other machines");
     }
+    if dev.demo && (settings.auth != Auth::Off || settings.listen.api.is_none()) {
+        let why = "the applications of --demo use the API without a login: leave out --auth, and keep --listen-api open";
+        return fail(INVALID_SETTINGS, "the settings are invalid", why);
+    }
     let nodes = match dev::node_settings(&settings, dev.nodes) {
         Ok(nodes) => nodes,
         Err(why) => return fail(INVALID_SETTINGS, "the settings are invalid", &why),
     };
     let _ = logs::start(settings.log_format, settings.log_level.unwrap_or(LogLevel::Warn));
-    run(dev::serve(nodes))
+    run(dev::serve(nodes, dev.demo))
 }
 
 pub fn server(server: Server) -> ExitCode {

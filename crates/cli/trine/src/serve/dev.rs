@@ -11,7 +11,7 @@ pub use faults::FaultControl;
 use super::{NOT_STARTED, STOPPED, banner, fail, fail_halted, signals::Signals, with_advice};
 use api_types::LAB_PORT_OFFSET;
 use nodes::Nodes;
-use server::{Auth, CacheCluster, Flags, LabListener, Listen, Settings, StartError};
+use server::{Auth, CacheCluster, Flags, LabListener, Listen, RunningServer, Settings, StartError};
 use std::{net::SocketAddr, process::ExitCode};
 use tokio::sync::Notify;
 
@@ -86,7 +86,7 @@ fn shift_port(address: SocketAddr, by: u16) -> Result<SocketAddr, String> {
 }
 
 /// Runs the nodes until a stop signal.
-pub(super) async fn serve(mut settings: Vec<Settings>) -> ExitCode {
+pub(super) async fn serve(mut settings: Vec<Settings>, has_demo: bool) -> ExitCode {
     #[expect(clippy::disallowed_methods, reason = "the banner shows the duration of the start")]
     let started = std::time::Instant::now();
     let mut signals = match Signals::listen() {
@@ -101,20 +101,27 @@ pub(super) async fn serve(mut settings: Vec<Settings>) -> ExitCode {
     };
     let hangup = Notify::new();
     let supervise = async {
-        nodes.ready().await?;
+        nodes.ready().await.map_err(|halt| fail_halted(&halt))?;
         let running: Vec<_> = nodes.running().collect();
+        let _demo = if has_demo { Some(start_demo(&running).await?) } else { None };
         banner::dev(&settings, &running, password.as_deref(), lab, started.elapsed());
-        nodes.follow_orders(&hangup).await
+        nodes.follow_orders(&hangup).await.map_err(|halt| fail_halted(&halt))
     };
     tokio::select! {
         biased;
-        Err(halt) = supervise => fail_halted(&halt),
+        Err(code) = supervise => code,
         () = signals.stop(|| hangup.notify_one()) => tokio::select! {
             biased;
             () = nodes.stop() => ExitCode::from(STOPPED),
             () = signals.stop(|| {}) => super::exit_at_once(),
         }
     }
+}
+
+async fn start_demo(nodes: &[&RunningServer]) -> Result<cli::Demo, ExitCode> {
+    let apis: Vec<_> = nodes.iter().filter_map(|node| node.api).collect();
+    let demo = cli::Demo::start(&apis, nodes[0].redis().is_some()).await;
+    demo.map_err(|why| fail(NOT_STARTED, "the demo did not start", &why))
 }
 
 /// Sets the same administrator password for all nodes, because the first leader creates the

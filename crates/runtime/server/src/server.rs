@@ -146,10 +146,7 @@ impl BoundServer {
         let (tls, client_tls) = (self.tls()?, self.client_tls()?);
         let listen_addresses = self.listen_addresses();
         let nacos_console = self.nacos_console()?;
-        let Self {
-            settings, source, lab, disk, dialer, api, grpc, metrics, console, udp, dns, ..
-        } = self;
-        let (peer, cache) = (self.peer, self.cache);
+        let Self { settings, dialer, api, grpc, metrics, console, dns, peer, cache, .. } = self;
         metrics::record_start();
         let clock = Clock::start();
         let mut rng = Rng::from_seed(random_seed()?);
@@ -157,7 +154,7 @@ impl BoundServer {
         let data = settings.data.as_deref();
         let mode_before = data.and_then(log::accessible_to_others);
         let host_settings = host_settings(&settings, listen_addresses, cluster);
-        let StartedHost { host, worker } = Host::begin(host_settings, clock.now(), rng, disk)?;
+        let StartedHost { host, worker } = Host::begin(host_settings, clock.now(), rng, self.disk)?;
         let threads = Threads::start(&host, clock, worker).map_err(StartError::no_thread)?;
         let (phase_sender, phase) = watch::channel(Phase::Serving);
         let (state_changed, waker) = waker::notify_all();
@@ -188,7 +185,7 @@ impl BoundServer {
         };
         let span = server.span.clone();
         data.inspect(|data| span.in_scope(|| log::log_permissions(data, mode_before)));
-        server.spawn_tasks(udp, data, &phase);
+        server.spawn_tasks(self.udp, data, &phase);
         let follow = follow_certificates(certificates.clone(), phase.clone());
         server.tasks.push(spawn(follow.instrument(span.clone())));
         let peer_log = Arc::new(PeerLog::default());
@@ -202,13 +199,13 @@ impl BoundServer {
             stores: server.stores.iter().map(|store| store.metrics.clone()).collect(),
             tls: client_tls,
             nacos_console,
-            lab,
+            lab: self.lab,
             certificates: certificates.clone(),
             ..shared_state(&settings, host.clone(), clock, peer_log)
         };
         let listeners = [api, grpc, metrics, console].into_iter().flatten();
         let shared = server.spawn_listeners(listeners, shared, permits, &phase);
-        let rng = server.rng.fork();
+        let (rng, source) = (server.rng.fork(), self.source);
         let reloader =
             Reloader { host, clock, rng, source, settings, shared, store_settings, certificates };
         let reloader = reloader.run(server.hangup.clone(), phase).instrument(span);

@@ -153,7 +153,7 @@ async fn start(
         StartError::System { resource: "a port for the lab", problem: error.to_string() }
     })?;
     let address = lab.address;
-    let nodes = Nodes::start(bound, address).await?;
+    let nodes = Box::pin(Nodes::start(bound, address)).await?;
     tokio::spawn(lab.serve(nodes.routes.clone(), Some(nodes.front())));
     Ok((nodes, address, password))
 }

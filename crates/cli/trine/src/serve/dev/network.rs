@@ -110,7 +110,7 @@ mod tests {
     };
     use tokio::io::duplex;
 
-    /// Polls a future once. The pipes of these tests are in memory, so it then has done all that it can.
+    /// Polls a future once. With pipes in memory, it then has done all that it can.
     fn is_done(future: Pin<&mut impl Future>) -> bool {
         future.poll(&mut Context::from_waker(Waker::noop())).is_ready()
     }
@@ -135,6 +135,29 @@ mod tests {
         let mut received = Vec::new();
         tokio::try_join!(sending, relay, receiver.read_to_end(&mut received)).expect("pipes");
         assert!(received == sent);
+    }
+
+    #[tokio::test]
+    async fn one_way_cut_passes_replies_but_no_new_connection() -> io::Result<()> {
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
+        let address = listener.local_addr()?;
+        let (cuts, receiver) = watch::channel(Cuts::new());
+        let dialer =
+            RelayDialer { node: 0, ports: vec![None, Some(address.port())], cuts: receiver };
+        let (mut near, (mut far, _)) =
+            tokio::try_join!(dialer.connect(address), listener.accept())?;
+        cuts.send_replace(Cuts::from([(0, 1)]));
+        near.write_u8(1).await?;
+        let mut second = pin!(dialer.connect(address));
+        // Each reply passes the relay, which has then also had a turn for the other direction.
+        for reply in 0..10 {
+            far.write_u8(reply).await?;
+            assert_eq!(near.read_u8().await?, reply);
+            assert!(!is_done(pin!(far.read_u8())) && !is_done(second.as_mut()));
+        }
+        cuts.send_replace(Cuts::new());
+        assert_eq!(far.read_u8().await?, 1);
+        second.await.map(drop)
     }
 
     #[tokio::test]

@@ -4,6 +4,7 @@
   import { session } from './api/session.svelte'
   import CommandBar from './components/CommandBar.svelte'
   import Dock from './components/Dock.svelte'
+  import NodeDownNotice from './components/NodeDownNotice.svelte'
   import Palette from './components/Palette.svelte'
   import ProblemView from './components/ProblemView.svelte'
   import ReloadNotice from './components/ReloadNotice.svelte'
@@ -12,6 +13,7 @@
   import Side from './components/Side.svelte'
   import StaleNotice from './components/StaleNotice.svelte'
   import { cluster } from './lib/cluster.svelte'
+  import { devCluster } from './lib/faults.svelte'
   import { drawFavicon } from './lib/favicon'
   import { hasLab } from './lib/has_lab.svelte'
   import { handleKey } from './lib/keys'
@@ -49,6 +51,7 @@
   live.start()
   rights.start()
   hasLab.start()
+  devCluster.start()
 
   $effect(() => {
     // `trine lab serve` has no node.
@@ -70,6 +73,7 @@
     <Side find={() => (isFinding = true)} />
     <main id="main" tabindex="-1">
       <Ribbon />
+      <NodeDownNotice />
       <StaleNotice />
       {#key subject}
         {#if page in LATER}
@@ -83,10 +87,13 @@
   {#if isFinding}<Palette close={() => (isFinding = false)} />{/if}
   {#if session.isRefused}<SessionEnded />{/if}
 {:else if live.problem}
-  <main class="unreachable"><ProblemView problem={live.problem} /></main>
+  <main class="unreachable">
+    <ProblemView problem={live.problem} />
+    {#if devCluster.exists}{#await import('./components/Faults.svelte') then { default: Faults }}<Faults />{/await}{/if}
+  </main>
 {/if}
 <div class="says" role="status">{#if notice.text}<p>{notice.text}</p>{/if}</div>
 
 <style>
-  .unreachable { height: auto; max-width: 640px; margin: 20vh auto; border: 0; padding: var(--s4); }
+  .unreachable { display: grid; gap: var(--s5); height: auto; max-width: 640px; margin: 20vh auto; border: 0; padding: var(--s4); }
 </style>

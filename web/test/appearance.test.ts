@@ -1,11 +1,10 @@
 // Each page in two widths, two themes and two languages: accessible, and nothing wider than its place.
 // With CI_FULL, in all combinations. With PICTURES, it stores a picture of each in this folder.
 
-import { readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import type { Browser, Page } from 'playwright-core'
+import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { violations, withAxe } from './accessibility'
 import { launch, logIn, openPlace, openTab, type Tab } from './browser'
 import { Cluster } from './cluster'
 import { createSubjects, places } from './subjects'
@@ -15,7 +14,6 @@ const ALL_LOOKS = [['light', 'en'], ['dark', 'zh'], ['dark', 'en'], ['light', 'z
 const LOOKS = process.env.CI_FULL ? ALL_LOOKS : ALL_LOOKS.slice(0, 2)
 const NAME = `shop-trade-${'very-'.repeat(9)}long`
 const LONG_CLASS = `providers:com.example.shop.trade.api.${'Very'.repeat(30)}LongFacade:1.0.0:`
-const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 
 let cluster: Cluster
 let browser: Browser
@@ -30,27 +28,6 @@ afterAll(async () => {
   cluster?.stop()
 })
 
-interface Axe {
-  run(context: Document, options: object): Promise<{ violations: { id: string; nodes: { html: string }[] }[] }>
-}
-
-async function violations(page: Page): Promise<string[]> {
-  const found = await page.evaluate(async () => {
-    const { axe } = globalThis as unknown as { axe: Axe }
-    const { violations } = await axe.run(document, { preload: false })
-    return violations.map(({ id, nodes }) => `${id}: ${nodes.slice(0, 3).map(({ html }) => html.slice(0, 160)).join(' | ')}`)
-  })
-  const wide = await page.evaluate(() =>
-    // The slider of the ribbon is wider, so that the middle of its handle reaches both ends.
-    [...document.querySelectorAll('body :not(.ribbon-lines)')]
-      // Texts of drawings have no place of their own, and are measured with rounded numbers.
-      .filter((place) => place instanceof HTMLElement)
-      .filter((place) => place.clientWidth > 0 && place.scrollWidth > place.clientWidth + 1 && getComputedStyle(place).overflowX === 'visible')
-      .map((place) => `wider than its place: ${place.outerHTML.slice(0, 160)}`),
-  )
-  return [...found, ...wide]
-}
-
 async function setLook({ page }: Tab, [theme, language]: string[]) {
   await page.evaluate(([theme, language]) => {
     const root = document.documentElement
@@ -64,8 +41,7 @@ async function setLook({ page }: Tab, [theme, language]: string[]) {
 test.each(WIDTHS)('pages at a width of %i are accessible and fit', async (width) => {
   const tab = await openTab(browser, cluster.url, width)
   await tab.page.getByLabel('Password').waitFor()
-  // The content security policy refuses an element with a foreign script.
-  await tab.page.evaluate(AXE)
+  await withAxe(tab.page)
   expect(await violations(tab.page), 'login').toEqual([])
   await logIn(tab)
   const found: string[] = []

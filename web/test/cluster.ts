@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { address, createNetworks, inside, removeNetworks } from './network'
 
-const BINARY = process.env.TRINE_BIN ?? join(process.env.CARGO_TARGET_DIR ?? '../target', 'debug/trine')
+export const BINARY = process.env.TRINE_BIN ?? join(process.env.CARGO_TARGET_DIR ?? '../target', 'debug/trine')
 /** Has the SDK for `application.py`. */
 const PYTHON = '../tests/conformance/python/.venv/bin/python'
 const NODES = 3

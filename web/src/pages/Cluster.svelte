@@ -6,6 +6,7 @@
   import ClientShare from '../components/ClientShare.svelte'
   import CodeBlock from '../components/CodeBlock.svelte'
   import Dialog from '../components/Dialog.svelte'
+  import Faults from '../components/Faults.svelte'
   import LogProgress from '../components/LogProgress.svelte'
   import MemberList from '../components/MemberList.svelte'
   import Page from '../components/Page.svelte'
@@ -16,6 +17,7 @@
   import { pairs } from '../lib/circle'
   import { cluster } from '../lib/cluster.svelte'
   import { curl, showCommand } from '../lib/command.svelte'
+  import { devCluster } from '../lib/faults.svelte'
   import { time } from '../lib/format'
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
@@ -79,8 +81,9 @@
       <p class="quiet">{t('cluster.join_why', { time: time(invitation.expires_at) })}</p>
     </section>
   {/if}
+  {#if members.data}<MemberList members={members.data.members} {lead} remove={(member) => (removed = member)} />{/if}
+  {#if devCluster.exists}<Faults />{/if}
   {#if members.data}
-    <MemberList members={members.data.members} {lead} remove={(member) => (removed = member)} />
     <div class="grid">
       <Reachability />
       <Agreement />

@@ -1,0 +1,55 @@
+// Faults of the cluster in `trine dev`. Other servers have no such route.
+
+import { get, send } from '../api/client'
+import { Loader } from '../api/load.svelte'
+import { session } from '../api/session.svelte'
+
+const PATH = 'v1/lab/faults'
+/** The lab belongs to no node, so its responses say nothing about the freshness of the page. */
+const NO_NODE = { node: undefined }
+
+export interface DevNode {
+  node: string
+  state: 'running' | 'stopping' | 'stopped' | 'killed'
+  api: string | null
+}
+
+export interface Faults {
+  /** Address of the lab's own port. It serves the console through any running node. */
+  lab: string
+  nodes: DevNode[]
+  /** Directions in which bytes are held back. */
+  cut: [from: string, to: string][]
+}
+
+export type FaultChange =
+  | { action: 'cut'; nodes: [string, string]; one_way: boolean }
+  | { action: 'split'; nodes: string[] }
+  | { action: 'heal'; nodes?: [string, string] }
+  | { action: 'stop' | 'kill' | 'start'; node: string }
+
+export const readFaults = (signal: AbortSignal) => get<Faults>(PATH, NO_NODE, signal)
+
+export const changeFaults = (change: FaultChange) => send('POST', PATH, { query: NO_NODE, body: change })
+
+const portOf = (address: string | null) => address?.split(':').at(-1)
+
+class DevCluster {
+  #loader: Loader<Faults> | undefined = $state.raw()
+  /** Whether the server is `trine dev`, and the user may break it. */
+  exists = $derived(this.#loader?.data !== undefined)
+  /** The node whose port has served this page. The lab's port has none. */
+  ownNode = $derived(this.#loader?.data?.nodes.find(({ api }) => portOf(api) === location.port)?.node)
+
+  /** Reads once for each login. Must be called while a component starts. */
+  start() {
+    this.#loader = new Loader((signal) => (session.isRefused ? undefined : readFaults(signal)))
+  }
+
+  /** Address of the present page on the lab's port. */
+  get pageAtLab(): string {
+    return `http://${this.#loader?.data?.lab}/${location.hash}`
+  }
+}
+
+export const devCluster = new DevCluster()

@@ -28,7 +28,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PORTS_IN_PAGES = ("8848", "8858", "8868", "6379")
+PORTS_IN_PAGES = ("8848", "8858", "8868", "6379", "8847")
 START_SECONDS_MAX = 60
 COMMAND_SECONDS_MAX = 60
 # A loaded machine may need more time than the page says.
@@ -90,7 +90,7 @@ class Server:
                 self.process.kill()
                 raise RuntimeError(f"trine dev did not start:\n{log.read_text()}")
             time.sleep(0.1)
-        ports = [port for kind in ("nacos", "redis") for port in re.findall(rf"{kind} +127\.0\.0\.1:(\d+)", log.read_text())]
+        ports = [port for kind in ("nacos", "redis", "lab") for port in re.findall(rf"{kind} +(?:http://)?127\.0\.0\.1:(\d+)", log.read_text())]
         self.ports = dict(zip(PORTS_IN_PAGES, ports, strict=True))
         self.environment = {
             "PATH": f"{folder}/bin:{os.environ['PATH']}",

@@ -11,6 +11,7 @@ const english: Locale = {
         items: [
           { text: "First steps", link: "/first-steps" },
           { text: "Concepts", link: "/concepts" },
+          { text: "Consistency of reads", link: "/consistency" },
           { text: "Break the cluster", link: "/fault-injection" },
           { text: "Moving from Nacos", link: "/migration" },
           { text: "Compatibility", link: "/compatibility" },
@@ -79,6 +80,7 @@ const chinese: Locale = {
         items: [
           { text: "快速上手", link: "/zh/first-steps" },
           { text: "核心概念", link: "/zh/concepts" },
+          { text: "读一致性", link: "/zh/consistency" },
           { text: "故障注入", link: "/zh/fault-injection" },
           { text: "从 Nacos 迁移（英文）", link: "/migration" },
           { text: "客户端兼容性（英文）", link: "/compatibility" },

@@ -665,6 +665,7 @@ export interface components {
             };
         };
         Namespace: {
+            consistency?: string;
             description: string;
             id: string;
             implicit?: boolean;

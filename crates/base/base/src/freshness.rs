@@ -6,7 +6,10 @@ use core::{fmt, str::FromStr, time::Duration};
 /// Maximum duration in `bounded(…)`. Readers that accept older data should request `stale`.
 pub const BOUND_MAX: Duration = Duration::from_secs(3_600);
 
-/// Consistency level requested by a reader, from fastest to strictest.
+/// Maximum time budget in `auto(…)`. No read waits longer for its confirmation.
+pub const READ_BUDGET_MAX: Duration = Duration::from_millis(500);
+
+/// Consistency level of a read, from fastest to strictest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Consistency {
     /// The local state of this node, however old.
@@ -19,10 +22,88 @@ pub enum Consistency {
     Linearizable,
 }
 
+/// The consistency that a read asks for, and the lowest level that it accepts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Demand {
+    /// This level if possible, or else the local state. It is the default of an operation; readers cannot name it.
+    Prefer(Consistency),
+    /// This level or a refusal.
+    AtLeast(Consistency),
+    /// A linearizable read if it can be confirmed within the budget, or else the floor, or else a refusal.
+    Auto {
+        /// Maximum staleness. `None` accepts any.
+        bound: Option<Duration>,
+        /// Maximum wait for the confirmation.
+        budget: Duration,
+    },
+}
+
+impl Demand {
+    /// The forms that a reader can name, for error messages.
+    pub const FORMS: &str = "`stale`, `bounded(500ms)`, `session`, `linearizable` or \
+        `auto(2s,50ms)`, with a staleness of at most one hour and a budget of at most 500ms";
+
+    /// Lowest level of an answer.
+    #[must_use]
+    pub fn floor(self) -> Consistency {
+        match self {
+            Self::Prefer(_) => Consistency::Stale,
+            Self::AtLeast(level) => level,
+            Self::Auto { bound, .. } => bound.map_or(Consistency::Stale, Consistency::Bounded),
+        }
+    }
+
+    /// Level at which the read stops waiting for a stronger one.
+    #[must_use]
+    pub fn goal(self) -> Consistency {
+        match self {
+            Self::Prefer(level) | Self::AtLeast(level) => level,
+            Self::Auto { .. } => Consistency::Linearizable,
+        }
+    }
+}
+
+/// Reason why a node has not confirmed a read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unconfirmed {
+    /// The node knows no leader.
+    NoLeader,
+    /// The leader has not confirmed this read, or the last one, in time.
+    SlowLeader,
+    /// The node has not applied the committed entries in time.
+    CatchingUp,
+    /// Too many reads wait.
+    Overload,
+}
+
+impl Unconfirmed {
+    /// Name in response headers.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::NoLeader => "no-leader",
+            Self::SlowLeader => "slow-leader",
+            Self::CatchingUp => "catching-up",
+            Self::Overload => "overload",
+        }
+    }
+}
+
+impl fmt::Display for Unconfirmed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::NoLeader => "no leader is known",
+            Self::SlowLeader => "the leader does not confirm reads in time",
+            Self::CatchingUp => "this node has not applied all committed writes",
+            Self::Overload => "too many reads wait for the leader",
+        })
+    }
+}
+
 /// Freshness of the state from which a request was answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Freshness {
-    /// Achieved level; may be lower than requested.
+    /// Achieved level.
     pub level: Consistency,
     /// Maximum lag behind the newest write. Zero if linearizable, `None` if unknown.
     pub staleness: Option<Duration>,
@@ -30,9 +111,18 @@ pub struct Freshness {
     pub applied: LogIndex,
     /// Node whose state was read.
     pub served_by: NodeId,
+    /// Set if the read needed a confirmation by the leader, and has none.
+    pub unconfirmed: Option<Unconfirmed>,
 }
 
 impl Freshness {
+    /// Staleness in milliseconds. It is rounded up, because it is an upper bound.
+    #[must_use]
+    pub fn staleness_ms(&self) -> Option<u64> {
+        let ms = self.staleness?.as_nanos().div_ceil(1_000_000);
+        Some(u64::try_from(ms).unwrap_or(u64::MAX))
+    }
+
     /// Returns this freshness with the level that it achieves, or `None` if it does not satisfy `wanted`. `seen` is the
     /// last log entry the reader knows.
     #[must_use]
@@ -73,17 +163,48 @@ impl FromStr for Consistency {
             "linearizable" => return Ok(Self::Linearizable),
             _ => {}
         }
-        let bound = text.strip_prefix("bounded(").and_then(|rest| rest.strip_suffix(')'));
-        let bound = bound.ok_or(())?;
-        let (number, unit_ms) = match (bound.strip_suffix("ms"), bound.strip_suffix('s')) {
-            (Some(number), _) => (number, 1),
-            (None, Some(number)) => (number, 1_000),
-            (None, None) => (bound, 1),
-        };
-        let ms = number.parse::<u64>().map_err(|_| ())?.checked_mul(unit_ms).ok_or(())?;
-        let bound = Duration::from_millis(ms);
-        if bound <= BOUND_MAX { Ok(Self::Bounded(bound)) } else { Err(()) }
+        parse_duration(arguments(text, "bounded(")?, BOUND_MAX).map(Self::Bounded)
     }
+}
+
+impl fmt::Display for Demand {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Prefer(level) | Self::AtLeast(level) => level.fmt(f),
+            Self::Auto { bound: None, budget } => write!(f, "auto(stale,{}ms)", budget.as_millis()),
+            Self::Auto { bound: Some(bound), budget } => {
+                write!(f, "auto({}ms,{}ms)", bound.as_millis(), budget.as_millis())
+            }
+        }
+    }
+}
+
+/// Parses a [`Consistency`], which becomes a floor, or `auto(2s,50ms)` or `auto(stale,50ms)`.
+impl FromStr for Demand {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        let Ok(arguments) = arguments(text, "auto(") else {
+            return text.parse().map(Self::AtLeast);
+        };
+        let (bound, budget) = arguments.split_once(',').ok_or(())?;
+        let bound = (bound != "stale").then(|| parse_duration(bound, BOUND_MAX)).transpose()?;
+        Ok(Self::Auto { bound, budget: parse_duration(budget.trim_start(), READ_BUDGET_MAX)? })
+    }
+}
+
+fn arguments<'a>(text: &'a str, opening: &str) -> Result<&'a str, ()> {
+    text.strip_prefix(opening).and_then(|rest| rest.strip_suffix(')')).ok_or(())
+}
+
+fn parse_duration(text: &str, max: Duration) -> Result<Duration, ()> {
+    let (number, unit_ms) = match (text.strip_suffix("ms"), text.strip_suffix('s')) {
+        (Some(number), _) => (number, 1),
+        (None, Some(number)) => (number, 1_000),
+        (None, None) => (text, 1),
+    };
+    let ms = number.parse::<u64>().map_err(|_| ())?.checked_mul(unit_ms).ok_or(())?;
+    Some(Duration::from_millis(ms)).filter(|duration| *duration <= max).ok_or(())
 }
 
 #[cfg(test)]
@@ -109,10 +230,36 @@ mod tests {
     }
 
     #[test]
+    fn named_level_is_a_floor() {
+        let (bound, budget) = (Some(2 * SECOND), Duration::from_millis(50));
+        // Columns: text, demand, floor.
+        let table = [
+            ("session", Demand::AtLeast(Session), Session),
+            ("auto(2000ms,50ms)", Demand::Auto { bound, budget }, Bounded(2 * SECOND)),
+            ("auto(stale,50ms)", Demand::Auto { bound: None, budget }, Stale),
+        ];
+        for (text, demand, floor) in table {
+            assert_eq!(text.parse(), Ok(demand));
+            assert_eq!((demand.to_string().as_str(), demand.floor()), (text, floor));
+        }
+        assert_eq!("auto(2s, 50)".parse(), Ok(Demand::Auto { bound, budget }));
+        for wrong in [
+            "auto",
+            "auto(2s)",
+            "auto(2s,501ms)",
+            "auto(3601s,1)",
+            "auto(session,1)",
+            "auto(1,1,1)",
+        ] {
+            assert_eq!(wrong.parse::<Demand>(), Err(()), "{wrong}");
+        }
+    }
+
+    #[test]
     fn freshness_satisfies_only_provable_levels() {
         let here = |level, staleness| {
             let (applied, served_by) = (LogIndex(9), NodeId(1));
-            Freshness { level, staleness, applied, served_by }
+            Freshness { level, staleness, applied, served_by, unconfirmed: None }
         };
         let level = |here: Freshness, wanted, seen| {
             here.satisfy(wanted, LogIndex(seen)).map(|fresh| fresh.level)

@@ -27,7 +27,7 @@ mod time;
 
 pub use budget::{Budget, Reservation};
 pub use core::time::Duration;
-pub use freshness::{BOUND_MAX, Consistency, Freshness};
+pub use freshness::{BOUND_MAX, Consistency, Demand, Freshness, READ_BUDGET_MAX, Unconfirmed};
 pub use hybrid_clock::{CLOCK_SKEW_MAX, HybridClock, HybridTime};
 pub use ids::{ConnectionId, LogIndex, NodeId, ProposalId, RequestId, Revision, Term};
 pub use lane::Lane;

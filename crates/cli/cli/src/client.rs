@@ -23,7 +23,7 @@ use crate::{
 use ::tls::TlsClient;
 use api_types::Problem;
 use bytes::Bytes;
-use edge::FRESHNESS_HEADERS;
+use edge::{FRESHNESS_HEADERS, REASON_HEADER};
 use failover::Accept;
 use http::{HeaderMap, Method, Request, Response, header};
 use http_body_util::{BodyExt, Full};
@@ -217,7 +217,7 @@ impl Client {
         self.tls_options.clone()
     }
 
-    /// Sends a request and parses the reply. Prints a note if the data is older than requested.
+    /// Sends a request and parses the reply. Prints a note if the data may be old.
     pub(crate) async fn call<T: DeserializeOwned>(&self, call: Call) -> Result<T, Failure> {
         let request = format!("{} {}", call.method, call.path);
         let body = self.download(call).await?;
@@ -226,11 +226,10 @@ impl Client {
         })
     }
 
-    /// Sends a request and returns the body of the reply. Prints a note if the data is older than requested.
+    /// Sends a request and returns the body of the reply. Prints a note if the data may be old.
     pub(crate) async fn download(&self, call: Call) -> Result<Bytes, Failure> {
         let (head, body) = self.exchange(&call, Accept::Success).await?.into_parts();
-        let requested = call.query.iter().find(|(name, _)| *name == "consistency");
-        if let Some(note) = staleness(&head.headers, requested.map(|(_, level)| level.as_str())) {
+        if let Some(note) = staleness(&head.headers) {
             output::message(&format!("note: {} {note}", self.server()));
         }
         Ok(body)
@@ -418,20 +417,17 @@ fn unexpected_reply(why: &str) -> Failure {
     )
 }
 
-/// Returns a note for the user if the reply is less fresh than requested. This can happen because a
-/// server without a leader replies with its local data.
-fn staleness(headers: &HeaderMap, requested: Option<&str>) -> Option<String> {
-    let [level, lag, ..] =
-        FRESHNESS_HEADERS.map(|name| headers.get(name).and_then(|value| value.to_str().ok()));
-    let (level, lag) = (level?, lag?);
-    let is_met = level != "stale" || requested.is_none_or(|requested| requested == "stale");
-    (!is_met).then(|| {
-        let lag = match lag.parse::<u64>() {
-            Ok(ms) => format!("up to {} s old", ms.div_ceil(1_000)),
-            Err(_) => "of unknown age".to_owned(),
-        };
-        format!("replied with {level} data, {lag}")
-    })
+/// Returns a note for the user if the leader has not confirmed a read that needed it. The server then replies with its local
+/// data, unless that is below the level in the request.
+fn staleness(headers: &HeaderMap) -> Option<String> {
+    let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
+    let [level, lag, ..] = FRESHNESS_HEADERS.map(text);
+    let (level, lag, reason) = (level?, lag?, text(REASON_HEADER)?);
+    let lag = match lag.parse::<u64>() {
+        Ok(ms) => format!("up to {} s old", ms.div_ceil(1_000)),
+        Err(_) => "of unknown age".to_owned(),
+    };
+    Some(format!("replied with {level} data, {lag} ({reason})"))
 }
 
 #[cfg(test)]
@@ -456,14 +452,17 @@ mod tests {
             }
             headers
         };
-        let note = "replied with stale data, up to 2 s old";
-        assert_eq!(staleness(&headers("stale", "1500"), None), None);
-        assert_eq!(staleness(&headers("stale", "1500"), Some("session")).as_deref(), Some(note));
-        assert_eq!(staleness(&headers("stale", "1500"), Some("stale")), None);
-        let note = "replied with stale data, of unknown age";
-        let unknown_lag = staleness(&headers("stale", "unknown"), Some("linearizable"));
-        assert_eq!(unknown_lag.as_deref(), Some(note));
-        assert_eq!(staleness(&headers("linearizable", "0"), None), None);
-        assert_eq!(staleness(&HeaderMap::new(), None), None);
+        let unconfirmed = |level, lag| {
+            let mut headers: HeaderMap = headers(level, lag);
+            headers.insert(REASON_HEADER, "no-leader".parse().expect("plain"));
+            staleness(&headers)
+        };
+        let note = "replied with stale data, up to 2 s old (no-leader)";
+        assert_eq!(unconfirmed("stale", "1500").as_deref(), Some(note));
+        let note = "replied with stale data, of unknown age (no-leader)";
+        assert_eq!(unconfirmed("stale", "unknown").as_deref(), Some(note));
+        assert_eq!(staleness(&headers("stale", "1500")), None);
+        assert_eq!(staleness(&headers("linearizable", "0")), None);
+        assert_eq!(staleness(&HeaderMap::new()), None);
     }
 }

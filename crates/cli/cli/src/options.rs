@@ -45,21 +45,16 @@ impl GlobalOptions {
 /// Option for the required consistency of a read.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ConsistencyOption {
-    /// Consistency level: stale, bounded(500ms), session or linearizable; default: stale for services and instances,
-    /// otherwise linearizable
+    /// Fail unless the data has this level: stale, bounded(500ms), session, linearizable or auto(2s,50ms); ephemeral
+    /// instances have only stale
     #[arg(short, long, value_name = "LEVEL")]
     consistency: Option<String>,
 }
 
 impl ConsistencyOption {
-    /// The given level; by default `stale`, for reads of the registry.
-    pub(crate) fn or_stale(&self) -> Option<&str> {
-        Some(self.consistency.as_deref().unwrap_or("stale"))
-    }
-
-    /// The given level; by default `linearizable`, for reads of replicated state.
-    pub(crate) fn or_linearizable(&self) -> Option<&str> {
-        Some(self.consistency.as_deref().unwrap_or("linearizable"))
+    /// The given level. There is no default, because a node that is cut off refuses reads that name a level.
+    pub(crate) fn level(&self) -> Option<&str> {
+        self.consistency.as_deref()
     }
 }
 

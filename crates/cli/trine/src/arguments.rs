@@ -137,6 +137,7 @@ mod tests {
             "ns list",
             "ns get team",
             "ns put team --name Team --description d",
+            "ns consistency team auto(2s,50ms)",
             "ns delete team",
             "ns history team",
             "whoami",

@@ -18,6 +18,18 @@ pub struct Namespace {
     /// Whether the namespace is listed only because it has configs or services. It was never created, or it was removed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub implicit: bool,
+    /// Lowest consistency at which SDKs read its configs, such as `auto(2000ms,50ms)`. Absent if they always get an answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consistency: Option<String>,
+}
+
+/// Request to set the lowest consistency at which SDKs read the configs of a namespace.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct NamespaceConsistency {
+    /// `stale`, `bounded(2s)`, `linearizable`, `auto(2s,50ms)`, or `default` to remove the setting.
+    pub consistency: String,
 }
 
 /// Request to create or change a namespace.

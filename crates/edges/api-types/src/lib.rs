@@ -34,7 +34,7 @@ mod subscribers;
 mod verify;
 mod warnings;
 
-pub use access::{Credentials, Namespace, NamespaceUpdate, Token};
+pub use access::{Credentials, Namespace, NamespaceConsistency, NamespaceUpdate, Token};
 pub use accounts::{
     AccessLevel, Me, NamespaceAccess, PasswordChange, Permission, Role, User, UserUpdate,
 };

@@ -77,6 +77,8 @@ pub(crate) fn authorize(
 pub(crate) fn refusal(principal: &Principal, why: &NotAdmitted) -> Problem {
     let (verb, denied) = match why {
         NotAdmitted::Token(error) => return unauthenticated(error.denial(), &error.to_string()),
+        NotAdmitted::NotInLog(_) => return Problem::not_in_log(),
+        NotAdmitted::BelowFloor(below) => return Problem::below_floor(below),
         NotAdmitted::Right(Action::Read, denied) => ("read", denied),
         NotAdmitted::Right(Action::Write, denied) => ("write", denied),
     };

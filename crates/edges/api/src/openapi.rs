@@ -31,7 +31,8 @@ use serde_json::{Map, Value, json};
 
 const INTRODUCTION: &str = "Service registry and config center. Errors are `application/problem+json`. Every \
     response has headers that describe how fresh its data is: `X-Trine-Consistency`, `X-Trine-Staleness-Ms`, \
-    `X-Trine-Index` and `X-Trine-Served-By`.";
+    `X-Trine-Index` and `X-Trine-Served-By`. If the leader has not confirmed a read that needed it, \
+    `X-Trine-Consistency-Reason` is `no-leader`, `slow-leader`, `catching-up` or `overload`.";
 
 /// OpenAPI 3.1 document of the API.
 pub(crate) fn openapi() -> Value {

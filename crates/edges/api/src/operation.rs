@@ -4,7 +4,7 @@
 use crate::{ConsoleFacts, params::Params, problem::Problem, stream::Watch};
 use access::Principal;
 use api_types::WriteResult;
-use base::{Consistency, Freshness, Now};
+use base::{Demand, Now};
 use bytes::Bytes;
 use edge::{CallId, NodeResponse, QuotaOwner, Requirement, Right, Views, ask::Failure};
 use http::HeaderMap;
@@ -100,14 +100,11 @@ impl Plan {
         right: Right,
         start: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
     ) -> Self {
-        Self {
-            requirement: Requirement { right, consistency: None },
-            start: Start(Box::new(start)),
-        }
+        Self { requirement: Requirement::new(right), start: Start(Box::new(start)) }
     }
 
     /// Requires views with this consistency.
-    pub(crate) fn with_consistency(mut self, consistency: Consistency) -> Self {
+    pub(crate) fn with_consistency(mut self, consistency: Demand) -> Self {
         self.requirement.consistency = Some(consistency);
         self
     }
@@ -149,8 +146,6 @@ pub(crate) struct Context<'a> {
     pub(crate) address: &'a Arc<str>,
     pub(crate) views: &'a dyn Views,
     pub(crate) principal: &'a Principal,
-    /// Freshness of the views, if the plan requires a consistency.
-    pub(crate) freshness: Option<Freshness>,
 }
 
 impl Context<'_> {

@@ -2,7 +2,7 @@
 
 use crate::{names, problem::Problem};
 use api_types::parse_rfc3339;
-use base::{Consistency, NodeId};
+use base::{Consistency, Demand, NodeId};
 use config::ConfigKey;
 use edge::Views;
 use naming::ServiceKey;
@@ -196,15 +196,8 @@ impl Params {
         ))
     }
 
-    pub(crate) fn consistency(&mut self, default: Consistency) -> Result<Consistency, Problem> {
-        let Some(text) = self.take("consistency") else { return Ok(default) };
-        text.parse().map_err(|()| {
-            Problem::invalid(
-                format!("parameter `consistency` is `{text}`"),
-                "it must be `stale`, `bounded(500ms)` (up to one hour), `session` or \
-                 `linearizable`",
-                "correct it or leave it out",
-            )
-        })
+    /// Takes `consistency`. A level in the request is a floor; the default is not.
+    pub(crate) fn consistency(&mut self, default: Consistency) -> Result<Demand, Problem> {
+        Ok(self.take_as("consistency", Demand::FORMS)?.unwrap_or(Demand::Prefer(default)))
     }
 }

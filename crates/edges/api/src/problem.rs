@@ -3,7 +3,7 @@
 use crate::operation::HttpResponse;
 use access::Denial;
 use api_types::rfc3339;
-use edge::Unavailable;
+use edge::{BelowFloor, Unavailable};
 use std::{num::NonZeroU64, sync::Arc};
 
 /// Error response of a call.
@@ -137,6 +137,26 @@ impl Problem {
             }
         };
         Self::new(status, code, what, why, next)
+    }
+
+    /// Status 503: the node cannot prove the level that the reader has named.
+    pub(crate) fn below_floor(below: &BelowFloor) -> Self {
+        Self::new(
+            503,
+            "too-stale",
+            format!("the node cannot answer with the consistency `{}`", below.floor),
+            below.to_string(),
+            "try again, or another node; `consistency=stale` (`-c stale`) reads the state of this node",
+        )
+    }
+
+    /// Status 400: the reader has named a floor for ephemeral instances.
+    pub(crate) fn not_in_log() -> Self {
+        Self::invalid(
+            "only a service with persistent instances has a consistency above `stale`",
+            "ephemeral instances are not in the log, so no node can prove that it has the newest ones",
+            "leave out `consistency`",
+        )
     }
 
     /// The response does not fit into the output budget.

@@ -15,11 +15,11 @@ use api_types::{
     CacheStatus, CacheValue, Cluster, Config, ConfigHistory, ConfigListeners, ConfigPlan,
     ConfigSummary, Credentials, Drain, DrainEvent, Explanation, Grant, GrayUpdate, GrayVersion,
     History, HotKeys, ImportResult, Instance, InstanceUpdate, JoinTokenOptions, Leadership, List,
-    ListenerCounts, Load, Lock, Me, Namespace, NamespaceUpdate, NewJoinToken, PasswordChange,
-    PastChange, Perspectives, PlannedChange, ProvidedInstances, Rebalance, RebalanceResult,
-    Registration, RegistrationResult, Reload, Renewal, Repair, Role, Rollout, RolloutStart,
-    Service, ServiceList, ServiceUpdate, Status, SubscriberCounts, Subscribers, Token, TopicEvent,
-    User, UserUpdate, Verification, Warnings, WriteResult,
+    ListenerCounts, Load, Lock, Me, Namespace, NamespaceConsistency, NamespaceUpdate, NewJoinToken,
+    PasswordChange, PastChange, Perspectives, PlannedChange, ProvidedInstances, Rebalance,
+    RebalanceResult, Registration, RegistrationResult, Reload, Renewal, Repair, Role, Rollout,
+    RolloutStart, Service, ServiceList, ServiceUpdate, Status, SubscriberCounts, Subscribers,
+    Token, TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
 };
 use description::{probe, route};
 use http::Method;
@@ -336,6 +336,10 @@ pub(crate) static ROUTES: &[Route] = &[
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/namespaces/{}", op::namespaces::delete::parse)
         .summary("Delete a namespace, but not its services and configs")
+        .returns::<WriteResult>(),
+    route(Method::PUT, "/v1/namespaces/{}/consistency", op::namespaces::consistency::parse)
+        .summary("Set the lowest consistency at which SDKs read the configs of a namespace")
+        .body::<NamespaceConsistency>(r#"{"consistency": "auto(2s,50ms)"}"#)
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/namespaces/{}/history", op::history::of_namespace)
         .summary("Show the events of a namespace")

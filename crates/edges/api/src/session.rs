@@ -17,8 +17,8 @@ use access::{Action, DeniedRequest, Principal};
 use base::{Consistency, Duration, Freshness, Instant, Limit, LogIndex, Now, RequestId};
 use bytes::Bytes;
 use edge::{
-    Admission, CallId, Caller, Edge, INDEX_HEADER, Login, NodePhase, NodeRead, Notification,
-    Requirement, Right, SessionEvent, Suspended, Unavailable, Views,
+    Admission, CallId, Caller, Edge, INDEX_HEADER, Login, NodePhase, NodeRead, NotAdmitted,
+    Notification, Requirement, Right, SessionEvent, Suspended, Unavailable, Views,
     ask::{self, Ask},
 };
 use http::{HeaderMap, Request, Response, header};
@@ -323,14 +323,16 @@ impl Session {
         let token = call.token.as_deref().filter(|_| self.facts.login != Login::Open);
         let caller = Caller { principal: &call.principal, token, seen: call.seen };
         match call.requirement.admit(self.now, views, caller, waited) {
-            Ok(Admission::Wait(level)) => {
-                self.send_request(edge::Request::Fresh(level), PendingReply::Freshness(call, start))
-            }
+            Ok(Admission::Wait(demand)) => self
+                .send_request(edge::Request::Fresh(demand), PendingReply::Freshness(call, start)),
             Ok(Admission::Run(freshness)) => {
                 call.freshness = freshness;
                 self.run(views, call, |cx| start.0(cx));
             }
             Err(why) => {
+                if let NotAdmitted::BelowFloor(below) = &why {
+                    call.freshness = Some(below.freshness);
+                }
                 let problem = auth::refusal(&call.principal, &why);
                 self.fail(views, *call, problem);
             }
@@ -344,9 +346,8 @@ impl Session {
         mut call: Box<Call>,
         step: impl FnOnce(&mut Context<'_>) -> Next,
     ) {
-        let (now, Call { address, principal, freshness, .. }) = (self.now, &*call);
-        let freshness = *freshness;
-        match step(&mut Context { now, facts: &self.facts, address, views, principal, freshness }) {
+        let (now, Call { address, principal, .. }) = (self.now, &*call);
+        match step(&mut Context { now, facts: &self.facts, address, views, principal }) {
             Ok(Step::Ask(request, operation)) => {
                 if let edge::Request::Naming(naming::Request::Subscribe { service, .. }) = &request
                 {

@@ -5,6 +5,8 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 
 /// Header with the consistency level that a read achieved.
 pub const CONSISTENCY_HEADER: &str = "x-trine-consistency";
+/// Header with the reason why a read was not confirmed: a [`base::Unconfirmed`]. Other responses lack it.
+pub const REASON_HEADER: &str = "x-trine-consistency-reason";
 /// Header with a log index. In a response, the data includes this index. In a request, it is the last index that the
 /// client has seen: with `consistency=session`, no node answers with older data.
 pub const INDEX_HEADER: &str = "x-trine-index";
@@ -14,17 +16,21 @@ pub const FRESHNESS_HEADERS: [&str; 4] =
     [CONSISTENCY_HEADER, "x-trine-staleness-ms", INDEX_HEADER, "x-trine-served-by"];
 
 const CONSISTENCY: HeaderName = HeaderName::from_static(FRESHNESS_HEADERS[0]);
+const REASON: HeaderName = HeaderName::from_static(REASON_HEADER);
 const STALENESS: HeaderName = HeaderName::from_static(FRESHNESS_HEADERS[1]);
 const INDEX: HeaderName = HeaderName::from_static(FRESHNESS_HEADERS[2]);
 const SERVED_BY: HeaderName = HeaderName::from_static(FRESHNESS_HEADERS[3]);
 
-/// Adds each of the [`FRESHNESS_HEADERS`] that is missing.
+/// Adds each of the [`FRESHNESS_HEADERS`] that is missing, and the [`REASON_HEADER`].
 pub fn add_freshness(headers: &mut HeaderMap, freshness: &Freshness) {
     headers.entry(CONSISTENCY).or_insert_with(|| text(&freshness.level));
-    headers.entry(STALENESS).or_insert_with(|| match freshness.staleness {
-        Some(lag) => u64::try_from(lag.as_millis()).unwrap_or(u64::MAX).into(),
+    headers.entry(STALENESS).or_insert_with(|| match freshness.staleness_ms() {
+        Some(ms) => ms.into(),
         None => HeaderValue::from_static("unknown"),
     });
+    if let Some(reason) = freshness.unconfirmed {
+        headers.insert(REASON, HeaderValue::from_static(reason.name()));
+    }
     add_log_index(headers, freshness);
 }
 

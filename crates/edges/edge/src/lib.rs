@@ -72,15 +72,16 @@ pub use content_diff::{ComparedBy, ContentChange, ContentDiff, ContentPair};
 pub use disagreement::{DISAGREEMENT_KEPT, Disagreement};
 pub use form::{NotUtf8, form_pairs};
 pub use freshness::{
-    CONSISTENCY_HEADER, FRESHNESS_HEADERS, INDEX_HEADER, add_freshness, add_log_index,
+    CONSISTENCY_HEADER, FRESHNESS_HEADERS, INDEX_HEADER, REASON_HEADER, add_freshness,
+    add_log_index,
 };
 pub use json::{JsonExcess, check_json};
 pub use load::{Load, LoadMinute};
 pub use names::{NameRule, is_invisible, shorten_error};
 pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse};
 pub use operation::{
-    Admission, Caller, Edge, Next, NotAdmitted, PasswordCheck, PasswordRefusal, PasswordStep,
-    Requirement, Right, Step, Suspended, Then, VerifiedUser,
+    Admission, BelowFloor, Caller, Edge, Next, NotAdmitted, PasswordCheck, PasswordRefusal,
+    PasswordStep, Requirement, Right, Source, Step, Suspended, Then, VerifiedUser,
 };
 pub use output::{
     COUNTED_BYTES_MIN, OutputBudget, ReadProgress, Room, SLOW_CHECK_INTERVAL,

@@ -15,7 +15,7 @@
 mod admission;
 mod password_check;
 
-pub use admission::{Admission, Caller, NotAdmitted, Requirement, Right};
+pub use admission::{Admission, BelowFloor, Caller, NotAdmitted, Requirement, Right, Source};
 pub use password_check::{PasswordCheck, PasswordRefusal, PasswordStep, VerifiedUser};
 
 use crate::{

@@ -1,7 +1,7 @@
 //! Requests of sessions.
 
 use crate::{Backup, CacheRequest, ContentPair, MoveClients, NodeRead, Password, QuotaOwner};
-use base::{ConnectionId, Consistency, HybridTime, NodeId};
+use base::{ConnectionId, Demand, HybridTime, NodeId};
 use bytes::Bytes;
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -18,8 +18,8 @@ pub enum Request {
     Cluster(membership::Request),
     /// Request about locks.
     Lock(lock::Request),
-    /// Replies once the views are at least this fresh, or as fresh as they can be.
-    Fresh(Consistency),
+    /// Replies once the views are as fresh as demanded, or as fresh as they can be in time.
+    Fresh(Demand),
     /// The newest events about a subject in the journals of all nodes.
     Explain {
         /// Sender of the request.

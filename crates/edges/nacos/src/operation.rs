@@ -16,10 +16,10 @@ use crate::{
     },
 };
 use access::{Action, Resource};
-use base::{Consistency, Instant, Now};
+use base::{Consistency, Demand, Instant, Now};
 use config::Audience;
 use edge::{
-    QuotaOwner, Requirement, Right, Unavailable, Views,
+    QuotaOwner, Requirement, Right, Source, Unavailable, Views,
     ask::{Failure, lock::LockFailure},
 };
 use naming::ServiceKey;
@@ -109,16 +109,22 @@ impl Operation {
     }
 
     fn restrict(self, change: fn(&mut Action, &mut Vec<Resource>)) -> Self {
-        let (right, consistency) = match self.guard {
-            Guard::Login(Requirement { right, consistency }) => (right, consistency),
-            Guard::None | Guard::Ready => (Right::Everyone, Some(Consistency::Stale)),
+        let requirement = match self.guard {
+            Guard::Login(requirement) => requirement,
+            Guard::None | Guard::Ready => stale(Right::Everyone, Source::Node),
         };
+        let right = &requirement.right;
         let (mut action, mut resources) =
             (right.action().unwrap_or(Action::Read), right.resources().to_vec());
         change(&mut action, &mut resources);
         let right = Right::ToAll(action, resources);
-        Self { guard: Guard::Login(Requirement { right, consistency }), ..self }
+        Self { guard: Guard::Login(Requirement { right, ..requirement }), ..self }
     }
+}
+
+fn stale(right: Right, source: Source) -> Requirement {
+    let consistency = Some(Demand::Prefer(Consistency::Stale));
+    Requirement { consistency, source, ..Requirement::new(right) }
 }
 
 /// Conditions for the first step of an operation.
@@ -135,20 +141,42 @@ pub(crate) enum Guard {
 impl Guard {
     /// Requires the permission to read.
     pub(crate) fn read(resource: Resource, consistency: Consistency) -> Self {
-        let right = Right::To(Action::Read, resource);
-        Self::Login(Requirement { right, consistency: Some(consistency) })
+        Self::prefer(Right::To(Action::Read, resource), consistency)
+    }
+
+    /// Requires the permission to read a config, with the consistency that an operator has set for its namespace.
+    pub(crate) fn read_content(resource: Resource, namespace: &Arc<str>) -> Self {
+        Self::Login(Requirement {
+            consistency: Some(Demand::Prefer(Consistency::Linearizable)),
+            namespace: Some(Arc::clone(namespace)),
+            ..Requirement::new(Right::To(Action::Read, resource))
+        })
+    }
+
+    /// Requires the permission to read data of the node itself, which is not in the log.
+    pub(crate) fn read_node(resource: Resource) -> Self {
+        Self::Login(stale(Right::To(Action::Read, resource), Source::Node))
+    }
+
+    /// Requires a login, for an operation that reads those services for which the caller has the permission.
+    pub(crate) fn read_permitted_services() -> Self {
+        Self::Login(stale(Right::ToAll(Action::Read, Vec::new()), Source::Registry))
     }
 
     /// Requires the permission to write. Stale views suffice, because the views are read only for
     /// the permission check. The plane orders the writes, independently of the views.
     pub(crate) fn write(resource: Resource) -> Self {
-        Self::Login(Requirement { right: Right::To(Action::Write, resource), consistency: None })
+        Self::Login(Requirement::new(Right::To(Action::Write, resource)))
     }
 
     /// Requires the permission for each of the resources. Without resources, a login suffices.
     pub(crate) fn all(action: Action, resources: Vec<Resource>, consistency: Consistency) -> Self {
-        let right = Right::ToAll(action, resources);
-        Self::Login(Requirement { right, consistency: Some(consistency) })
+        Self::prefer(Right::ToAll(action, resources), consistency)
+    }
+
+    fn prefer(right: Right, consistency: Consistency) -> Self {
+        let consistency = Some(Demand::Prefer(consistency));
+        Self::Login(Requirement { consistency, ..Requirement::new(right) })
     }
 
     pub(crate) fn right(&self) -> &Right {

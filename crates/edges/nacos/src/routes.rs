@@ -179,9 +179,8 @@ pub(crate) fn read_options(method: &Method, form: &Form) -> Result<ReadOptions, 
     }
     let consistency = form.non_blank("consistency").map(|text| {
         text.parse().map_err(|()| {
-            ApiError::plain(
-                "Param 'consistency' is illegal, it should be stale, bounded(500ms), session or linearizable.",
-            )
+            let forms = base::Demand::FORMS;
+            ApiError::plain(format!("Param 'consistency' is illegal, it should be {forms}."))
         })
     });
     let seen = form.header(INDEX_HEADER).map_or(Ok(0), |text| {

@@ -475,7 +475,12 @@ impl Session {
         match result.and_then(|response| self.complete(now, views, call, response)) {
             Ok(response) => self.send(state.id, response),
             Err(fault) => {
-                self.refuse(now, state.id, transport, &fault);
+                self.metrics.extend(fault.limit.map(Metric::Rejected));
+                let mut response = transport.error_response(&fault, now.unix_ms);
+                if let Some(fresh) = state.freshness.filter(|fresh| fresh.unconfirmed.is_some()) {
+                    response.add_freshness(&fresh);
+                }
+                self.send(state.id, response);
                 self.metrics.extend(fault.denial.map(|why| Metric::Denied {
                     request: state.denied_request(&self.facts, transport, why),
                     instances: state.registered_instances(),
@@ -499,8 +504,8 @@ impl Session {
         }
         match (&mut response, &call.freshness) {
             (Response::Http(response), _) => self.stamp(now, views, call, response),
-            (Response::Grpc(payload), Some(fresh)) if call.is_staler_than_default() => {
-                response::add_payload_freshness(payload, fresh);
+            (Response::Grpc(_), Some(fresh)) if call.is_staler_than_default() => {
+                response.add_freshness(fresh);
             }
             (Response::Grpc(_), _) => {}
         }

@@ -16,7 +16,7 @@
 //! * `drain`: the node begins to shut down.
 //!
 //! Further commands set the content of the views: `service …`, `config …`, `gray RULE …`, `state …`, `user …`,
-//! `namespace ID`. `RULE` is `beta:ADDRESSES`, `tag:TAG` or `labels:NAME/PRIORITY/EXPRESSION`; the arguments after it are the
+//! `namespace ID`, `floor LEVEL`. `RULE` is `beta:ADDRESSES`, `tag:TAG` or `labels:NAME/PRIORITY/EXPRESSION`; the arguments after it are the
 //! same as for `config`.
 //!
 //! `members STATE[*][-] …` sets the members, starting with this node as n1. `*` marks the leader,
@@ -200,6 +200,10 @@ impl TestSession {
             "remember" => {
                 let (user, password) = rest.split_once(' ').unwrap();
                 self.views.verified_passwords.push((user.into(), password.into()));
+            }
+            "floor" => {
+                let floor = access::ConfigConsistency::of(rest.parse().unwrap()).unwrap();
+                self.views.access.config_consistency.insert("public".into(), floor);
             }
             "fresh" => self.views.fresh = rest == "yes",
             other => panic!("unknown command {other}"),

@@ -142,6 +142,7 @@ impl View {
             roles: BTreeMap::new(),
             permissions: BTreeMap::new(),
             namespaces: BTreeMap::new(),
+            config_consistency: BTreeMap::new(),
         }
     }
 }

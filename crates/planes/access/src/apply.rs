@@ -1,8 +1,8 @@
 //! Applies committed commands. The result may depend only on the replicated state and the command.
 
 use crate::{
-    ADMINISTRATOR, ADMINISTRATOR_ROLE, Access, Applied, Change, Command, Namespace, Outcome,
-    Output, Permission, User, View, cache_user, edit::Edit,
+    ADMINISTRATOR, ADMINISTRATOR_ROLE, Access, Applied, Change, Command, ConfigConsistency,
+    Namespace, Outcome, Output, Permission, User, View, cache_user, edit::Edit,
 };
 use base::{LogIndex, Revision};
 use std::{collections::BTreeSet, sync::Arc};
@@ -96,7 +96,12 @@ fn decide(view: &View, revision: Revision, change: &Change) -> Decision {
         }
         Change::RemoveNamespace { id } => {
             let drop = view.namespaces.contains_key(id).then(|| Edit::DropNamespace(id.clone()));
-            Ok(drop.into_iter().collect())
+            Ok(drop.into_iter().chain(edit_consistency(view, id, None)).collect())
+        }
+        Change::SetConfigConsistency { id, consistency } => {
+            let exists = **id == *crate::PUBLIC_NAMESPACE || view.namespaces.contains_key(id);
+            let edit = edit_consistency(view, id, *consistency);
+            exists.then(|| edit.into_iter().collect()).ok_or(Outcome::Unknown("namespace"))
         }
         Change::ReplaceCacheUser { name, before, after } => {
             cache_user::replace(view, revision, name, before.as_ref(), after.as_ref())
@@ -210,6 +215,11 @@ fn create_namespace(view: &View, id: &Arc<str>, namespace: &Namespace) -> Decisi
     }
     check_limit(view.namespaces.len(), "namespaces", NAMESPACES_MAX)?;
     Ok(vec![Edit::PutNamespace(Arc::clone(id), namespace.clone())])
+}
+
+fn edit_consistency(view: &View, id: &Arc<str>, new: Option<ConfigConsistency>) -> Option<Edit> {
+    let differs = view.config_consistency.get(id) != new.as_ref();
+    differs.then(|| Edit::SetConfigConsistency(Arc::clone(id), new))
 }
 
 fn update_namespace(view: &View, id: &Arc<str>, namespace: &Namespace) -> Decision {

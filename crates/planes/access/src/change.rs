@@ -73,6 +73,11 @@ impl fmt::Debug for Change {
                 .field("name", name)
                 .field("description", description)
                 .finish(),
+            Self::SetConfigConsistency { id, consistency } => f
+                .debug_struct("SetConfigConsistency")
+                .field("id", id)
+                .field("consistency", consistency)
+                .finish(),
             Self::RemoveNamespace { id } => {
                 f.debug_struct("RemoveNamespace").field("id", id).finish()
             }
@@ -115,6 +120,7 @@ impl Change {
             Self::CreateNamespace { id, .. }
             | Self::UpdateNamespace { id, .. }
             | Self::PatchNamespace { id, .. }
+            | Self::SetConfigConsistency { id, .. }
             | Self::RemoveNamespace { id } => id,
         }
     }

@@ -73,7 +73,10 @@ pub fn change(change: &Change) -> Result<(), String> {
             let name = name.as_ref().unwrap_or(id).clone();
             namespace(&Namespace { name, description: description.clone().unwrap_or_default() })
         }
-        Change::RemoveNamespace { id } => namespace_id(id),
+        Change::SetConfigConsistency { id, .. } if **id == *PUBLIC_NAMESPACE => Ok(()),
+        Change::SetConfigConsistency { id, .. } | Change::RemoveNamespace { id } => {
+            namespace_id(id)
+        }
         Change::ReplaceCacheUser { name, before: _, after } => {
             user(name)?;
             let Some(after) = after else { return Ok(()) };

@@ -1,7 +1,7 @@
 //! Elementary changes of the tables. Committed commands and restored rows are both applied as edits, so both lead to
 //! the same state.
 
-use crate::{Namespace, Permission, Secret, User, View};
+use crate::{ConfigConsistency, Namespace, Permission, Secret, User, View};
 use base::{Revision, Row, push_part};
 use serde::{Serialize, de::DeserializeOwned};
 use std::{collections::BTreeSet, sync::Arc};
@@ -11,6 +11,7 @@ const USERS: u8 = 1;
 const ROLES: u8 = 2;
 const PERMISSIONS: u8 = 3;
 const NAMESPACES: u8 = 4;
+const CONFIG_CONSISTENCY: u8 = 5;
 
 /// Format version, the first byte of every value.
 const VERSION: u8 = 1;
@@ -29,6 +30,7 @@ pub(crate) enum Edit {
     Forbid(Arc<str>, Permission),
     PutNamespace(Arc<str>, Namespace),
     DropNamespace(Arc<str>),
+    SetConfigConsistency(Arc<str>, Option<ConfigConsistency>),
 }
 
 impl Edit {
@@ -65,6 +67,12 @@ impl Edit {
             Self::DropNamespace(id) => {
                 view.namespaces.remove(&id);
             }
+            Self::SetConfigConsistency(id, Some(consistency)) => {
+                view.config_consistency.insert(id, consistency);
+            }
+            Self::SetConfigConsistency(id, None) => {
+                view.config_consistency.remove(&id);
+            }
         }
     }
 
@@ -89,6 +97,10 @@ impl Edit {
             }
             Self::PutNamespace(id, namespace) => put(NAMESPACES, &[id], &(id, namespace)),
             Self::DropNamespace(id) => delete(NAMESPACES, &[id]),
+            Self::SetConfigConsistency(id, Some(consistency)) => {
+                put(CONFIG_CONSISTENCY, &[id], &(id, consistency))
+            }
+            Self::SetConfigConsistency(id, None) => delete(CONFIG_CONSISTENCY, &[id]),
         }
     }
 }
@@ -103,6 +115,9 @@ pub(crate) fn read(row: &Row) -> Result<Edit, String> {
         ROLES => decoded(value).map(|(user, role)| Edit::Grant { user, role }),
         PERMISSIONS => decoded(value).map(|(role, right)| Edit::Permit(role, right)),
         NAMESPACES => decoded(value).map(|(id, namespace)| Edit::PutNamespace(id, namespace)),
+        CONFIG_CONSISTENCY => {
+            decoded(value).map(|(id, level)| Edit::SetConfigConsistency(id, Some(level)))
+        }
         table => Err(format!("there is no table {table}, because a newer build wrote the data")),
     });
     let place = || format!("access table {}, row {}", row.table, row.key.escape_ascii());

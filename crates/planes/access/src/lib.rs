@@ -37,12 +37,14 @@
 //! | 2 | user, role | (user, role) |
 //! | 3 | role, pattern, action | (role, `Permission`) |
 //! | 4 | namespace id | (id, `Namespace`) |
+//! | 5 | namespace id | (id, `ConfigConsistency`) |
 //!
 //! # Invariants
 //!
 //! * `view.revision` is the index of the last command with the outcome `Changed`. Commands with any other
 //!   outcome change no table.
 //! * Only existing users have roles: `roles.keys() ⊆ users.keys()`. No set in `roles` or `permissions` is empty.
+//! * Only `public` and existing namespaces have a `config_consistency`.
 //! * Once there is an administrator, there is always one.
 //! * The token key never changes after it was set.
 //! * `Debug` output contains no password hashes and no keys.
@@ -71,6 +73,7 @@ mod apply;
 mod cache_user;
 mod change;
 mod check;
+mod config_consistency;
 mod denial;
 mod edit;
 mod failures;
@@ -89,6 +92,7 @@ pub use allow::{CachePermissions, Denied};
 pub use apply::{NAMESPACES_MAX, PERMISSIONS_MAX, ROLES_MAX, USERS_MAX};
 pub use cache_user::{CacheUser, NO_PASSWORD};
 pub use check::{TOKEN_KEY_BYTES, bcrypt_hash as check_bcrypt_hash, change as check_change};
+pub use config_consistency::ConfigConsistency;
 pub use denial::{Denial, DeniedRequest};
 pub use failures::{DELAY_MAX, FAILURES_MAX, SOURCES_MAX, WINDOW};
 pub use model::{

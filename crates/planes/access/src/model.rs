@@ -1,5 +1,6 @@
 //! Data types of the access plane.
 
+use crate::ConfigConsistency;
 use base::Revision;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -154,4 +155,6 @@ pub struct View {
     pub permissions: BTreeMap<Arc<str>, BTreeSet<Permission>>,
     /// Namespaces by id, without `public`, which always exists.
     pub namespaces: BTreeMap<Arc<str>, Namespace>,
+    /// Floors for the config reads of SDKs, by namespace id.
+    pub config_consistency: BTreeMap<Arc<str>, ConfigConsistency>,
 }

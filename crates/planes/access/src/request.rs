@@ -1,6 +1,6 @@
 //! Requests, replicated commands and replies of the access plane.
 
-use crate::{CacheUser, Namespace, Permission, Secret, limits};
+use crate::{CacheUser, ConfigConsistency, Namespace, Permission, Secret, limits};
 use serde::{Deserialize, Serialize};
 use std::{sync::Arc, time::Duration};
 
@@ -117,6 +117,11 @@ pub enum Change {
         id: Arc<str>,
         name: Option<Arc<str>>,
         description: Option<Arc<str>>,
+    },
+    /// Set or remove the floor for the config reads of SDKs. The namespace may be `public`.
+    SetConfigConsistency {
+        id: Arc<str>,
+        consistency: Option<ConfigConsistency>,
     },
 }
 

@@ -513,7 +513,8 @@ impl Views for ViewStore {
         } else {
             (Consistency::Stale, confirmed.map(|at| now.instant.since(at)))
         };
-        Freshness { level, staleness, applied, served_by: self.node }.satisfy(wanted, seen)
+        Freshness { level, staleness, applied, served_by: self.node, unconfirmed: None }
+            .satisfy(wanted, seen)
     }
 
     fn registry_freshness(&self) -> Freshness {
@@ -527,7 +528,7 @@ impl Views for ViewStore {
             (Consistency::Linearizable, Some(Duration::ZERO))
         };
         let applied = self.read_status().applied;
-        Freshness { level, staleness, applied, served_by: self.node }
+        Freshness { level, staleness, applied, served_by: self.node, unconfirmed: None }
     }
 
     fn password_digest(&self, user: &str, password: &str) -> PasswordDigest {

@@ -404,9 +404,14 @@ impl Node {
                 reads::Output::ReadIndex(id) => {
                     self.step_consensus(consensus::Input::ReadIndex { id })
                 }
-                reads::Output::Fresh { waiter: Waiter { to, id }, level, staleness } => {
-                    let (applied, served_by) = (self.applied, self.id);
-                    let freshness = Freshness { level, staleness, applied, served_by };
+                reads::Output::Fresh {
+                    waiter: Waiter { to, id },
+                    staleness,
+                    unconfirmed,
+                    level,
+                } => {
+                    let (applied, served_by) = (self.published_index(), self.id);
+                    let freshness = Freshness { level, staleness, applied, served_by, unconfirmed };
                     self.reply(to, id, Reply::Fresh(freshness));
                 }
                 reads::Output::Starting(Waiter { to, id }) => {

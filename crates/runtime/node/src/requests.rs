@@ -7,7 +7,7 @@ use crate::{
     proposals, reads,
     surface::{Output, ReadStatus},
 };
-use base::{ConnectionId, RequestId};
+use base::{ConnectionId, LogIndex, RequestId};
 use edge::{Counters, Reply, Request, RequestKind, Status, Unavailable};
 use journal::Cause;
 use membership::State;
@@ -42,8 +42,8 @@ impl Node {
             Request::Lock(request) => {
                 self.planes.lock.step(now, lock::Input::Request { from, id, request });
             }
-            Request::Fresh(level) => {
-                self.step_reads(reads::Input::Read(Waiter { to: from, id }, level))
+            Request::Fresh(demand) => {
+                self.step_reads(reads::Input::Read(Waiter { to: from, id }, demand))
             }
             Request::Explain { by, subject, limit, until_ms } => {
                 self.query_events((from, id, by), subject, limit, until_ms);
@@ -161,14 +161,20 @@ impl Node {
             ready: self.serves && self.phase != Phase::Halted,
             caught_up: self.phase == Phase::Ready,
             sole_voter: self.is_sole_voter(),
-            applied: self.applied,
+            applied: self.published_index(),
             confirmed: self.reads.confirmed(),
         };
         if read_status != self.read_status {
             self.read_status = read_status;
             self.step_proposals(proposals::Input::SoleVoter(read_status.sole_voter));
+            self.step_reads(reads::Input::SoleVoter(read_status.sole_voter));
             self.outputs.push_back(Output::Publish(ViewUpdate::ReadStatus(read_status)));
         }
+    }
+
+    /// Last log index that the views contain. While the planes read a snapshot, the views still lack its entries.
+    pub(crate) fn published_index(&self) -> LogIndex {
+        if self.reloading.is_some() { self.read_status.applied } else { self.applied }
     }
 
     /// Whether the registry can be served. A sole voter must have caught up. In a cluster, the access tables must be

@@ -6,7 +6,7 @@
 
 use super::AccountReply;
 use access::{CacheUser, Change, NO_PASSWORD, Outcome};
-use base::Consistency;
+use base::{Consistency, Demand};
 use edge::{HostReply, HostRequest, Password, Reply, Request, Unavailable, UserAcl};
 use std::{collections::VecDeque, sync::Arc};
 
@@ -63,7 +63,7 @@ impl UserChange {
             changed: 0,
             conflicts: 0,
         };
-        (change, Step::send(Request::Fresh(Consistency::Linearizable)))
+        (change, Step::send(Request::Fresh(Demand::Prefer(Consistency::Linearizable))))
     }
 
     /// Continues with the reply to the last request.

@@ -30,6 +30,7 @@ impl TestStore {
             roles: BTreeMap::new(),
             permissions: BTreeMap::new(),
             namespaces: BTreeMap::new(),
+            config_consistency: BTreeMap::new(),
         };
         let permission = |it: &&str| Permission { resource: (*it).into(), action: "rw".into() };
         for (name, resources) in [("ann", resources), ("bob", &["cache/*"])] {

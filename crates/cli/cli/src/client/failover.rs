@@ -12,7 +12,7 @@ use std::{sync::atomic::Ordering, time::Duration};
 /// Time to connect to one of several servers. A machine that is switched off does not refuse connections.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Codes of the problems with which a node says that it has done nothing, and that another node may succeed.
-const UNTOUCHED: [&str; 4] = ["starting", "stopping", "no-leader", "not-formed"];
+const UNTOUCHED: [&str; 5] = ["starting", "stopping", "no-leader", "too-stale", "not-formed"];
 
 /// Statuses that are no failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -114,7 +114,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: Verb) -> Result<(), Failur
 
 async fn create(client: &Client, format: Format, args: &CreateArgs) -> Result<(), Failure> {
     let file = &args.file;
-    let call = Call::get(&["v1", "backup"]).with("consistency", args.consistency.or_linearizable());
+    let call = Call::get(&["v1", "backup"]).with("consistency", args.consistency.level());
     let mut download = client.download_parts(call).await?;
     if is_standard_stream(file) {
         let (header, bytes) = copy(&mut download, &mut io::stdout().lock(), file).await?;

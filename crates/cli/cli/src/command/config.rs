@@ -152,7 +152,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let call = Call::get(&["v1", "configs"])
                 .query(page.query(&namespace))
                 .with("listeners", listeners.then_some(true))
-                .with("consistency", consistency.or_linearizable());
+                .with("consistency", consistency.level());
             let list: List<ConfigSummary> = client.call(call).await?;
             output::write(format, &list, || config_rows(&list));
             service::print_remaining(&list);
@@ -162,7 +162,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let call = config
                 .call(Method::GET, &[])
                 .with("at", past.at)
-                .with("consistency", consistency.or_linearizable());
+                .with("consistency", consistency.level());
             let config: Config = client.call(call).await?;
             match format {
                 Format::Json => output::json(&config),
@@ -187,9 +187,8 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         }
         Verb::Watch { config, content } => watch_config(client, format, &config, content).await,
         Verb::History { config, limit, before, revision, consistency } => {
-            let call = config
-                .call(Method::GET, &["history"])
-                .with("consistency", consistency.or_linearizable());
+            let call =
+                config.call(Method::GET, &["history"]).with("consistency", consistency.level());
             match revision {
                 Some(revision) => print_revision(client, format, call, revision).await,
                 None => {

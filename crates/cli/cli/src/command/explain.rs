@@ -69,17 +69,17 @@ pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Resu
                 .query(scope.query())
                 .with("cluster", Some(cluster))
                 .with("at", past.at.as_ref())
-                .with("consistency", consistency.or_stale())
+                .with("consistency", consistency.level())
         }
         Target::Config { data_id, scope, past, consistency } => {
             Call::get(&["v1", "configs", data_id, "explain"])
                 .query(scope.query())
                 .with("at", past.at.as_ref())
-                .with("consistency", consistency.or_linearizable())
+                .with("consistency", consistency.level())
         }
         Target::Lock { name, past, consistency } => Call::get(&["v1", "locks", name, "explain"])
             .with("at", past.at.as_ref())
-            .with("consistency", consistency.or_linearizable()),
+            .with("consistency", consistency.level()),
         Target::Key { key } => Call::get(&["v1", "cache", "keys", key, "explain"]),
         Target::Slot { slot } => Call::get(&["v1", "cache", "slots", &slot.to_string(), "explain"]),
     };

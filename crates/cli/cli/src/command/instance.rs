@@ -181,7 +181,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::List { service, clusters, past, consistency } => {
             let call = service::watch_call(&service, clusters.as_deref())
                 .with("at", past.at)
-                .with("consistency", consistency.or_stale());
+                .with("consistency", consistency.level());
             let service: Service = client.call(call).await?;
             output::write(format, &service.instances, || rows(&service.instances));
         }
@@ -197,7 +197,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let call = instance
                 .call(Method::GET, &[])
                 .with("at", past.at)
-                .with("consistency", consistency.or_stale());
+                .with("consistency", consistency.level());
             let instance: Instance = client.call(call).await?;
             output::write(format, &instance, || rows(std::slice::from_ref(&instance)));
         }

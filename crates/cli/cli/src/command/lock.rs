@@ -130,14 +130,13 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<E
                 .with("contains", contains)
                 .with("offset", Some(offset))
                 .with("limit", Some(limit))
-                .with("consistency", consistency.or_linearizable());
+                .with("consistency", consistency.level());
             let list: List<Lock> = client.call(call).await?;
             output::write(format, &list, || rows(&list.items));
             service::print_remaining(&list);
         }
         Verb::Get { key, consistency } => {
-            let call = Call::get(&["v1", "locks", &key])
-                .with("consistency", consistency.or_linearizable());
+            let call = Call::get(&["v1", "locks", &key]).with("consistency", consistency.level());
             let lock: Lock = client.call(call).await?;
             output::write(format, &lock, || rows(std::slice::from_ref(&lock)));
         }

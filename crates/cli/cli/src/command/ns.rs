@@ -1,4 +1,4 @@
-//! `trine ns list|get|put|delete|watch|history`.
+//! `trine ns list|get|put|consistency|delete|watch|history`.
 
 use super::{events, service, watch};
 use crate::{
@@ -7,7 +7,7 @@ use crate::{
     output::{self, Format, Rows},
     problem::Failure,
 };
-use api_types::{List, Namespace, NamespaceUpdate, WriteResult};
+use api_types::{List, Namespace, NamespaceConsistency, NamespaceUpdate, WriteResult};
 use clap::Subcommand;
 use http::Method;
 
@@ -45,6 +45,13 @@ pub(crate) enum Verb {
         #[arg(long, value_name = "TEXT")]
         description: Option<String>,
     },
+    /// Set the lowest consistency at which SDKs read the configs of a namespace
+    Consistency {
+        /// Id of the namespace
+        id: String,
+        /// stale, bounded(2s), linearizable or auto(2s,50ms); `default` removes the setting
+        level: String,
+    },
     /// Delete an empty namespace
     Delete {
         /// Id of the namespace
@@ -70,14 +77,14 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let call = Call::get(&["v1", "namespaces"])
                 .with("offset", Some(offset))
                 .with("limit", Some(limit))
-                .with("consistency", consistency.or_linearizable());
+                .with("consistency", consistency.level());
             let list: List<Namespace> = client.call(call).await?;
             output::write(format, &list, || rows(&list.items));
             service::print_remaining(&list);
         }
         Verb::Get { id, consistency } => {
-            let call = Call::get(&["v1", "namespaces", &id])
-                .with("consistency", consistency.or_linearizable());
+            let call =
+                Call::get(&["v1", "namespaces", &id]).with("consistency", consistency.level());
             let namespace: Namespace = client.call(call).await?;
             output::write(format, &namespace, || rows(std::slice::from_ref(&namespace)));
         }
@@ -87,6 +94,12 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
                 description: description.map(Into::into),
             };
             let call = Call::new(Method::PUT, &["v1", "namespaces", &id]).json(&text);
+            let written: WriteResult = client.call(call).await?;
+            service::print_write_result(format, &written, "saved", "nothing to change");
+        }
+        Verb::Consistency { id, level } => {
+            let call = Call::new(Method::PUT, &["v1", "namespaces", &id, "consistency"])
+                .json(&NamespaceConsistency { consistency: level });
             let written: WriteResult = client.call(call).await?;
             service::print_write_result(format, &written, "saved", "nothing to change");
         }
@@ -117,12 +130,13 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
 }
 
 fn rows(namespaces: &[Namespace]) -> Rows {
-    let mut rows = Rows::new(&["ID", "NAME", "DESCRIPTION"]);
+    let mut rows = Rows::new(&["ID", "NAME", "DESCRIPTION", "CONSISTENCY"]);
     for namespace in namespaces {
         rows.push([
             namespace.id.to_string(),
             namespace.name.to_string(),
             if namespace.implicit { IMPLICIT } else { &*namespace.description }.to_owned(),
+            namespace.consistency.as_deref().unwrap_or("default").to_owned(),
         ]);
     }
     rows

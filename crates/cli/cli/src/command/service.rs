@@ -87,7 +87,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
                 .query(page.query(&namespace))
                 .with("state", state.as_ref())
                 .with("sort", sort)
-                .with("consistency", consistency.or_stale());
+                .with("consistency", consistency.level());
             let list: ServiceList = client.call(call).await?;
             let rows =
                 if state.as_deref() == Some("differs") { differing_rows } else { service_rows };
@@ -110,7 +110,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
                 .call(Method::GET)
                 .with("clusters", clusters)
                 .with("at", past.at)
-                .with("consistency", consistency.or_stale());
+                .with("consistency", consistency.level());
             let service: Service = client.call(call).await?;
             output::write(format, &service, || instance::rows(&service.instances));
         }

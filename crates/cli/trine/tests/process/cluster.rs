@@ -5,6 +5,7 @@
 //! `cargo test -p trine --test process netns -- --ignored`.
 
 mod backup;
+mod floors;
 mod load;
 mod member_states;
 mod netns;

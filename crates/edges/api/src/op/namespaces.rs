@@ -1,5 +1,6 @@
 //! Operations on namespaces.
 
+pub(crate) mod consistency;
 pub(crate) mod delete;
 pub(crate) mod get;
 pub(crate) mod list;

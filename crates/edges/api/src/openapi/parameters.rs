@@ -79,7 +79,9 @@ const QUERY: &[QueryParameter] = &[
     text("configs", "Full names `NAMESPACE/GROUP/DATA_ID`, separated by commas"),
     text(
         "consistency",
-        "Required consistency of the data: `stale`, `bounded(500ms)`, `session` or `linearizable`",
+        "Lowest consistency of the data: `stale`, `bounded(500ms)`, `session` or `linearizable`. A node that cannot \
+         prove it answers 503. `auto(2s,50ms)` is `linearizable` if that takes at most 50 ms, and otherwise \
+         `bounded(2s)`. Ephemeral instances have only `stale`",
     ),
     text("contains", "Only entries whose name contains this text"),
     flag("content", "Whether to return the contents"),

@@ -58,6 +58,7 @@ impl Fake {
             .into(),
             permissions: [("developer".into(), BTreeSet::from([permission]))].into(),
             namespaces: BTreeMap::new(),
+            config_consistency: BTreeMap::new(),
         };
         Self {
             state: NodePhase::Ready,
@@ -93,6 +94,13 @@ impl Fake {
         let view = service(version, addresses);
         self.service = Some(Arc::clone(&view));
         view
+    }
+
+    /// Makes all instances of the service persistent.
+    pub(super) fn persist_instances(&mut self) {
+        let view = Arc::make_mut(self.service.as_mut().expect("a service"));
+        let persist = |it: &Arc<Instance>| Instance { ephemeral: false, ..(**it).clone() };
+        view.instances = view.instances.iter().map(persist).map(Arc::new).collect();
     }
 
     /// Sets the lock `job`, held by `alice`.
@@ -466,12 +474,13 @@ impl Views for Fake {
         } else {
             (wanted, Some(Duration::ZERO))
         };
-        Freshness { level, staleness, applied: LogIndex(9), served_by }.satisfy(wanted, seen)
+        Freshness { level, staleness, applied: LogIndex(9), served_by, unconfirmed: None }
+            .satisfy(wanted, seen)
     }
 
     fn registry_freshness(&self) -> Freshness {
         let (level, served_by) = (Consistency::Stale, NodeId(1));
-        Freshness { level, staleness: None, applied: LogIndex(9), served_by }
+        Freshness { level, staleness: None, applied: LogIndex(9), served_by, unconfirmed: None }
     }
 
     fn password_digest(&self, _user: &str, _password: &str) -> access::PasswordDigest {

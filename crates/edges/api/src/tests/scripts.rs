@@ -94,6 +94,7 @@ impl Conversation {
                 staleness: Some(Duration::from_millis(staleness)),
                 applied: LogIndex(9),
                 served_by: NodeId(1),
+                unconfirmed: (level == Consistency::Stale).then_some(base::Unconfirmed::SlowLeader),
             })
         };
         match text {
@@ -455,6 +456,7 @@ impl Subject for Conversation {
             ["drop", call] => self.step(SessionEvent::Dropped(call_id(call))),
             ["remember"] => self.views.remembers = true,
             ["take", "rights", "of", user] => self.views.take_rights(user),
+            ["persistent"] => self.views.persist_instances(),
             ["namespace", id] => {
                 self.views.put_namespace(id);
                 self.step(SessionEvent::AccessChanged);
@@ -622,7 +624,7 @@ fn head<T>(response: &http::Response<T>) -> String {
         let value = value(name).expect("every answer has the four").expect("plain text");
         write!(text, " {value}").expect("a string takes all");
     }
-    for name in ["etag", "allow", "www-authenticate"] {
+    for name in [edge::REASON_HEADER, "etag", "allow", "www-authenticate"] {
         if let Some(value) = value(name) {
             write!(text, " {name}={}", value.expect("plain text")).expect("a string takes all");
         }

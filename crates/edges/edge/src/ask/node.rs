@@ -5,7 +5,7 @@ use crate::{
     Backup as BackupHandle, BackupRefusal, Disagreement, HostReply, NodeRead, NodeResponse,
     QuotaOwner, Reply, Request,
 };
-use base::{Consistency, Freshness, HybridTime, NodeId};
+use base::{Demand, Freshness, HybridTime, NodeId};
 use journal::{Event, Subject};
 use membership::{ClientCount, ClientMove};
 use std::{collections::BTreeMap, convert::identity as wrap};
@@ -20,7 +20,7 @@ pub struct Gathered<T> {
 }
 
 requests! {
-    Fresh { consistency: Consistency } [Request::Fresh(consistency)] -> Freshness
+    Fresh { consistency: Demand } [Request::Fresh(consistency)] -> Freshness
         { Reply::Fresh(freshness) => freshness }
     /// Finds the events, and the number of those that the journals have dropped.
     Explain { by: QuotaOwner, subject: Subject, limit: usize, until_ms: Option<u64> }

@@ -2,10 +2,14 @@
 //!
 //! A call first waits for the freshness that it needs. Only then are its token and its right checked. So a linearizable read
 //! sees every change of users and permissions that was acknowledged before the read began, on whichever node.
+//!
+//! This is the only place that compares the freshness of a read with its floor ([`Demand::floor`]), for all edges.
 
 use crate::{CacheUse, Views};
 use access::{Action, Denied, Principal, Resource, TokenError};
-use base::{Consistency, Freshness, LogIndex, Now};
+use base::{Consistency, Demand, Freshness, LogIndex, Now};
+use naming::ServiceKey;
+use std::{fmt, sync::Arc};
 
 /// A permission that an operation needs.
 #[derive(Clone, Debug)]
@@ -62,13 +66,28 @@ impl Right {
     }
 }
 
+/// Origin of the data that an operation reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Source {
+    /// The replicated log. Only its data can be proved fresh.
+    Log,
+    /// The registry. Ephemeral instances arrive by Distro, so only a service with persistent instances can have a floor.
+    Registry,
+    /// The node itself, such as its clients or its view of the cluster.
+    Node,
+}
+
 /// Conditions for the first step of an operation.
 #[derive(Clone, Debug)]
 pub struct Requirement {
     /// Permission of the client.
     pub right: Right,
     /// Consistency of the views. With `None`, the operation runs at once.
-    pub consistency: Option<Consistency>,
+    pub consistency: Option<Demand>,
+    /// Origin of the data.
+    pub source: Source,
+    /// For a config read of an SDK: the namespace whose `access::ConfigConsistency` replaces the default.
+    pub namespace: Option<Arc<str>>,
 }
 
 /// The authenticated client of a call.
@@ -86,7 +105,7 @@ pub struct Caller<'a> {
 #[derive(Clone, Copy, Debug)]
 pub enum Admission {
     /// Ask this, and call [`Requirement::admit`] again with the answer.
-    Wait(Consistency),
+    Wait(Demand),
     /// Run the operation. If it requires a consistency, this is the freshness of what it reads.
     Run(Option<Freshness>),
 }
@@ -98,9 +117,52 @@ pub enum NotAdmitted {
     Token(TokenError),
     /// The client lacks the right.
     Right(Action, Denied),
+    /// The client has named a floor above `stale` for data that is not in the log.
+    NotInLog(Source),
+    /// The node cannot prove the floor now.
+    BelowFloor(BelowFloor),
+}
+
+/// A floor that was not met. Its text is the reason, with the state of the views.
+#[derive(Clone, Copy, Debug)]
+pub struct BelowFloor {
+    /// Lowest level that the client accepts.
+    pub floor: Consistency,
+    /// Freshness of the views.
+    pub freshness: Freshness,
+    /// Greatest log index that the client has seen.
+    pub seen: LogIndex,
+}
+
+impl fmt::Display for BelowFloor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { floor, freshness, seen } = self;
+        if let Some(reason) = freshness.unconfirmed {
+            write!(f, "{reason}; ")?;
+        }
+        match (floor, freshness.staleness_ms()) {
+            (Consistency::Session, _) => {
+                let applied = freshness.applied.0;
+                write!(
+                    f,
+                    "the data here ends at index {applied}, and the client has seen {}",
+                    seen.0
+                )
+            }
+            (_, Some(ms)) => write!(f, "the data here may be {ms} ms old"),
+            (_, None) => f.write_str("the age of the data here is unknown"),
+        }
+    }
 }
 
 impl Requirement {
+    /// Requires only the right. The source is the registry for rights to services, and otherwise the log.
+    #[must_use]
+    pub fn new(right: Right) -> Self {
+        let source = if right.is_for_registry() { Source::Registry } else { Source::Log };
+        Self { right, consistency: None, source, namespace: None }
+    }
+
     /// Decides about a call. `waited` is the answer to [`crate::ask::Fresh`], which may be less than required.
     ///
     /// # Errors
@@ -112,26 +174,80 @@ impl Requirement {
         caller: Caller<'_>,
         waited: Option<Freshness>,
     ) -> Result<Admission, NotAdmitted> {
-        let freshness = match (self.consistency, waited) {
-            (None, _) => None,
-            (Some(level), None) => match views.freshness(now, level, caller.seen) {
-                None => return Ok(Admission::Wait(level)),
-                enough => enough,
-            },
-            (Some(level), Some(waited)) => {
-                if let Some(token) = caller.token {
-                    views.access().authenticate(token, now.unix_ms).map_err(NotAdmitted::Token)?;
-                }
-                Some(waited.satisfy(level, caller.seen).unwrap_or(waited))
-            }
+        let Some(demand) = self.demand(views)? else {
+            self.right.check(views, caller.principal)?;
+            return Ok(Admission::Run(None));
         };
+        let Some(mut freshness) = waited.or_else(|| local(now, views, demand, caller.seen)) else {
+            return Ok(Admission::Wait(demand));
+        };
+        if waited.is_some() {
+            if let Some(token) = caller.token {
+                views.access().authenticate(token, now.unix_ms).map_err(NotAdmitted::Token)?;
+            }
+            // The views may have advanced since the node's answer, and the client's session must cover what it reads.
+            let current = views.freshness(now, Consistency::Stale, caller.seen);
+            freshness.applied = current.map_or(LogIndex(0), |it| it.applied).max(freshness.applied);
+        }
         self.right.check(views, caller.principal)?;
-        // A consistency covers only the part of the registry that the log replicates. Ephemeral instances arrive by Distro.
-        let reads_registry =
-            self.right.is_for_registry() && self.right.action() == Some(Action::Read);
-        Ok(Admission::Run(
-            freshness
-                .map(|of_log| if reads_registry { views.registry_freshness() } else { of_log }),
-        ))
+        let (floor, seen) = (demand.floor(), caller.seen);
+        if self.source == Source::Registry && floor == Consistency::Stale {
+            return Ok(Admission::Run(Some(views.registry_freshness())));
+        }
+        let met = freshness.satisfy(demand.goal(), seen).or_else(|| freshness.satisfy(floor, seen));
+        let met = met.ok_or(NotAdmitted::BelowFloor(BelowFloor { floor, freshness, seen }))?;
+        // A service without instances may have ephemeral ones that have not arrived here.
+        if self.source == Source::Registry && self.persistent_instances(views) == Some(0) {
+            return Err(NotAdmitted::NotInLog(self.source));
+        }
+        Ok(Admission::Run(Some(met)))
     }
+
+    /// The demand on the log. Data from other sources gains nothing from waiting for the log.
+    fn demand(&self, views: &dyn Views) -> Result<Option<Demand>, NotAdmitted> {
+        match self.consistency {
+            default @ (None | Some(Demand::Prefer(_))) => {
+                let setting = |id| views.access().config_consistency.get(id).map(|it| it.demand());
+                Ok(self.namespace.as_deref().and_then(setting).or(default))
+            }
+            demand if self.source == Source::Log => Ok(demand),
+            Some(demand) if demand.floor() == Consistency::Stale => {
+                Ok(Some(Demand::AtLeast(Consistency::Stale)))
+            }
+            demand
+                if self.source == Source::Registry
+                    && self.persistent_instances(views).is_some() =>
+            {
+                Ok(demand)
+            }
+            Some(_) => Err(NotAdmitted::NotInLog(self.source)),
+        }
+    }
+
+    /// Number of instances of the service that the operation reads. `None` if one is ephemeral, or if it reads many services.
+    fn persistent_instances(&self, views: &dyn Views) -> Option<usize> {
+        let Some(Resource::Service { namespace, group, name }) =
+            self.right.resources().first().cloned()
+        else {
+            return None;
+        };
+        if &*name == "*" {
+            return None;
+        }
+        let Some(view) = views.service(&ServiceKey { namespace, group, name }) else {
+            return Some(0);
+        };
+        view.instances.iter().all(|instance| !instance.ephemeral).then_some(view.instances.len())
+    }
+}
+
+/// Freshness of the views, if the read needs nothing from the node.
+fn local(now: Now, views: &dyn Views, demand: Demand, seen: LogIndex) -> Option<Freshness> {
+    let level = match demand.goal() {
+        // After half of the bound, the node must learn of the read, so that it renews its proof before the bound is over.
+        // It answers at once as long as the bound holds.
+        Consistency::Bounded(bound) => Consistency::Bounded(bound / 2),
+        level @ (Consistency::Stale | Consistency::Session | Consistency::Linearizable) => level,
+    };
+    views.freshness(now, level, seen)
 }

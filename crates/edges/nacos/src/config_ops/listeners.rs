@@ -16,7 +16,6 @@ use crate::{
     },
 };
 use access::{PUBLIC_NAMESPACE, Resource};
-use base::Consistency;
 use config::{ConfigKey, KeyListener};
 use edge::ask;
 use serde::{Deserialize, Serialize};
@@ -27,7 +26,7 @@ use std::{
 
 pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
     let (key, of_all_nodes) = (key_of_form(form)?, form.flag("aggregation", true)?);
-    let guard = Guard::read(resource(&key), Consistency::Stale);
+    let guard = Guard::read_node(resource(&key));
     Ok(Operation::new(guard, move |context| of_config(context, key, of_all_nodes)))
 }
 
@@ -43,7 +42,7 @@ pub(crate) fn at_address(form: &Form) -> Result<Operation, ApiError> {
         group: any(),
         data_id: any(),
     };
-    Ok(Operation::new(Guard::read(scope, Consistency::Stale), move |context| {
+    Ok(Operation::new(Guard::read_node(scope), move |context| {
         of_address(context, address, namespace, of_all_nodes)
     }))
 }

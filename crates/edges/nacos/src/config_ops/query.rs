@@ -119,6 +119,10 @@ pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
 impl QueryConfig {
     fn into_operation(self) -> Operation {
         let guard = match &self.key {
+            // The other parts are for consoles, which operators need most during a partition.
+            Some(key) if matches!(self.part, ConfigPart::Content | ConfigPart::V3Response) => {
+                Guard::read_content(resource(key), &key.namespace)
+            }
             Some(key) => Guard::read(resource(key), Consistency::Linearizable),
             None => Guard::Ready,
         };

@@ -264,6 +264,10 @@ pub(super) fn read_guard(service: &ServiceKey) -> Guard {
     Guard::read(resource(service), Consistency::Stale)
 }
 
+pub(super) fn read_clients_guard(service: &ServiceKey) -> Guard {
+    Guard::read_node(resource(service))
+}
+
 pub(super) fn write_guard(service: &ServiceKey) -> Guard {
     Guard::write(resource(service))
 }

@@ -14,7 +14,6 @@ use crate::{
     wire::{error::ApiError, form::Form, response::Response},
 };
 use access::Resource;
-use base::Consistency;
 use edge::ask;
 use naming::InstanceAddress;
 use serde::Serialize;
@@ -56,7 +55,7 @@ pub(crate) fn checkers(_: &Form) -> Result<Operation, ApiError> {
         none: CheckerInfo<'static>,
         tcp: CheckerInfo<'static>,
     }
-    Ok(Operation::new(Guard::read(Resource::Server, Consistency::Stale), |_| {
+    Ok(Operation::new(Guard::read_node(Resource::Server), |_| {
         respond(Response::json(&Checkers {
             http: CheckerInfo::Http { path: "", headers: "", expected_response_code: 200 },
             none: CheckerInfo::None {},

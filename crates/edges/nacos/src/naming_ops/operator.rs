@@ -7,14 +7,14 @@ use crate::{
     wire::{error::ApiError, form::Form, response::Response},
 };
 use access::Resource;
-use base::{Consistency, NodeId};
+use base::NodeId;
 use edge::ask;
 use naming::ClientId;
 use serde::Serialize;
 
 pub(crate) fn responsible_server(form: &Form) -> Result<Operation, ApiError> {
     let (ip, port) = form.address()?;
-    Ok(Operation::new(Guard::read(Resource::Server, Consistency::Stale), move |context| {
+    Ok(Operation::new(Guard::read_node(Resource::Server), move |context| {
         if !all_nodes::is_needed(context) {
             return respond_with(context, context.facts.connection.node);
         }
@@ -26,7 +26,7 @@ pub(crate) fn responsible_server(form: &Form) -> Result<Operation, ApiError> {
 }
 
 pub(crate) fn selector_types(_: &Form) -> Result<Operation, ApiError> {
-    Ok(Operation::new(Guard::read(Resource::Server, Consistency::Stale), |context| {
+    Ok(Operation::new(Guard::read_node(Resource::Server), |context| {
         respond(context.transport.data(["label", "none"]))
     }))
 }

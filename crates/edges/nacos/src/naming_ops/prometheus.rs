@@ -11,7 +11,6 @@ use crate::{
     },
 };
 use access::Action;
-use base::Consistency;
 use naming::{Instance, ServiceView};
 use serde::Serialize;
 use std::{collections::BTreeMap, sync::Arc};
@@ -71,7 +70,7 @@ pub(crate) fn within(below: &str) -> Result<Operation, ApiError> {
 impl ListTargets {
     /// Requires only a login, because the services are not known yet. `run` returns only services that the caller may read.
     fn into_operation(self) -> Operation {
-        let guard = Guard::all(Action::Read, Vec::new(), Consistency::Stale);
+        let guard = Guard::read_permitted_services();
         Operation::new(guard, move |context| self.run(context))
     }
 

@@ -5,7 +5,7 @@
 
 use super::{
     clients::{SubscriberInfo, format_client_id},
-    fields::read_guard,
+    fields::read_clients_guard,
 };
 use crate::{
     operation::{Context, Next, Operation, Step, all_nodes, respond},
@@ -56,7 +56,7 @@ struct ServiceClient<'a> {
 
 impl ListServiceClients {
     fn into_operation(self) -> Operation {
-        Operation::new(read_guard(&self.service), move |context| {
+        Operation::new(read_clients_guard(&self.service), move |context| {
             if self.publishers { self.list_publishers() } else { self.list_subscribers(context) }
         })
     }

@@ -1,7 +1,7 @@
 //! Lists the subscribers of a service: `GET /v1/ns/service/subscribers`, and `ns/service/subscribers` of v3. With
 //! `aggregation=false`, only those of this node.
 
-use super::fields::read_guard;
+use super::fields::read_clients_guard;
 use crate::{
     operation::{Context, Next, Operation, Step, all_nodes, respond},
     wire::{api::Api, error::ApiError, form::Form, paging::Paging, response::Response},
@@ -107,7 +107,7 @@ pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
 
 impl ListSubscribers {
     fn into_operation(self) -> Operation {
-        Operation::new(read_guard(&self.service), move |context| self.run(context))
+        Operation::new(read_clients_guard(&self.service), move |context| self.run(context))
     }
 
     fn run(self, context: &Context<'_>) -> Next {

@@ -15,7 +15,6 @@ use crate::{
     },
 };
 use access::Resource;
-use base::Consistency;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -151,7 +150,7 @@ impl ClusterNodes {
             Self::Health | Self::Addresses => Guard::Ready,
             // These require a login, unlike in Nacos, because the response reveals the leader and the nodes' internal addresses.
             Self::List(_) | Self::ThisNode | Self::Servers { .. } => {
-                Guard::read(Resource::Server, Consistency::Stale)
+                Guard::read_node(Resource::Server)
             }
         };
         Operation::new(guard, move |context| self.run(context))

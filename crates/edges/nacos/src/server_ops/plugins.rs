@@ -6,17 +6,14 @@ use crate::{
     wire::{error::ApiError, form::Form, response::Response},
 };
 use access::Resource;
-use base::Consistency;
 
 pub(crate) fn all(_: &Form) -> Result<Operation, ApiError> {
-    Ok(Operation::new(Guard::read(Resource::Server, Consistency::Stale), |_| {
-        respond(Response::json(&[(); 0]))
-    }))
+    Ok(Operation::new(Guard::read_node(Resource::Server), |_| respond(Response::json(&[(); 0]))))
 }
 
 pub(crate) fn one(form: &Form) -> Result<Operation, ApiError> {
     let id = format!("{}:{}", form.required("pluginType")?, form.required("pluginName")?);
-    Ok(Operation::new(Guard::read(Resource::Server, Consistency::Stale), move |_| {
+    Ok(Operation::new(Guard::read_node(Resource::Server), move |_| {
         Err(ApiError::not_found(format!("plugin {id} not found: Trine has no plugins")))
     }))
 }

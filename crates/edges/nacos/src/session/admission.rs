@@ -10,13 +10,15 @@ use crate::{
     },
 };
 use access::{Action, Principal, Resource};
-use base::Freshness;
-use edge::{Admission, Caller, Login, NodePhase, NotAdmitted, PasswordCheck, Right, ask};
+use base::{Consistency, Freshness};
+use edge::{Admission, Caller, Login, NodePhase, NotAdmitted, PasswordCheck, Right, Source, ask};
 use std::sync::Arc;
 
 /// Runs `start` when the call has passed its [`Guard`].
 pub(super) fn begin(context: &mut Context<'_>, start: Start) -> Next {
+    let has_floor = context.call.named.is_some_and(|named| named.floor() > Consistency::Stale);
     match (&context.call.guard, context.facts.login) {
+        (Guard::None | Guard::Ready, _) if has_floor => Err(not_in_log(Source::Node)),
         (Guard::None, _) => start(context),
         _ if context.views.state() == NodePhase::Starting => Err(ApiError::starting()),
         (Guard::Ready, _) => start(context),
@@ -67,12 +69,25 @@ fn admit(context: &mut Context<'_>, waited: Option<Freshness>, start: Start) -> 
             })
         }
         Ok(Admission::Run(freshness)) => {
-            call.freshness = freshness.filter(|_| !call.is_write());
+            // Some reads need the right to write. They report their level if the client has named one.
+            call.freshness = freshness.filter(|_| !call.is_write() || call.named.is_some());
             start(context)
         }
         Err(NotAdmitted::Token(error)) => continue_as(context, Err(token_error(error)), start),
         Err(NotAdmitted::Right(..)) => continue_as(context, Err(ApiError::no_right()), start),
+        Err(NotAdmitted::NotInLog(source)) => Err(not_in_log(source)),
+        Err(NotAdmitted::BelowFloor(below)) => {
+            call.freshness = Some(below.freshness);
+            Err(ApiError::below_floor(&below))
+        }
     }
+}
+
+fn not_in_log(source: Source) -> ApiError {
+    let data = if source == Source::Registry { "ephemeral instances are" } else { "this data is" };
+    ApiError::plain(format!(
+        "Param 'consistency' is illegal, it should be stale, because {data} not in the replicated log."
+    ))
 }
 
 /// Lets a denied call continue as [`Principal::Guest`] if the login mode is `Login::Warn` and guests may make the call.

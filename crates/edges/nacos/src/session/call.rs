@@ -11,7 +11,7 @@ use crate::{
     },
 };
 use access::{Action, Denial, DeniedRequest, Principal};
-use base::{Consistency, Freshness, Instant, LogIndex, Now};
+use base::{Consistency, Demand, Freshness, Instant, LogIndex, Now};
 use bytes::Bytes;
 use edge::{CallId, NODE_RESPONSE_BYTES_MAX, Requirement, Suspended, Views};
 use http::StatusCode;
@@ -35,6 +35,8 @@ pub(crate) struct CallState {
     pub(super) guard: Guard,
     /// Consistency of the operation, unless the client requests another.
     default_consistency: Option<Consistency>,
+    /// See [`ReadOptions::consistency`].
+    pub(super) named: Option<Demand>,
     /// See [`ReadOptions::seen`].
     pub(super) seen: LogIndex,
     attempt: Attempt,
@@ -62,7 +64,7 @@ pub(crate) struct CallState {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ReadOptions {
     /// Requested consistency level; `None` means the default of the operation.
-    pub(crate) consistency: Option<Consistency>,
+    pub(crate) consistency: Option<Demand>,
     /// Highest log index that the client has seen. It comes from earlier responses on this connection, or from the request
     /// header `x-trine-index`.
     pub(crate) seen: LogIndex,
@@ -81,16 +83,15 @@ impl Call {
     ) -> (Box<Self>, Start) {
         let Operation { mut guard, attempt, start } = operation;
         let mut default_consistency = None;
-        if let Guard::Login(Requirement { right, consistency }) = &mut guard
-            && right.action() == Some(Action::Read)
-        {
-            default_consistency = *consistency;
-            *consistency = options.consistency.or(default_consistency);
+        if let Guard::Login(Requirement { consistency, .. }) = &mut guard {
+            default_consistency = consistency.map(Demand::goal);
+            *consistency = options.consistency.or(*consistency);
         }
         let state = CallState {
             id,
             guard,
             default_consistency,
+            named: options.consistency,
             seen: options.seen,
             attempt,
             credential,

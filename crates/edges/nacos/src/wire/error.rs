@@ -3,7 +3,7 @@
 
 use access::Denial;
 use base::Limit;
-use edge::Unavailable;
+use edge::{BelowFloor, Unavailable};
 use http::StatusCode;
 use std::borrow::Cow;
 
@@ -248,6 +248,16 @@ impl From<Unavailable> for ApiError {
 }
 
 impl ApiError {
+    /// The node cannot prove the consistency that the read requires. The code is not 300 as for a starting node, because in
+    /// the response to a config query, 300 means "not found".
+    pub(crate) fn below_floor(below: &BelowFloor) -> Self {
+        let text = format!(
+            "the node cannot answer with the consistency {}: {below}; try again, or another node",
+            below.floor
+        );
+        Self::new(ErrorFormat::Plain, StatusCode::SERVICE_UNAVAILABLE, 503, text)
+    }
+
     /// The response does not fit into the output budget.
     pub(crate) fn no_room() -> Self {
         let text = "too many large responses are not read yet: try again in a moment";

@@ -182,13 +182,21 @@ pub(crate) fn add_header(response: &mut http::Response<Bytes>, name: &'static st
     }
 }
 
-/// Adds the consistency level to the headers of a gRPC response. SDKs ignore these headers.
-pub(crate) fn add_payload_freshness(payload: &mut Payload, freshness: &Freshness) {
-    let metadata = payload.metadata.get_or_insert_default();
-    metadata.headers.insert(edge::CONSISTENCY_HEADER.to_owned(), freshness.level.to_string());
-}
-
 impl Response {
+    /// Adds the freshness headers. A gRPC response only gets the level and its reason. SDKs ignore these headers.
+    pub(crate) fn add_freshness(&mut self, freshness: &Freshness) {
+        match self {
+            Self::Http(response) => edge::add_freshness(response.headers_mut(), freshness),
+            Self::Grpc(payload) => {
+                let headers = &mut payload.metadata.get_or_insert_default().headers;
+                headers.insert(edge::CONSISTENCY_HEADER.to_owned(), freshness.level.to_string());
+                if let Some(reason) = freshness.unconfirmed {
+                    headers.insert(edge::REASON_HEADER.to_owned(), reason.name().to_owned());
+                }
+            }
+        }
+    }
+
     pub(crate) fn body_mut(&mut self) -> &mut Bytes {
         match self {
             Self::Http(response) => response.body_mut(),

@@ -17,5 +17,8 @@ fn rows_keep_their_encoding() {
     edits.extend(samples().into_iter().map(|(user, role)| Edit::Grant { user, role }));
     edits.extend(samples().into_iter().map(|(role, permission)| Edit::Permit(role, permission)));
     edits.extend(samples().into_iter().map(|(id, namespace)| Edit::PutNamespace(id, namespace)));
+    edits.extend(
+        samples().into_iter().map(|(id, level)| Edit::SetConfigConsistency(id, Some(level))),
+    );
     format.check(env!("CARGO_MANIFEST_DIR"), &edits);
 }

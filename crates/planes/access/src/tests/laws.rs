@@ -51,6 +51,11 @@ fn changes() -> impl Strategy<Value = Vec<Change>> {
             Change::PatchNamespace { id, name, description }
         }),
         (id.clone(), content).prop_map(|(id, namespace)| Change::UpdateNamespace { id, namespace }),
+        (pick(&["n", "public"]), proptest::option::of(1..3u32)).prop_map(|(id, bound_ms)| {
+            let consistency =
+                bound_ms.map(|bound_ms| crate::ConfigConsistency::Bounded { bound_ms });
+            Change::SetConfigConsistency { id, consistency }
+        }),
         id.prop_map(|id| Change::RemoveNamespace { id }),
         (user, cache_user.clone(), cache_user)
             .prop_map(|(name, before, after)| Change::ReplaceCacheUser { name, before, after }),
@@ -66,6 +71,7 @@ struct Model {
     roles: Vec<(Arc<str>, Arc<str>)>,
     rights: Vec<(Arc<str>, Permission)>,
     namespaces: Vec<(Arc<str>, Namespace)>,
+    floors: std::collections::BTreeMap<Arc<str>, crate::ConfigConsistency>,
 }
 
 impl Model {
@@ -162,7 +168,11 @@ impl Model {
                 stored.name = name.unwrap_or_else(|| stored.name.clone());
                 stored.description = description.unwrap_or_else(|| stored.description.clone());
             }
-            Change::RemoveNamespace { id } => self.namespaces.retain(|(other, _)| *other != id),
+            Change::SetConfigConsistency { id, consistency } => self.set_floor(id, consistency)?,
+            Change::RemoveNamespace { id } => {
+                self.namespaces.retain(|(other, _)| *other != id);
+                self.floors.remove(&id);
+            }
             Change::ReplaceCacheUser { name, before, after } => {
                 unless(self.view(0).cache_user(&name) != Ok(before.clone()), Outcome::Conflict)?;
                 if before != after {
@@ -170,6 +180,19 @@ impl Model {
                 }
             }
         }
+        Ok(())
+    }
+
+    fn set_floor(
+        &mut self,
+        id: Arc<str>,
+        floor: Option<crate::ConfigConsistency>,
+    ) -> Result<(), Outcome> {
+        if &*id != "public" && self.namespaces.iter().all(|(other, _)| *other != id) {
+            return Err(Outcome::Unknown("namespace"));
+        }
+        self.floors.remove(&id);
+        self.floors.extend(floor.map(|floor| (id, floor)));
         Ok(())
     }
 
@@ -198,6 +221,7 @@ impl Model {
             view.permissions.entry(role).or_default().insert(right);
         }
         view.namespaces.extend(self.namespaces.iter().cloned());
+        view.config_consistency.clone_from(&self.floors);
         view
     }
 }

@@ -29,6 +29,7 @@ impl Plane for Access {
             | C::UpdateNamespace { .. }
             | C::RemoveNamespace { .. } => 1,
             C::ReplaceCacheUser { .. } | C::ChangePassword { .. } | C::PatchNamespace { .. } => 2,
+            C::SetConfigConsistency { .. } => 3,
         }
     }
 

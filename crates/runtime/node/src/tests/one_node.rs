@@ -3,8 +3,8 @@
 use super::{address, config_key, instance, published, replied, service};
 use crate::{DiskJob, InitialSecrets, Input, Node, Notice, Output, Recovered, Settings, consensus};
 use base::{
-    ConnectionId, Consistency, Duration, HybridTime, LogIndex, LogWrite, NodeId, Now, RecoveredLog,
-    RequestId, Rng,
+    ConnectionId, Consistency, Demand, Duration, HybridTime, LogIndex, LogWrite, NodeId, Now,
+    RecoveredLog, RequestId, Rng,
 };
 use edge::{Notification, Request};
 use journal::{Cause, Kind};
@@ -222,7 +222,7 @@ impl Subject for OneNode {
                 let closed = Input::Closed { connection: connection(1), reason: "test" };
                 self.node.step(self.now, closed);
             }
-            ["fresh"] => self.ask(Request::Fresh(Consistency::Linearizable)),
+            ["fresh"] => self.ask(Request::Fresh(Demand::Prefer(Consistency::Linearizable))),
             ["backup"] => self.ask(Request::Backup),
             ["status"] => self.ask(Request::Status),
             ["disk", full] => self.node.step(self.now, Input::DiskFull(full == "full")),

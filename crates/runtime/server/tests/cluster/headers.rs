@@ -111,6 +111,7 @@ async fn read_reports_its_consistency_level() {
     }
     cluster.register(0, "svc", "10.0.0.1").await;
     let list = "/nacos/v1/ns/instance/list?serviceName=svc";
-    assert_eq!(level(list, "linearizable").await, (200, "stale".to_owned()));
+    assert_eq!(level(list, "stale").await, (200, "stale".to_owned()));
+    assert_eq!(level(list, "linearizable").await.0, 400);
     cluster.end().await;
 }

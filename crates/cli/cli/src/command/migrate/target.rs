@@ -26,7 +26,7 @@ pub(super) async fn read(
 ) -> Result<Inventory, Failure> {
     let mut inventory = Inventory::default();
     for namespace in pages::<api_types::Namespace>(client, &["v1", "namespaces"], &[]).await? {
-        if let api_types::Namespace { id, name, description, implicit: false } = namespace {
+        if let api_types::Namespace { id, name, description, implicit: false, .. } = namespace {
             inventory.namespaces.insert(id, access::Namespace { name, description });
         }
     }

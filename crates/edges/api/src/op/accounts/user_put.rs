@@ -8,7 +8,7 @@ use crate::{
 };
 use access::{Action, Change, Resource};
 use api_types::UserUpdate;
-use base::Consistency;
+use base::{Consistency, Demand};
 use edge::{Password, Right};
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let right = Right::To(Action::Write, Resource::Accounts);
     // The view tells whether to create or to change the user, so it must be current.
     Ok(Plan::new(right, move |cx| put(cx, name, credential, keep_tokens))
-        .with_consistency(Consistency::Linearizable))
+        .with_consistency(Demand::Prefer(Consistency::Linearizable)))
 }
 
 pub(crate) fn parse_delete(request: &mut HttpRequest) -> Result<Plan, Problem> {

@@ -1,13 +1,13 @@
 //! GET /v1/backup: sends the replicated state as a file for `trine backup restore`.
 
 use crate::{
-    operation::{Context, HttpRequest, Next, Plan, Step, stream},
+    operation::{HttpRequest, Next, Plan, Step, stream},
     problem::Problem,
     stream::Watch,
     task::{Await, RunningTask, Task},
 };
 use access::{Action, Resource};
-use base::{Consistency, Duration, Now};
+use base::{Consistency, Demand, Duration, Now};
 use bytes::BytesMut;
 use edge::{
     Backup, BackupRefusal, Right, Views,
@@ -19,32 +19,19 @@ use edge::{
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
-    let consistency = request.params.consistency(Consistency::Linearizable)?;
-    let accepts_stale = consistency == Consistency::Stale;
+    // An old backup is worse than none, so here the default is a floor, too.
+    let consistency = request.params.take_as("consistency", Demand::FORMS)?;
+    let consistency = consistency.unwrap_or(Demand::AtLeast(Consistency::Linearizable));
     // A backup contains the password hashes and the signing key of the login tokens. So it is for administrators only.
     let right = Right::To(Action::Write, Resource::Server);
-    Ok(Plan::new(right, move |cx| begin(cx, accepts_stale)).with_consistency(consistency))
+    Ok(Plan::new(right, |_| begin()).with_consistency(consistency))
 }
 
-fn begin(cx: &Context<'_>, accepts_stale: bool) -> Next {
-    let level = cx.freshness.map(|freshness| freshness.level);
-    if level != Some(Consistency::Linearizable) && !accepts_stale {
-        return Err(no_leader());
-    }
+fn begin() -> Next {
     Step::ask(ask::Backup {}, |_, begun| {
         let backup = begun.map_err(|refusal| refused(&refusal))?;
         stream(Watch::Task(RunningTask::download(SendBackup { backup })))
     })
-}
-
-fn no_leader() -> Problem {
-    Problem::new(
-        503,
-        "no-leader",
-        "no backup was written",
-        "no leader is known, so this node may lack the newest writes",
-        "try again, or add `consistency=stale` (`-c stale`) to save the state of this node",
-    )
 }
 
 fn refused(refusal: &BackupRefusal) -> Problem {

@@ -11,7 +11,7 @@ use crate::{
 };
 use access::{Action, PUBLIC_NAMESPACE};
 use api_types::{ImportResult, UnpublishedConfig};
-use base::Consistency;
+use base::{Consistency, Demand};
 use bytes::Bytes;
 use config::Entry;
 use edge::{
@@ -55,7 +55,7 @@ pub(crate) fn import(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let right = Right::To(Action::Write, config_scope(&namespace, None));
     let body = request.body.clone();
     Ok(Plan::new(right, move |cx| unpack(cx, namespace, policy, body))
-        .with_consistency(Consistency::Linearizable))
+        .with_consistency(Demand::Prefer(Consistency::Linearizable)))
 }
 
 fn unpack(cx: &Context<'_>, namespace: Arc<str>, policy: TransferPolicy, archive: Bytes) -> Next {

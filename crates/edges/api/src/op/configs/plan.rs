@@ -13,7 +13,7 @@ use crate::{
 };
 use access::Action;
 use api_types::{ChangeEffect, ConfigPlan, ListenerCounts};
-use base::Consistency;
+use base::{Consistency, Demand};
 use config::{CHANGES_MAX, ConfigKey, Entry, GrayName};
 use edge::{
     ContentDiff, ContentPair, Right,
@@ -28,7 +28,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     }
     // The response contains parts of the current contents, so the client must have the right to read them.
     let right = Right::ToAll(Action::Read, resources);
-    Ok(Plan::new(right, |_| check(changes)).with_consistency(Consistency::Linearizable))
+    Ok(Plan::new(right, |_| check(changes))
+        .with_consistency(Demand::Prefer(Consistency::Linearizable)))
 }
 
 /// Checks the changes as a publish would.

@@ -9,7 +9,7 @@ use crate::{
     problem::Problem,
 };
 use access::{Action, Change, Outcome, Resource};
-use base::Consistency;
+use base::{Consistency, Demand};
 use edge::{Right, ask};
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let right = Right::To(Action::Write, Resource::Namespaces);
     // The views tell whether the namespace has content, so they must be current.
     Ok(Plan::new(right, move |cx| remove(cx, id, force))
-        .with_consistency(Consistency::Linearizable))
+        .with_consistency(Demand::Prefer(Consistency::Linearizable)))
 }
 
 fn remove(cx: &Context<'_>, id: Arc<str>, force: bool) -> Next {
@@ -33,7 +33,7 @@ fn remove(cx: &Context<'_>, id: Arc<str>, force: bool) -> Next {
                 "{id} is not empty: it has {configs} configs, {services} services, or gray versions"
             ),
             format!(
-                "remove them first, also empty services; `trine ns delete {id} --force`, or `force=true`, removes only the name and description"
+                "remove them first, also empty services; `trine ns delete {id} --force`, or `force=true`, removes only its name and settings"
             ),
         ));
     }

@@ -33,7 +33,12 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 /// All namespaces. The default one comes first.
 pub(crate) fn all(views: &dyn Views) -> Vec<Namespace> {
     let others = views.listed_namespaces().into_iter().map(|(id, known)| describe(id, known));
-    std::iter::once(public()).chain(others).collect()
+    let access = views.access();
+    let with_consistency = |namespace: Namespace| {
+        let setting = access.config_consistency.get(&namespace.id);
+        Namespace { consistency: setting.map(|it| it.demand().to_string()), ..namespace }
+    };
+    std::iter::once(public()).chain(others).map(with_consistency).collect()
 }
 
 /// The default namespace, which always exists.
@@ -43,6 +48,7 @@ fn public() -> Namespace {
         name: PUBLIC_NAMESPACE.into(),
         description: "the default namespace".into(),
         implicit: false,
+        consistency: None,
     }
 }
 
@@ -50,5 +56,5 @@ fn describe(id: Arc<str>, known: Option<access::Namespace>) -> Namespace {
     let implicit = known.is_none();
     let (name, description) =
         known.map_or_else(|| (id.clone(), Arc::default()), |it| (it.name, it.description));
-    Namespace { id, name, description, implicit }
+    Namespace { id, name, description, implicit, consistency: None }
 }

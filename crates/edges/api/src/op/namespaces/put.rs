@@ -8,7 +8,7 @@ use crate::{
 };
 use access::{Action, Change, Namespace, Outcome, PUBLIC_NAMESPACE, Resource};
 use api_types::NamespaceUpdate;
-use base::Consistency;
+use base::{Consistency, Demand};
 use edge::{Right, ask};
 use std::sync::Arc;
 
@@ -19,7 +19,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         if request.body.is_empty() { NamespaceUpdate::default() } else { request.json()? };
     let right = Right::To(Action::Write, Resource::Namespaces);
     // The view tells whether to create or to change the namespace, so it must be current.
-    Ok(Plan::new(right, |cx| put(cx, id, update)).with_consistency(Consistency::Linearizable))
+    Ok(Plan::new(right, |cx| put(cx, id, update))
+        .with_consistency(Demand::Prefer(Consistency::Linearizable)))
 }
 
 /// Rejects changes to the default namespace, because it is built in and not stored in the access

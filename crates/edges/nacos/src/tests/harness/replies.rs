@@ -272,7 +272,10 @@ fn of_node(word: &str, rest: &str) -> Option<edge::Reply> {
         "no-leader" => edge::Reply::Unavailable(Unavailable::NoLeader),
         "unknown-outcome" => edge::Reply::Unavailable(Unavailable::OutcomeUnknown),
         "fresh" => edge::Reply::Fresh(freshness(Consistency::Linearizable)),
-        "stale" => edge::Reply::Fresh(freshness(Consistency::Stale)),
+        "stale" => edge::Reply::Fresh(Freshness {
+            unconfirmed: Some(base::Unconfirmed::NoLeader),
+            ..freshness(Consistency::Stale)
+        }),
         "proceed" => edge::Reply::Access(access::Reply::Proceed),
         "wait" => edge::Reply::Access(access::Reply::TooManyFailures {
             retry_after: Duration::from_millis(1500),

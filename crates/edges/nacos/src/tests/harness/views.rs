@@ -34,6 +34,7 @@ impl TestViews {
                 roles: BTreeMap::new(),
                 permissions: BTreeMap::new(),
                 namespaces: BTreeMap::new(),
+                config_consistency: BTreeMap::new(),
             },
             switches: ::naming::Switches::default(),
             cluster: None,
@@ -62,7 +63,7 @@ pub(in crate::tests) fn digest(user: &str, password: &str) -> access::PasswordDi
 
 pub(in crate::tests) fn freshness(level: Consistency) -> Freshness {
     let staleness = (level == Consistency::Linearizable).then_some(Duration::ZERO);
-    Freshness { level, staleness, applied: LogIndex(7), served_by: NodeId(1) }
+    Freshness { level, staleness, applied: LogIndex(7), served_by: NodeId(1), unconfirmed: None }
 }
 
 impl Views for TestViews {

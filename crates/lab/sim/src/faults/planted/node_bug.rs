@@ -2,7 +2,7 @@
 //! would.
 
 use super::PlantedBug;
-use base::{ConnectionId, Consistency, HybridTime, NodeId, Now, RequestId, Revision};
+use base::{ConnectionId, Consistency, Demand, HybridTime, NodeId, Now, RequestId, Revision};
 use config::ConfigKey;
 use edge::{Notification, Reply, Request};
 use host::Interceptor;
@@ -134,14 +134,14 @@ impl NodeBug {
             }
             (
                 PlantedBug::LeaderReadsWithoutQuorum,
-                Request::Fresh(level @ Consistency::Linearizable),
+                Request::Fresh(Demand::Prefer(level @ Consistency::Linearizable)),
             ) if self.is_leader => {
                 self.altered.insert((from, id));
                 *level = Consistency::Stale;
             }
             (
                 PlantedBug::FollowerReadsWithoutLeader,
-                Request::Fresh(level @ Consistency::Linearizable),
+                Request::Fresh(Demand::Prefer(level @ Consistency::Linearizable)),
             ) if !self.is_leader => {
                 self.altered.insert((from, id));
                 *level = Consistency::Stale;

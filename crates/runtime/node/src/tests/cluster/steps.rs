@@ -8,7 +8,7 @@ use crate::{
     Input,
     tests::{address, config_key, instance, service},
 };
-use base::{ConnectionId, Consistency, Duration, HybridTime, NodeId};
+use base::{ConnectionId, Consistency, Demand, Duration, HybridTime, NodeId};
 use edge::Request;
 use membership::{ClientMove, Protocols};
 use std::{collections::BTreeSet, fmt::Write as _};
@@ -96,7 +96,7 @@ impl Subject for Cluster {
             }
             ["read", name] => {
                 let id = self.named(name);
-                self.ask(id, Request::Fresh(Consistency::Linearizable));
+                self.ask(id, Request::Fresh(Demand::Prefer(Consistency::Linearizable)));
             }
             ["explain", name] => {
                 let id = self.named(name);

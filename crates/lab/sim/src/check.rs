@@ -4,6 +4,7 @@
 mod durable;
 mod empty_push;
 mod fault_periods;
+mod floors;
 mod formed;
 mod gone;
 mod instances;
@@ -59,6 +60,7 @@ pub fn check(history: &History) -> Vec<Findings> {
         leaders::check(history),
         replicas::check(history),
         stale::check(history),
+        floors::check(history),
         minority::check(history),
         views::check(history),
     ]

@@ -7,6 +7,7 @@ mod lock;
 mod naming;
 pub(crate) mod payload;
 mod persistent;
+mod reader;
 mod servers;
 mod udp;
 
@@ -16,11 +17,16 @@ pub(crate) use self::{
     grpc_connection::{ClientInput, ClientOutput},
     lock::LockClient,
     naming::{NamingClient, parse_list},
+    reader::Reader,
     servers::Servers,
     udp::UDP_PORT,
 };
 pub use self::{
-    beat::BeatWorkload, config::ConfigWorkload, lock::LockWorkload, naming::NamingWorkload,
+    beat::BeatWorkload,
+    config::ConfigWorkload,
+    lock::LockWorkload,
+    naming::NamingWorkload,
+    reader::{LevelAnswer, LevelRead, LevelResult},
 };
 
 use crate::history::ClientEvent;
@@ -33,6 +39,7 @@ pub(crate) enum Client {
     Config(Box<ConfigClient>),
     Beat(Box<BeatClient>),
     Lock(Box<LockClient>),
+    Reader(Box<Reader>),
 }
 
 macro_rules! each {
@@ -42,6 +49,7 @@ macro_rules! each {
             Client::Config($client) => $value,
             Client::Beat($client) => $value,
             Client::Lock($client) => $value,
+            Client::Reader($client) => $value,
         }
     };
 }
@@ -63,7 +71,7 @@ impl Client {
     pub(crate) fn datagram(&mut self, now: Instant, bytes: &Bytes) {
         match self {
             Client::Beat(client) => client.datagram(now, bytes),
-            Client::Naming(_) | Client::Config(_) | Client::Lock(_) => {
+            Client::Naming(_) | Client::Config(_) | Client::Lock(_) | Client::Reader(_) => {
                 unreachable!("only a subscriber over HTTP names a UDP port")
             }
         }
@@ -75,7 +83,7 @@ impl Client {
             Client::Beat(client) => client.disk_restored(now),
             Client::Naming(client) => client.disk_restored(),
             // A config client updates its copies of the configs when it listens again. A lock client caches nothing.
-            Client::Config(_) | Client::Lock(_) => {}
+            Client::Config(_) | Client::Lock(_) | Client::Reader(_) => {}
         }
     }
 

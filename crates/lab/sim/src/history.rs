@@ -262,6 +262,8 @@ pub enum ClientEvent {
         key: String,
         token: u64,
     },
+    /// A host answers a read with a named consistency level, or the client gives up on it.
+    LevelRead(Box<crate::clients::LevelRead>),
     /// A reply that contradicts itself.
     Contradiction(String),
 }

@@ -43,6 +43,7 @@
 //! formed      exactly one cluster forms, and no write is acknowledged before it has formed
 //! minority    a node that cannot reach a majority acknowledges no write
 //! stale       a read is marked as stale only when there was a fault
+//! floors      a read that names a level gets no less, within its budget; every reported level and staleness is true
 //! linear      config requests are linearizable per key, across all crashes
 //! durable     acknowledged writes exist at the end; on a single machine also after each start,
 //!             before any client can write
@@ -113,7 +114,9 @@ pub use cache::{
     CacheLayout, CacheTotals, DirectoryFault, NODE_TIMEOUT, SimDirectory, Suspension, load_keys,
 };
 pub use check::{Findings, check, violations};
-pub use clients::{BeatWorkload, ConfigWorkload, LockWorkload, NamingWorkload};
+pub use clients::{
+    BeatWorkload, ConfigWorkload, LevelAnswer, LevelRead, LevelResult, LockWorkload, NamingWorkload,
+};
 pub use faults::{DiskFile, Drill, Fault, NetworkFault, PlantedBug};
 pub use history::{
     ClientEvent, ConfigOp, Event, Instance, InstanceEnd, LockEvent, Outcome, PersistentStep,

@@ -210,7 +210,7 @@ impl World {
             match client {
                 Client::Naming(client) => instances.extend(client.acknowledged_instances()),
                 Client::Beat(client) => instances.extend(client.acknowledged_instances()),
-                Client::Lock(_) => {}
+                Client::Lock(_) | Client::Reader(_) => {}
                 Client::Config(client) => match copies {
                     None => copies = Some(client.copies()),
                     Some(copies) if copies == client.copies() => {}
@@ -224,7 +224,7 @@ impl World {
             }
         }
         active().find_map(|client| match client {
-            Client::Config(_) | Client::Beat(_) | Client::Lock(_) => None,
+            Client::Config(_) | Client::Beat(_) | Client::Lock(_) | Client::Reader(_) => None,
             Client::Naming(client) => client.lists().values().find_map(|list| {
                 let expected: BTreeSet<String> = instances
                     .iter()

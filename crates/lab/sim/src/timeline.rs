@@ -209,6 +209,7 @@ impl Timeline {
             | ClientEvent::Notified { .. }
             | ClientEvent::Disconnected
             | ClientEvent::FencedWrite { .. }
+            | ClientEvent::LevelRead(_)
             | ClientEvent::Contradiction(_) => {}
         }
     }

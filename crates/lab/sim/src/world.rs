@@ -8,6 +8,7 @@ mod machine;
 mod network;
 mod peer_links;
 mod queue;
+mod readers;
 mod scan;
 mod scenario;
 mod settings;
@@ -302,7 +303,7 @@ impl World {
     pub fn is_finished(&self, client: usize) -> bool {
         match &self.clients[client].client {
             Client::Config(client) => client.is_finished(),
-            Client::Naming(_) | Client::Beat(_) | Client::Lock(_) => false,
+            Client::Naming(_) | Client::Beat(_) | Client::Lock(_) | Client::Reader(_) => false,
         }
     }
 

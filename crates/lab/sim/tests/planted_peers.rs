@@ -71,6 +71,15 @@ bugs! {
     tokens_per_node: "tokens-per-node" by "locks" in LOCKS from 1;
 }
 
+bugs! {
+    staleness_from_heartbeat: "staleness-from-heartbeat" by "floors" in READS from 3;
+    staleness_from_end_of_round: "staleness-from-end-of-round" by "floors" in READS from 3;
+    #[ignore = "full run"]
+    read_budget_ignored: "read-budget-ignored" by "floors" in READS from 1;
+    #[ignore = "full run"]
+    index_ahead_of_views: "index-ahead-of-views" by "floors" in READS from 1;
+}
+
 /// Finds a bug with a short scenario: tries seeds until the scenario fails. Without the bug, the
 /// same seed must pass.
 fn assert_found_by(name: &str, seeds: u64, fails: fn(u64, Option<PlantedBug>) -> bool) {

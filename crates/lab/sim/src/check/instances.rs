@@ -251,6 +251,7 @@ impl InstanceHistory {
             | ClientEvent::Disconnected
             | ClientEvent::Lock { .. }
             | ClientEvent::FencedWrite { .. }
+            | ClientEvent::LevelRead(_)
             | ClientEvent::Contradiction(_) => {}
         }
     }

@@ -159,6 +159,7 @@ impl Listeners {
             | ClientEvent::ConfigReplied { .. }
             | ClientEvent::Lock { .. }
             | ClientEvent::FencedWrite { .. }
+            | ClientEvent::LevelRead(_)
             | ClientEvent::Contradiction(_) => {}
         }
     }

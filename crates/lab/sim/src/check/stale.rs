@@ -8,7 +8,7 @@ use super::{
     seconds,
 };
 use crate::history::Outcome;
-use base::Duration;
+use base::{Duration, Instant};
 
 pub(crate) fn check(history: &History) -> Findings {
     let mut findings = Findings::of("stale");
@@ -17,15 +17,7 @@ pub(crate) fn check(history: &History) -> Findings {
         for request in epochs.iter().flat_map(|epoch| &epoch.requests) {
             let Some((at, Outcome::FoundStale(found))) = request.reply else { continue };
             findings.checked += 1;
-            // Messages that were in transit when the latency dropped still arrive late.
-            let slow_since = instant_before(request.requested, Duration::from_secs(1));
-            if none_during(
-                &faults.delaying_reads(request.machine),
-                instant_before(request.requested, CONVERGE_TIME),
-                at,
-            ) && none_during(&faults.slow_links(request.machine), slow_since, at)
-                && none_during(&faults.handovers(request.machine), request.requested, at)
-            {
+            if !is_explained(&faults, request.machine, request.requested, at) {
                 findings.violations.push(format!(
                     "{}: m{} marks a read of {key} as stale without a fault",
                     seconds(at),
@@ -49,6 +41,20 @@ pub(crate) fn check(history: &History) -> Findings {
     findings
 }
 
+/// Whether a fault may have kept this machine from confirming a read between these times.
+pub(super) fn is_explained(
+    faults: &FaultPeriods,
+    machine: usize,
+    from: Instant,
+    to: Instant,
+) -> bool {
+    // Messages that were in transit when the latency dropped still arrive late.
+    let slow_since = instant_before(from, Duration::from_secs(1));
+    !(none_during(&faults.delaying_reads(machine), instant_before(from, CONVERGE_TIME), to)
+        && none_during(&faults.slow_links(machine), slow_since, to)
+        && none_during(&faults.handovers(machine), from, to))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -70,7 +76,7 @@ mod tests {
     }
 
     /// Same as `found`, but takes arbitrary fault events instead of one outage.
-    fn found_after(content: &str, faults: Vec<(base::Instant, Event)>) -> usize {
+    fn found_after(content: &str, faults: Vec<(Instant, Event)>) -> usize {
         let mut history = vec![(at(0), Event::Up { machine: 1 })];
         history.extend(configs(&format!("1-2 set a; 30-31 get {content}")));
         for (_, event) in &mut history {

@@ -11,6 +11,11 @@ use crate::{
 };
 use base::{Duration, Instant, Rng};
 
+/// Number of readers with named consistency levels in a random run.
+const READERS: usize = 2;
+/// Mean time between two reads of a reader.
+const READ_PAUSE: Duration = Duration::from_millis(200);
+
 /// Plan of a run with several machines.
 pub(crate) struct ClusterProfile {
     pub(crate) machines: usize,
@@ -21,6 +26,7 @@ pub(crate) struct ClusterProfile {
     kinds: Vec<&'static str>,
     /// The only machine whose disk may lose fsyncs or flip bits.
     bad_disk: usize,
+    readers: usize,
 }
 
 /// Short run with few kinds of faults.
@@ -38,6 +44,8 @@ pub struct Drill {
     pub calm_secs: u64,
     /// Number of clients that compete for the same locks.
     pub lock_clients: usize,
+    /// Number of clients that read configs with named consistency levels.
+    pub readers: usize,
 }
 
 impl Drill {
@@ -60,6 +68,7 @@ impl Drill {
         phase_secs: 12,
         calm_secs: 20,
         lock_clients: 0,
+        readers: 0,
     };
     /// Machines crash and the network is cut, while clients compete for the same locks.
     pub const LOCKS: Self = Self {
@@ -70,9 +79,21 @@ impl Drill {
             6,
         )
     };
+    /// Links become slow or are cut, while clients read with named consistency levels.
+    pub const READS: Self =
+        Self { readers: 8, ..Self::of("reads", &["slow", "stall", "partition", "one-way-cut"], 8) };
 
     const fn of(name: &'static str, kinds: &'static [&'static str], faults: u64) -> Self {
-        Self { name, kinds, faults, from_secs: 4, phase_secs: 25, calm_secs: 20, lock_clients: 0 }
+        Self {
+            name,
+            kinds,
+            faults,
+            from_secs: 4,
+            phase_secs: 25,
+            calm_secs: 20,
+            lock_clients: 0,
+            readers: 0,
+        }
     }
 
     #[must_use]
@@ -84,6 +105,7 @@ impl Drill {
             Self::BIT_FLIPS,
             Self::NO_FAULTS,
             Self::LOCKS,
+            Self::READS,
             Self::BOOTSTRAP,
         ];
         all.into_iter().find(|drill| drill.name == name)
@@ -133,7 +155,8 @@ impl ClusterProfile {
             .collect();
         let kinds: Vec<&'static str> = KINDS.into_iter().filter(|_| rng.below(3) == 0).collect();
         let bad_disk = rng.below(machines as u64) as usize;
-        let mut profile = Self { machines, base, starts, faults: Vec::new(), kinds, bad_disk };
+        let (faults, readers) = (Vec::new(), READERS);
+        let mut profile = Self { machines, base, starts, faults, kinds, bad_disk, readers };
         if rng.below(4) == 0 {
             profile.add_disk_damage(rng);
         }
@@ -152,7 +175,8 @@ impl ClusterProfile {
         let kinds = drill.kinds.to_vec();
         // The bad disk is fixed, because drawing another random number would change the runs of all other drills.
         let bad_disk = 0;
-        let mut profile = Self { machines, base, starts, faults: Vec::new(), kinds, bad_disk };
+        let (faults, readers) = (Vec::new(), drill.readers);
+        let mut profile = Self { machines, base, starts, faults, kinds, bad_disk, readers };
         let from = Duration::from_secs(drill.from_secs);
         profile.add_faults(rng, drill.faults, (from, drill.phase() - Duration::from_secs(5)));
         profile
@@ -187,6 +211,9 @@ impl ClusterProfile {
             world.start_at(machine, *at);
         }
         self.base.add_clients(world);
+        for _ in 0..self.readers {
+            world.add_reader(READ_PAUSE);
+        }
         for (at, planned) in &self.faults {
             match planned {
                 PlannedFault::Machine(machine, fault) => world.plan_on(*machine, *at, *fault),

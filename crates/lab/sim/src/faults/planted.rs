@@ -4,6 +4,7 @@
 mod disk_bug;
 mod node_bug;
 mod peer_messages;
+mod read_bug;
 
 pub(crate) use disk_bug::{DiskBug, completions};
 pub(crate) use node_bug::NodeBug;
@@ -49,6 +50,14 @@ pub enum PlantedBug {
     StaleReadsUnmarked,
     /// `node`: all answers are marked as stale.
     AllReadsMarkedStale,
+    /// `node`: the staleness counts from the arrival of the last heartbeat.
+    StalenessFromHeartbeat,
+    /// `node`: the staleness counts from the end of the last round, not from its start.
+    StalenessFromEndOfRound,
+    /// `node`: a read with a budget waits as long as any other.
+    ReadBudgetIgnored,
+    /// `node`: the published log index is ahead of the views.
+    IndexAheadOfViews,
     /// `node`: the node serves clients before it has received the registrations that its peers know.
     ReadyBeforeSync,
     /// `node`: the view of a config is replaced after the reply and the notifications that depend on it.
@@ -90,7 +99,7 @@ pub enum PlantedBug {
 }
 
 impl PlantedBug {
-    pub const ALL: [(&str, Self); 38] = [
+    pub const ALL: [(&str, Self); 42] = [
         ("log-write-acked-early", Self::LogWriteAckedEarly),
         ("fsync-error-ignored", Self::FsyncErrorIgnored),
         ("row-checksum-ignored", Self::RowChecksumIgnored),
@@ -110,6 +119,10 @@ impl PlantedBug {
         ("follower-reads-without-leader", Self::FollowerReadsWithoutLeader),
         ("stale-reads-unmarked", Self::StaleReadsUnmarked),
         ("all-reads-marked-stale", Self::AllReadsMarkedStale),
+        ("staleness-from-heartbeat", Self::StalenessFromHeartbeat),
+        ("staleness-from-end-of-round", Self::StalenessFromEndOfRound),
+        ("read-budget-ignored", Self::ReadBudgetIgnored),
+        ("index-ahead-of-views", Self::IndexAheadOfViews),
         ("ready-before-sync", Self::ReadyBeforeSync),
         ("config-view-late", Self::ConfigViewLate),
         ("cas-checked-early", Self::CasCheckedEarly),

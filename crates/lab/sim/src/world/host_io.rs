@@ -174,6 +174,9 @@ impl World {
                     self.now,
                     format_args!("m{machine} <= c{client} {}", describe_arrival(&arrival)),
                 );
+                if let Arrival::Http { call, .. } = *arrival {
+                    self.with_reader(id, |reader, now| reader.arrived(now, call));
+                }
                 host.deliver(now, connection, *arrival);
             }
             ClientMessage::Close => {
@@ -293,6 +296,7 @@ impl World {
                         self.send_to_client(id, ClientInput::Unary { call, payload });
                     }
                     Sending::Http { call, response } => {
+                        self.with_reader(id, |reader, now| reader.answered(now, call, &response));
                         self.send_to_client(id, ClientInput::Http { call, response });
                     }
                     Sending::Events { .. } | Sending::Store(_) => {

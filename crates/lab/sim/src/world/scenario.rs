@@ -48,7 +48,7 @@ impl World {
     pub fn register(&mut self, client: usize, service: &str) {
         self.with_client(client, |client, now| match client {
             Client::Naming(client) => client.register(now, service),
-            Client::Beat(_) | Client::Config(_) | Client::Lock(_) => {
+            Client::Beat(_) | Client::Config(_) | Client::Lock(_) | Client::Reader(_) => {
                 panic!("not a registry client")
             }
         });
@@ -58,7 +58,7 @@ impl World {
     pub fn deregister(&mut self, client: usize) {
         self.with_client(client, |client, now| match client {
             Client::Naming(client) => client.deregister_all(now),
-            Client::Beat(_) | Client::Config(_) | Client::Lock(_) => {
+            Client::Beat(_) | Client::Config(_) | Client::Lock(_) | Client::Reader(_) => {
                 panic!("not a registry client")
             }
         });
@@ -68,7 +68,7 @@ impl World {
     pub fn subscribe(&mut self, client: usize, service: &str) {
         self.with_client(client, |client, now| match client {
             Client::Naming(client) => client.subscribe(now, service.to_owned()),
-            Client::Beat(_) | Client::Config(_) | Client::Lock(_) => {
+            Client::Beat(_) | Client::Config(_) | Client::Lock(_) | Client::Reader(_) => {
                 panic!("not a registry client")
             }
         });
@@ -94,7 +94,9 @@ impl World {
             Client::Naming(client) => {
                 client.lists().get(service).map(|list| list.addresses.clone()).unwrap_or_default()
             }
-            Client::Beat(_) | Client::Config(_) | Client::Lock(_) => BTreeSet::new(),
+            Client::Beat(_) | Client::Config(_) | Client::Lock(_) | Client::Reader(_) => {
+                BTreeSet::new()
+            }
         }
     }
 
@@ -103,7 +105,7 @@ impl World {
     pub fn held_config(&self, client: usize, key: &str) -> Option<&str> {
         match &self.clients[client].client {
             Client::Config(client) => client.copies().get(key).map(String::as_str),
-            Client::Naming(_) | Client::Beat(_) | Client::Lock(_) => None,
+            Client::Naming(_) | Client::Beat(_) | Client::Lock(_) | Client::Reader(_) => None,
         }
     }
 

@@ -1,7 +1,7 @@
 //! Planted bugs between a host and its node. They change the node's inputs and outputs as a bug in one of its parts
 //! would.
 
-use super::PlantedBug;
+use super::{PlantedBug, read_bug::ReadBug};
 use base::{ConnectionId, Consistency, Demand, HybridTime, NodeId, Now, RequestId, Revision};
 use config::ConfigKey;
 use edge::{Notification, Reply, Request};
@@ -50,10 +50,12 @@ pub(crate) struct NodeBug {
     pub(super) deletions: BTreeMap<(NodeId, RegistrationKey), super::peer_messages::Registration>,
     /// Maps each token that clients received to the real fencing token.
     tokens: BTreeMap<u64, Token>,
+    reads: ReadBug,
 }
 
 impl Interceptor for NodeBug {
-    fn step(&mut self, node: &mut Node, now: Now, input: Input) {
+    fn step(&mut self, node: &mut Node, now: Now, mut input: Input) {
+        self.reads.input(self.bug, now.instant, &mut input);
         let status = node.status();
         self.is_leader = status.leader == Some(status.node);
         for input in self.inputs(input) {
@@ -63,10 +65,11 @@ impl Interceptor for NodeBug {
 
     fn poll(&mut self, node: &mut Node) -> Option<Output> {
         while self.outputs.is_empty() {
-            let Some(output) = node.poll() else {
+            let Some(mut output) = node.poll() else {
                 self.outputs.append(&mut self.delayed);
                 return None;
             };
+            self.reads.output(self.bug, &mut output);
             self.output(output);
         }
         self.outputs.pop_front()
@@ -89,6 +92,7 @@ impl NodeBug {
             altered: BTreeSet::new(),
             deletions: BTreeMap::new(),
             tokens: BTreeMap::new(),
+            reads: ReadBug::default(),
         }
     }
 

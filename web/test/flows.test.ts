@@ -267,6 +267,21 @@ test('server without a lab does not offer it', async () => {
   expect(await page.locator('a[href^="#/lab"]').count()).toBe(0)
 })
 
+test('consistency of the default namespace is set and removed', async () => {
+  const { page } = tab
+  const table = page.getByRole('table', { name: 'Namespaces' })
+  const dialog = page.getByRole('dialog')
+  await go('/access')
+  await table.getByRole('button', { name: 'public', exact: true }).click()
+  for (const [level, state] of [['auto(2s,50ms)', 'visible'], ['', 'detached']] as const) {
+    await table.getByRole('button', { name: 'Consistency', exact: true }).click()
+    await dialog.getByLabel('Consistency').fill(level)
+    await dialog.getByRole('button', { name: 'Save' }).click()
+    await dialog.waitFor({ state: 'detached' })
+    await table.getByText('auto(2000ms,50ms)').waitFor({ state })
+  }
+})
+
 test('another node answers on request', async () => {
   const { page } = tab
   await go('/services')

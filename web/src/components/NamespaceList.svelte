@@ -13,6 +13,7 @@
 
   let edited = $state<Namespace>()
   let isNew = $state(false)
+  let floor = $state<{ id: string; consistency: string }>()
   let removed = $state.raw<Namespace>()
   let open = $state('')
 
@@ -26,6 +27,8 @@
     await send('PUT', path`v1/namespaces/${id}`, { body: { name: name || id, description } })
   }
 
+  const saveFloor = () => send('PUT', path`v1/namespaces/${floor!.id}/consistency`, { body: { consistency: floor!.consistency.trim() || 'default' } })
+
   const remove = (force?: true) => send('DELETE', path`v1/namespaces/${removed!.id}`, { query: { force } })
 </script>
 
@@ -35,18 +38,22 @@
   {#if rights.isAdmin}<button class="button" onclick={() => edit(NEW, true)}>{t('namespaces.new')}</button>
   {:else}<span class="quiet">{t('namespaces.read_only')}</span>{/if}
 </div>
-<Table kind="namespaces" label={t('namespaces.title')} columns={[{ text: 'ID' }, { text: t('namespaces.name') }, { text: t('config.description') }]}>
+<Table kind="namespaces" label={t('namespaces.title')} columns={[{ text: 'ID' }, { text: t('namespaces.name') }, { text: t('config.description') }, { text: t('namespaces.consistency') }]}>
   {#each live.namespaces as namespace (namespace.id)}
-    <Row onclick={namespace.id === DEFAULT_NAMESPACE || !rights.isAdmin ? undefined : () => (open = open === namespace.id ? '' : namespace.id)} isOpen={open === namespace.id}>
+    <Row onclick={!rights.isAdmin ? undefined : () => (open = open === namespace.id ? '' : namespace.id)} isOpen={open === namespace.id}>
       {#snippet name()}<span class="mono">{namespace.id}</span>{/snippet}
       <span role="cell">{namespace.name}</span>
       <span role="cell" class="quiet">{namespace.description}</span>
+      <span role="cell" class="mono">{namespace.consistency ?? ''}</span>
     </Row>
     {#if open === namespace.id}
       <div class="detail" role="row">
         <div class="acts" role="cell">
-          <button class="button" onclick={() => edit(namespace)}>{t('act.edit')}</button>
-          <button class="button" onclick={() => (removed = namespace)}>{t('act.delete')}</button>
+          <button class="button" onclick={() => (floor = { id: namespace.id, consistency: namespace.consistency ?? '' })}>{t('namespaces.consistency')}</button>
+          {#if namespace.id !== DEFAULT_NAMESPACE}
+            <button class="button" onclick={() => edit(namespace)}>{t('act.edit')}</button>
+            <button class="button" onclick={() => (removed = namespace)}>{t('act.delete')}</button>
+          {/if}
         </div>
       </div>
     {/if}
@@ -60,6 +67,12 @@
     <label>{t('config.description')}<input bind:value={edited.description}></label>
   </Dialog>
 {/if}
+{#if floor}
+  <Dialog title={floor.id} action={t('act.save')} submit={saveFloor} close={() => (floor = undefined)}>
+    <label>{t('namespaces.consistency')}<input bind:value={floor.consistency} spellcheck="false" placeholder="auto(2s,50ms)"></label>
+    <p class="quiet">{t('namespaces.consistency_why')}</p>
+  </Dialog>
+{/if}
 {#if removed}
   <Dialog title={t('config.delete', { name: removed.id })} action={t('act.delete')} isDangerous submit={() => remove()} force={{ action: t('namespaces.delete_force'), submit: () => remove(true) }} close={() => (removed = undefined)}>
     <p>{t('namespaces.delete_why')}</p>
@@ -67,10 +80,10 @@
 {/if}
 
 <style>
-  :global(.namespaces .line) { grid-template-columns: minmax(0, 1fr) minmax(0, 1fr) minmax(0, 2fr); }
+  :global(.namespaces .line) { grid-template-columns: minmax(0, 1fr) minmax(0, 1fr) minmax(0, 2fr) minmax(0, 1fr); }
   .detail { padding: var(--s3) var(--s2); border-bottom: 1px solid var(--line); background: var(--paper); }
   @media (max-width: 760px) {
     :global(.namespaces .line) { grid-template-columns: minmax(0, 1fr) minmax(0, 1fr); }
-    :global(.namespaces .line > :nth-child(3)) { display: none; }
+    :global(.namespaces .line > :nth-child(n + 3)) { display: none; }
   }
 </style>

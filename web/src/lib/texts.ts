@@ -668,6 +668,8 @@ export const texts = {
   'namespaces.new': ['New namespace', '新建命名空间'],
   'namespaces.read_only': ['Only administrators change namespaces.', '只有管理员可以修改命名空间。'],
   'namespaces.name': ['Name', '名称'],
+  'namespaces.consistency': ['Consistency', '一致性级别'],
+  'namespaces.consistency_why': ['A node that cannot prove this level refuses the config reads of SDKs. If it is empty, every node answers, also during a partition.', '节点无法证明数据达到该级别时，会拒绝 SDK 读取配置。留空则所有节点都会应答，网络分区期间也不例外。'],
   'namespaces.delete_why': ['Its services and configs stay. Clients still reach them by its id.', '其中的服务和配置会保留，客户端仍可通过该 ID 访问。'],
   'namespaces.delete_force': ['Delete it anyway', '仍然删除'],
 

@@ -53,7 +53,7 @@ const TABLE: &[Row] = &[
     row("tls", 5),
     row("server", 6),
     row("migrate", 6),
-    owner("cli", 6, &["migrate"]),
+    owner("cli", 6, &["lab", "migrate"]),
     row("sim", 6),
     owner("lab", 6, &["sim"]),
     row("trine", 7),

@@ -21,6 +21,7 @@ pub(crate) mod faults;
 mod follow;
 mod health;
 mod instance;
+pub(crate) mod lab;
 mod load;
 mod lock;
 mod lock_run;

@@ -8,7 +8,7 @@ mod options;
 mod output;
 mod problem;
 
-pub use command::{Command, faults::FaultVerb};
+pub use command::{Command, faults::FaultVerb, lab::StoryVerb};
 pub use demo::Demo;
 pub use options::GlobalOptions;
 pub use problem::EXIT_CODES;
@@ -29,6 +29,12 @@ pub fn run_fault(global: &GlobalOptions, verb: FaultVerb) -> ExitCode {
         command::faults::run(&client::Client::new(global)?, global.output, verb).await?;
         Ok(Exit::Done.into())
     })
+}
+
+/// Runs a command for stories of the lab, and prints its error.
+#[must_use]
+pub fn run_story(global: &GlobalOptions, verb: StoryVerb) -> ExitCode {
+    run_to_end(global, async { command::lab::run(global.output, verb).map(|()| Exit::Done.into()) })
 }
 
 fn run_to_end(

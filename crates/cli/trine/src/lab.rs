@@ -1,6 +1,7 @@
 //! `trine lab`: its commands, and its routes under `/v1/lab/`.
 
 mod routes;
+mod simulator;
 
 pub(crate) use routes::Routes;
 
@@ -10,6 +11,9 @@ use std::process::ExitCode;
 /// Commands of the lab.
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Verb {
+    /// Commands for stories in the simulator.
+    #[command(flatten)]
+    Story(cli::StoryVerb),
     /// Serve the page of the lab on loopback, without a cluster
     Serve(serve::LabServe),
     /// Commands for the cluster of `trine dev`.
@@ -19,6 +23,7 @@ pub(crate) enum Verb {
 
 pub(crate) fn run(global: &cli::GlobalOptions, verb: Verb) -> ExitCode {
     match verb {
+        Verb::Story(verb) => cli::run_story(global, verb),
         Verb::Serve(args) => serve::lab(&args),
         Verb::Fault(verb) => cli::run_fault(global, verb),
     }

@@ -45,6 +45,6 @@ pub mod trace;
 
 pub use compare::{Cell, Column, Comparison, Network, Row, Side, Span, Spread, compare};
 pub use play::{EVENTS_MAX, TIME_MAX};
-pub use stories::{STORIES, StoryFile, UnknownStory, find_story};
+pub use stories::{STORIES, StoryFile, StorySummary, UnknownStory, find_story};
 pub use story::{Story, StoryError, TEXT_BYTES_MAX};
 pub use trace::Trace;

@@ -1,6 +1,6 @@
 //! The stories that come with Trine. `tests/stories.rs` plays them all.
 
-use crate::{Story, story::nearest};
+use crate::{Story, story::nearest, trace::Text};
 
 #[derive(Clone, Copy, Debug)]
 pub struct StoryFile {
@@ -21,7 +21,7 @@ pub const STORIES: &[StoryFile] = stories! {
     "raft": "election" "sally" "bob-and-tom" "old-log-cannot-lead" "batching" "transfer";
     "distro": "responsible-node" "new-node" "verify-and-repair" "node-dies" "two-plus-one";
     "gossip": "rumour" "moved" "failover" "three-plus-three";
-    "choosing": "strong-or-eventual" "stale-list";
+    "choosing": "strong-or-eventual" "stale-list" "adaptive-reads";
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -31,11 +31,28 @@ pub struct UnknownStory {
     pub nearest: &'static str,
 }
 
+/// A story in a list.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+pub struct StorySummary {
+    pub story: &'static str,
+    pub group: &'static str,
+    pub title: Text,
+    pub topic: Option<Text>,
+}
+
 impl StoryFile {
-    /// # Panics
-    /// If the story has a mistake.
     #[must_use]
-    pub fn parse(&self) -> Story {
+    pub fn summary(&self) -> StorySummary {
+        let story = self.parse();
+        StorySummary {
+            story: self.name,
+            group: self.group,
+            title: story.title(),
+            topic: story.topic(),
+        }
+    }
+
+    fn parse(&self) -> Story {
         Story::parse(self.name, self.text).expect("each story is a test")
     }
 }

@@ -117,14 +117,19 @@ impl Story {
         self
     }
 
+    /// Drops the recorded outputs, so that a run compares nothing.
     #[must_use]
-    pub fn title(&self) -> Text {
+    pub fn without_outcomes(mut self) -> Self {
+        self.lines.iter_mut().for_each(|line| line.recorded.clear());
+        self
+    }
+
+    pub(crate) fn title(&self) -> Text {
         self.head.captions.first().cloned().unwrap_or_else(|| Text::new(&self.name, &self.name))
     }
 
     /// Short form of the title.
-    #[must_use]
-    pub fn topic(&self) -> Option<Text> {
+    pub(crate) fn topic(&self) -> Option<Text> {
         self.head.captions.get(1).cloned()
     }
 

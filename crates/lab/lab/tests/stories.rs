@@ -45,5 +45,5 @@ stories! {
     election sally bob_and_tom old_log_cannot_lead batching transfer
     responsible_node new_node verify_and_repair node_dies two_plus_one
     rumour moved failover three_plus_three
-    strong_or_eventual stale_list
+    strong_or_eventual stale_list adaptive_reads
 }

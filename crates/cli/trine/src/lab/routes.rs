@@ -1,5 +1,6 @@
 //! Routes under `/v1/lab/`, in `trine dev` and `trine lab serve`.
 
+use super::simulator::Simulator;
 use crate::serve::FaultControl;
 use serde_json::json;
 use server::{LabError, LabFuture, LabRequest, LabRoutes};
@@ -9,20 +10,27 @@ use std::sync::Arc;
 pub(crate) struct Routes {
     /// `None` in `trine lab serve`, which has no nodes.
     faults: Option<FaultControl>,
+    simulator: Simulator,
 }
 
 impl Routes {
     pub(crate) fn new(faults: Option<FaultControl>) -> Self {
-        Self { faults }
+        Self { faults, simulator: Simulator::default() }
     }
 
-    /// Returns the JSON document for a request. It runs on the threads of the nodes, so long work needs `spawn_blocking`.
+    /// Returns the JSON document for a request.
     async fn answer(&self, request: LabRequest) -> Result<String, LabError> {
         match (request.method.as_str(), request.path.as_str()) {
             ("GET", "faults") => Ok(json!(self.faults()?.faults()).to_string()),
             ("POST", "faults") => {
                 Ok(json!(self.faults()?.change(&request.json()?).await?).to_string())
             }
+            ("GET", "stories") => {
+                let stories: Vec<_> = lab::STORIES.iter().map(lab::StoryFile::summary).collect();
+                Ok(json!({ "stories": stories }).to_string())
+            }
+            ("POST", "runs") => self.simulator.run(request.json()?).await,
+            ("POST", "comparisons") => self.simulator.compare(request.json()?).await,
             _ => Err(request.not_found()),
         }
     }

@@ -2,6 +2,7 @@
 
 mod demo;
 mod faults;
+mod stories;
 
 use crate::harness::{Home, Server, http::Connection};
 use std::net::SocketAddr;

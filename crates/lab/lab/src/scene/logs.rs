@@ -256,15 +256,13 @@ fn refusal(response: &http::Response<Bytes>) -> (Answer, sim::Outcome) {
 
 fn content(response: &http::Response<Bytes>, shows_level: bool) -> (Answer, sim::Outcome) {
     let found = json(response)["content"].as_str().map(str::to_owned);
-    let level =
-        response.headers().get(edge::CONSISTENCY_HEADER).and_then(|level| level.to_str().ok());
-    let level = level.expect("each response names its level");
-    let value = found.as_deref().unwrap_or("nothing");
-    let text = if shows_level && level != "stale" {
-        format!("{value} · {level}")
-    } else {
-        value.to_owned()
-    };
+    let header = |name| response.headers().get(name).and_then(|value| value.to_str().ok());
+    let level = header(edge::CONSISTENCY_HEADER).expect("each response names its level");
+    let proof = [Some(level).filter(|level| *level != "stale"), header(edge::REASON_HEADER)];
+    let words = [found.as_deref().or(Some("nothing"))]
+        .into_iter()
+        .chain(proof.into_iter().filter(|_| shows_level));
+    let text = words.flatten().collect::<Vec<_>>().join(" · ");
     let outcome = if level == "stale" { Outcome::Stale } else { Outcome::Ok };
     let checked =
         if level == "linearizable" { sim::Outcome::Found } else { sim::Outcome::FoundStale };

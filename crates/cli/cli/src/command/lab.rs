@@ -1,0 +1,226 @@
+//! `trine lab list`, `run` and `compare`. They run the simulator in this process, and need no server.
+
+mod comparison;
+
+use crate::{
+    output::{self, Format, Rows},
+    problem::{Exit, Failure},
+};
+use clap::{Args, Subcommand, ValueEnum};
+use lab::{Comparison, Network, STORIES, Story, TEXT_BYTES_MAX, Trace, trace::Text};
+use std::{
+    fs,
+    io::Read,
+    path::{Path, PathBuf},
+};
+
+/// The page of the lab as one file, and the place in it for the traces.
+const PAGE: &str = include_str!("../../../../../web/dist/standalone.html");
+const DATA_MARKER: &str = "__LAB_DATA__";
+
+/// Commands for stories in the simulator.
+#[derive(Debug, Subcommand)]
+pub enum StoryVerb {
+    /// List the stories that come with Trine
+    List {
+        /// Language of the titles
+        #[arg(long, default_value = "en")]
+        lang: Language,
+    },
+    /// Play a story in the simulator. Exits with 1 if a recorded outcome or a checker fails
+    Run(RunArgs),
+    /// Run one register through each protocol under the same faults
+    Compare(CompareArgs),
+}
+
+/// Arguments of `trine lab run`.
+#[derive(Debug, Args)]
+pub struct RunArgs {
+    /// Name of a story of `trine lab list`, or a file
+    #[arg(value_name = "NAME|FILE")]
+    story: String,
+    /// Use this seed instead of the story's own. Recorded outcomes may then differ
+    #[arg(long, value_name = "N")]
+    seed: Option<u64>,
+    /// Write the outcomes of this run into the story's file, instead of comparing them
+    #[arg(long)]
+    record: bool,
+    #[command(flatten)]
+    view: ViewOptions,
+}
+
+/// Arguments of `trine lab compare`.
+#[derive(Debug, Args)]
+pub struct CompareArgs {
+    /// Number of nodes: 3, 5 or 7
+    #[arg(long, default_value_t = 5, value_name = "N")]
+    nodes: usize,
+    /// Time of a message: 0.5 ms in a lan, 30 ms in a wan
+    #[arg(long, default_value = "lan", value_parser = ["lan", "wan"])]
+    network: String,
+    #[command(flatten)]
+    view: ViewOptions,
+}
+
+#[derive(Debug, Args)]
+struct ViewOptions {
+    /// Also write a page that plays the result in a browser, without a server
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// Language of the captions
+    #[arg(long, default_value = "en")]
+    lang: Language,
+}
+
+/// Language of captions.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum Language {
+    /// English
+    En,
+    /// Chinese
+    Zh,
+}
+
+impl Language {
+    fn of(self, text: &Text) -> &str {
+        match self {
+            Self::En => &text.en,
+            Self::Zh => &text.zh,
+        }
+    }
+}
+
+pub(crate) fn run(format: Format, verb: StoryVerb) -> Result<(), Failure> {
+    match verb {
+        StoryVerb::List { lang } => {
+            let stories: Vec<_> = STORIES.iter().map(lab::StoryFile::summary).collect();
+            output::write(format, &stories, || {
+                let mut rows = Rows::new(&["STORY", "GROUP", "TITLE"]);
+                for story in &stories {
+                    rows.push([story.story, story.group, lang.of(&story.title)].map(str::to_owned));
+                }
+                rows
+            });
+            Ok(())
+        }
+        StoryVerb::Run(args) => play(format, &args),
+        StoryVerb::Compare(args) => compare(format, &args),
+    }
+}
+
+fn play(format: Format, args: &RunArgs) -> Result<(), Failure> {
+    let (mut story, file) = load(&args.story)?;
+    if let Some(seed) = args.seed {
+        story = story.with_seed(seed);
+    }
+    if args.record && file.is_none() {
+        let next =
+            format!("save it first: trine lab run {} -o json | jq -r .text > my.txt", args.story);
+        return Err(Failure::usage(
+            "nothing was recorded",
+            "this story is part of the program",
+            next,
+        ));
+    }
+    let trace = if args.record { story.without_outcomes() } else { story }.play();
+    match format {
+        Format::Json => output::json_line(&trace),
+        Format::Table => print_trace(&trace, args.view.lang),
+    }
+    write_page(args.view.html.as_deref(), &[&trace], None)?;
+    let next = "correct the story; if the new outcomes are right, run it with --record";
+    require_success("the story has failed", &trace.failures, next)?;
+    file.filter(|_| args.record).map_or(Ok(()), |file| write_file(file, &trace.text))
+}
+
+/// A story of the program has priority, so a file with its name needs a path such as `./election`.
+fn load(name: &str) -> Result<(Story, Option<&Path>), Failure> {
+    let path = Path::new(name);
+    let unknown = match lab::find_story(name) {
+        Ok(story) => return Ok((story, None)),
+        Err(unknown) => unknown,
+    };
+    if !name.contains(['/', '.']) && !path.exists() {
+        let next = "`trine lab list` shows all stories";
+        return Err(Failure::new(
+            Exit::NotFound,
+            "not-found",
+            "nothing was played",
+            unknown.to_string(),
+            next,
+        ));
+    }
+    let mut bytes = Vec::new();
+    // One byte more than the limit, so that the parser sees that the text is too long.
+    let read = fs::File::open(path)
+        .and_then(|file| file.take(TEXT_BYTES_MAX as u64 + 1).read_to_end(&mut bytes));
+    read.map_err(|error| file_error("the story cannot be read", path, &error))?;
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+    let story = Story::parse(&stem, &String::from_utf8_lossy(&bytes)).map_err(|error| {
+        let next = "correct the line; the manual lists all steps in protocols/stories.md";
+        Failure::new(Exit::Usage, "invalid", "the story has a mistake", error.to_string(), next)
+            .at(name)
+    })?;
+    Ok((story, Some(path)))
+}
+
+fn print_trace(trace: &Trace, lang: Language) {
+    let line = |text: String| output::line(&output::replace_control_characters(&text));
+    line(format!("{} (seed {})", lang.of(&trace.title), trace.seed));
+    for step in &trace.steps {
+        output::line("");
+        step.lines.iter().for_each(|text| line(format!("            {text}")));
+        line(format!("{:>10}  {}", step.at, lang.of(&step.say)));
+        step.note.iter().for_each(|note| line(format!("            {}", lang.of(note))));
+    }
+}
+
+fn compare(format: Format, args: &CompareArgs) -> Result<(), Failure> {
+    let network = if args.network == "wan" { Network::Wan } else { Network::Lan };
+    let comparison = lab::compare(args.nodes, network)
+        .map_err(|why| Failure::usage("nothing was compared", why, "correct --nodes"))?;
+    match format {
+        Format::Json => output::json(&comparison),
+        Format::Table => comparison::print(&comparison, args.view.lang),
+    }
+    let cells = comparison.faults.iter().flat_map(|row| row.runs.values());
+    let traces: Vec<&Trace> = cells.map(|cell| &cell.trace).collect();
+    write_page(args.view.html.as_deref(), &traces, Some(&comparison))?;
+    require_success(
+        "some runs have failed",
+        &comparison.failures,
+        "report this as a bug, with the output of -o json",
+    )
+}
+
+fn require_success(what: &str, failures: &[String], next: &str) -> Result<(), Failure> {
+    if failures.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::new(Exit::Failed, "story-failed", what, failures.join("; "), next))
+}
+
+fn write_page(
+    path: Option<&Path>,
+    traces: &[&Trace],
+    comparison: Option<&Comparison>,
+) -> Result<(), Failure> {
+    let Some(path) = path else { return Ok(()) };
+    let data = serde_json::json!({ "traces": traces, "comparison": comparison });
+    // A caption must not end the script element that holds the data.
+    write_file(path, &PAGE.replacen(DATA_MARKER, &data.to_string().replace('<', "\\u003c"), 1))
+}
+
+fn write_file(path: &Path, text: &str) -> Result<(), Failure> {
+    fs::write(path, text).map_err(|error| file_error("the file was not written", path, &error))
+}
+
+fn file_error(what: &str, path: &Path, error: &std::io::Error) -> Failure {
+    Failure::new(
+        Exit::Failed,
+        "file",
+        what,
+        format!("{}: {error}", path.display()),
+        "check the path",
+    )
+}

@@ -19,6 +19,17 @@ const english: Locale = {
         ],
       },
       {
+        text: "Protocols",
+        items: [
+          { text: "Which one for my data?", link: "/protocols/" },
+          { text: "Raft", link: "/protocols/raft" },
+          { text: "Distro", link: "/protocols/distro" },
+          { text: "Gossip and hash slots", link: "/protocols/gossip" },
+          { text: "Comparison", link: "/protocols/comparison" },
+          { text: "Write your own story", link: "/protocols/stories" },
+        ],
+      },
+      {
         text: "Run",
         items: [
           { text: "Production checklist", link: "/production" },
@@ -85,6 +96,17 @@ const chinese: Locale = {
           { text: "从 Nacos 迁移（英文）", link: "/migration" },
           { text: "客户端兼容性（英文）", link: "/compatibility" },
           { text: "DNS", link: "/zh/dns" },
+        ],
+      },
+      {
+        text: "协议",
+        items: [
+          { text: "我的数据该用哪一种？", link: "/zh/protocols/" },
+          { text: "Raft", link: "/zh/protocols/raft" },
+          { text: "Distro", link: "/zh/protocols/distro" },
+          { text: "Gossip 与哈希槽", link: "/zh/protocols/gossip" },
+          { text: "协议对比", link: "/zh/protocols/comparison" },
+          { text: "编写自己的故事", link: "/zh/protocols/stories" },
         ],
       },
       {

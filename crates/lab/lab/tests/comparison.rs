@@ -1,6 +1,10 @@
 //! The simulator against theory and against measurements with real processes. `docs/protocols/comparison.md` has the sources.
 
-use lab::{Comparison, Network, Story, compare, trace::Protocol};
+use lab::{
+    Column, Comparison, Network, Side, Story, compare,
+    trace::{Event, EventKind, Outcome, Protocol, Text},
+};
+use std::{fs, path::Path};
 
 /// Time of the last step, in seconds.
 fn duration(text: &str, seed: u64) -> f64 {
@@ -21,6 +25,40 @@ fn raft_fails_over_as_fast_as_in_theory() {
         println!("{nodes} nodes: a new leader after {mean:.2} s, in theory {expected} s");
         assert!((mean - expected).abs() < 0.15, "{nodes} nodes: {mean}");
     }
+}
+
+/// Prints the figures that the manual sets beside those of real processes. A client writes every 50 ms.
+#[test]
+#[ignore = "many seeds"]
+fn pauses_are_as_long_as_with_real_processes() {
+    for (cluster, fault, real) in [
+        ("raft 3", "kill n1", 1.0..2.0),
+        ("raft 3", "split n1", 1.0..2.5),
+        ("raft 3", "cut n1 n2", 1.0..3.5),
+        ("slots 3", "kill n1", 2.5..3.5),
+    ] {
+        let text = format!(
+            "> cluster {cluster}\n> set latency 0.5ms\n> set key hello\n> every 50ms write n2\n> +1s\n> {fault}\n> +6s\n"
+        );
+        let mut pauses: Vec<f64> = (1..=5).map(|seed| longest_pause(&text, seed)).collect();
+        pauses.sort_by(f64::total_cmp);
+        println!("{cluster}, {fault}: no write for {pauses:.2?} s");
+        assert!(real.contains(&pauses[2]), "{cluster}, {fault}");
+    }
+}
+
+fn longest_pause(text: &str, seed: u64) -> f64 {
+    let trace = Story::parse("test", text).expect("no mistakes").with_seed(seed).play();
+    let is_success =
+        |event: &&Event| matches!(event.kind, EventKind::Answer { outcome: Outcome::Ok, .. });
+    let times = trace
+        .events
+        .iter()
+        .filter(is_success)
+        .map(|event| event.at)
+        .chain(trace.steps.last().map(|it| it.at));
+    let times: Vec<f64> = times.map(|at| at.0.as_secs_f64()).collect();
+    times.windows(2).map(|pair| pair[1] - pair[0]).fold(0.0, f64::max)
 }
 
 #[test]
@@ -47,9 +85,60 @@ fn outcome(comparison: &Comparison, fault: &str, protocol: Protocol) -> (Vec<f64
     (cell.sides.iter().map(|side| side.writes.median).collect(), cell.lost.max)
 }
 
+/// The headings of the manual's tables.
+const ENGLISH: [&str; 7] =
+    ["fault", "all agree after", "one write at n1", "latency, ms", "messages", "bytes", "fsyncs"];
+const CHINESE: [&str; 7] =
+    ["故障", "达成一致用时", "在 n1 写入一次", "延迟（毫秒）", "消息数", "字节数", "fsync 次数"];
+
+fn tables(comparison: &Comparison, language: fn(&Text) -> &String, words: [&str; 7]) -> String {
+    let row = |first: &str, cell: &dyn Fn(&Column) -> String| {
+        format!(
+            "| {first} | {} |\n",
+            comparison.protocols.iter().map(cell).collect::<Vec<_>>().join(" | ")
+        )
+    };
+    let head =
+        |first| row(first, &|column| column.name.to_owned()) + &row("---", &|_| "---".to_owned());
+    let mut text = head(words[0]);
+    for fault in &comparison.faults {
+        text += &row(
+            &format!("**{}**<br>{}", language(&fault.name), language(&fault.detail)),
+            &|column| {
+                let cell = &fault.runs[&column.id];
+                let share = |(name, side): (&Text, &Side)| {
+                    format!("{} {:.0} %", language(name), side.writes.median * 100.0)
+                };
+                let shares =
+                    fault.sides.iter().zip(&cell.sides).map(share).collect::<Vec<_>>().join(", ");
+                let agree = cell.agree.expect("all agree in the end").median;
+                format!("**{}**<br>{shares}<br>{} {agree:.1} s", language(&cell.say), words[1])
+            },
+        );
+    }
+    text + "\n"
+        + &head(words[2])
+        + &row(words[3], &|column| format!("{:.1}", column.latency.median))
+        + &row(words[4], &|column| format!("{:.0}", column.messages.median))
+        + &row(words[5], &|column| format!("{:.0}", column.bytes.median))
+        + &row(words[6], &|column| format!("{:.1}", column.fsyncs.median))
+}
+
+/// Compares the measured part of a page. `UPDATE_GOLDENFILES=1` writes it.
+fn check_page(path: &str, measured: &str) {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(path);
+    let page = fs::read_to_string(&path).expect("the page exists");
+    let (before, rest) = page.split_once("<!-- measured -->").expect("a mark");
+    let (_, after) = rest.split_once("<!-- end -->").expect("a mark");
+    testkit::golden(
+        &path,
+        &format!("{before}<!-- measured -->\n\n{measured}\n<!-- end -->{after}"),
+    );
+}
+
 /// Checks what the notes of the comparison and the manual claim.
 #[test]
-#[ignore = "72 runs"]
+#[ignore = "many runs"]
 fn comparison_of_five_nodes_has_the_known_outcomes() {
     let comparison = compare(5, Network::Lan).expect("a valid size");
     assert_eq!(comparison.failures, [""; 0]);
@@ -76,9 +165,8 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
     }
     // Each follower gets the entry and the notice of its commit, and acknowledges both.
     assert_eq!(comparison.protocols[0].messages.median, 16.0);
-    for cell in comparison.faults.iter().flat_map(|row| row.runs.values()) {
-        assert!(cell.agree.is_some(), "{}", cell.story);
-    }
+    check_page("docs/protocols/comparison.md", &tables(&comparison, |text| &text.en, ENGLISH));
+    check_page("docs/zh/protocols/comparison.md", &tables(&comparison, |text| &text.zh, CHINESE));
     let cell = &comparison.faults[1].runs[&Protocol::Raft];
     assert_eq!(Story::parse(&cell.story, &cell.text).expect("a story").play(), cell.trace);
 }

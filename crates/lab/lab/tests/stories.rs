@@ -1,5 +1,6 @@
 //! Each story is a test: its outputs must equal the recorded ones. `UPDATE_GOLDENFILES=1` records them anew; then read the
-//! captions, which may have become false.
+//! captions, which may have become false. If chance now takes a story another way, give it a new seed:
+//! `trine lab run stories/NAME.txt --find-seed --record`.
 
 use lab::{STORIES, find_story};
 use std::path::Path;

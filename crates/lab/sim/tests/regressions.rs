@@ -253,3 +253,14 @@ fn push_that_a_cut_delays_may_be_old() {
     let report = run_drill(28_971_007, 3, &Drill::LOCKS, None, false);
     assert!(report.passed(), "{report}");
 }
+
+/// Bug: a node that had announced its departure still listed itself as alive, until another member changed.
+#[test]
+fn leaving_node_updates_its_own_view() {
+    let mut world = World::cluster(seeded(1), 3, WorldSettings::default(), false);
+    world.run(Duration::from_secs(3));
+    let follower = (world.leader().expect("a leader") + 1) % 3;
+    world.plan_on(follower, world.now(), Fault::Leave);
+    world.run(Duration::from_millis(300));
+    assert!(!world.alive_members(follower).contains(&follower));
+}

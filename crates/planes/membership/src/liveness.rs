@@ -90,7 +90,10 @@ impl Cluster {
 
     pub(crate) fn gossip_step(&mut self, input: gossip::Input) {
         if let Some(gossip) = &mut self.gossip {
+            // Gossip reports changes of the other members only.
+            let before = gossip.own().clone();
             gossip.step(self.now, input);
+            self.view_is_old |= *gossip.own() != before;
         }
         self.pump_gossip();
     }

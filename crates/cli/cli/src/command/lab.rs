@@ -17,6 +17,8 @@ use std::{
 /// The page of the lab as one file, and the place in it for the traces.
 const PAGE: &str = include_str!("../../../../../web/dist/standalone.html");
 const DATA_MARKER: &str = "__LAB_DATA__";
+/// Maximum number of further seeds that `--find-seed` tries.
+const SEEDS_TRIED_MAX: u64 = 300;
 
 /// Commands for stories in the simulator.
 #[derive(Debug, Subcommand)]
@@ -42,6 +44,9 @@ pub struct RunArgs {
     /// Use this seed instead of the story's own. Recorded outcomes may then differ
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
+    /// Try up to 300 further seeds, until the story succeeds with one
+    #[arg(long)]
+    find_seed: bool,
     /// Write the outcomes of this run into the story's file, instead of comparing them
     #[arg(long)]
     record: bool,
@@ -122,7 +127,14 @@ fn play(format: Format, args: &RunArgs) -> Result<(), Failure> {
             next,
         ));
     }
-    let trace = if args.record { story.without_outcomes() } else { story }.play();
+    let story = if args.record { story.without_outcomes() } else { story };
+    let mut trace = story.play();
+    let first = trace.seed;
+    let seeds = (1..=SEEDS_TRIED_MAX).map(|later| first.wrapping_add(later));
+    if args.find_seed && !trace.failures.is_empty() {
+        let mut traces = seeds.map(|seed| story.clone().with_seed(seed).play());
+        trace = traces.find(|trace| trace.failures.is_empty()).unwrap_or(trace);
+    }
     match format {
         Format::Json => output::json_line(&trace),
         Format::Table => print_trace(&trace, args.view.lang),

@@ -64,6 +64,7 @@ struct Seen {
     version: u64,
     ready: bool,
     caught_up: bool,
+    applied: u64,
     view: Option<Arc<membership::View>>,
 }
 
@@ -71,7 +72,11 @@ impl Seen {
     fn update(&mut self, update: ViewUpdate) {
         match update {
             ViewUpdate::Config(config::ViewUpdate::Entry(entry)) => {
-                self.configs.insert(entry.key.data_id.to_string(), entry.content.to_string());
+                let before =
+                    self.configs.insert(entry.key.data_id.to_string(), entry.content.to_string());
+                // A `session` read trusts the published index, also while a snapshot is read.
+                let is_late = self.ready && entry.revision.0 <= self.applied;
+                assert!(!is_late || before.as_deref() == Some(&entry.content), "index before view");
             }
             ViewUpdate::Config(config::ViewUpdate::Removed(key)) => {
                 self.configs.remove(&*key.data_id);
@@ -81,6 +86,7 @@ impl Seen {
             }
             ViewUpdate::ReadStatus(read_status) => {
                 (self.ready, self.caught_up) = (read_status.ready, read_status.caught_up);
+                self.applied = read_status.applied.0;
             }
             ViewUpdate::Cluster(view) => self.view = Some(view),
             ViewUpdate::Naming(_)

@@ -29,16 +29,18 @@ function callRows({ text, answer }: Call, width: number, look: string): Row[] {
   ]
 }
 
-function tally(calls: Call[]): Row {
+/** Number of calls with each outcome. */
+function tally(calls: Call[]): string {
   const counts = Object.entries(SIGNS).map(([outcome, sign]) => [sign, calls.filter(({ answer }) => (answer?.outcome ?? 'waiting') === outcome).length] as const)
-  return { text: counts.filter(([, count]) => count > 0).map(([sign, count]) => `${sign}\u00a0${count}`).join('\u2003'), look: 'tally' }
+  return counts.filter(([, count]) => count > 0).map(([sign, count]) => `${sign}\u00a0${count}`).join('\u2003')
 }
 
 /** The newest calls that fit into a box, oldest first. */
 function rowsOf(calls: Call[], box: Box): Card['rows'] {
   const width = box.width - 2 * CARD.padding
-  const blocks = calls.slice(-2).map((call, at, shown) => callRows(call, width, at < shown.length - 1 ? 'earlier' : ''))
-  const counts = calls.length > CALLS_UNCOUNTED_MAX ? [{ ...tally(calls), text: shorten(tally(calls).text, width) }] : []
+  const newest = calls.toSorted((a, b) => (a.answer?.at ?? a.at) - (b.answer?.at ?? b.at)).slice(-2)
+  const blocks = newest.map((call, at, shown) => callRows(call, width, at < shown.length - 1 ? 'earlier' : ''))
+  const counts = calls.length > CALLS_UNCOUNTED_MAX ? [{ text: shorten(tally(calls), width), look: '' }] : []
   if (CARD.head + CARD.line * (counts.length + blocks.flat().length) + CARD.gap * blocks.length > box.height && blocks.length > 1) blocks.shift()
   const rows = blocks.flatMap((block, at) => [...(at === 0 ? counts : []), ...block].map((row) => ({ ...row, gaps: at })))
   return rows.map(({ text, look, gaps }, at) => ({ text, look, y: CARD.head + 11 + CARD.line * at + CARD.gap * gaps }))

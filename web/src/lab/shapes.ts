@@ -23,7 +23,7 @@ export interface Tag extends Point {
 export const TAG_HEIGHT = 18
 
 export const messageName = ({ type, value }: Message) => (value ? `${type} ${value}` : type)
-export const messageLook = (message: Message, hue: string) => [hue, ...(['reply', 'routine', 'duplicate'] as const).filter((flag) => message[flag])].join(' ')
+export const messageLook = (message: Message, hue: string) => [hue, message.fate, ...(['reply', 'routine', 'duplicate'] as const).filter((flag) => message[flag])].join(' ')
 
 /** The free room of a drawing. A label takes the first of its spots that is free, or is left out. */
 export class Room {

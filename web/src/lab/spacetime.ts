@@ -62,15 +62,15 @@ function flightsOf(recording: Recording, now: number, axes: Axes, cuts: Cut[], w
   })
 }
 
-/** Requests and answers that are in view, newest first. */
+/** Requests and answers that are in view, newest first. A request is named on its left, an answer on its right. */
 function callsOf({ calls }: State, axes: Axes, withRoutine: boolean) {
   return calls.filter(({ routine }) => withRoutine || !routine).flatMap(({ at, client, node, text, answer }) => {
     const shift = (time: number, dx: number) => ({ x: axes.x(time) + dx, y: axes.y(client) })
     const sides = client === node ? [-13, 13] : axes.y(client) < axes.y(node) ? [-13] : [13]
-    const request = { at, client, sides, text, look: 'n0', arrow: { from: shift(at, -6), to: axes.point(at, node), look: 'n0' } }
+    const request = { at, client, sides, shifts: [-1, 0, -1.5], text, look: 'n0', arrow: { from: shift(at, -6), to: axes.point(at, node), look: 'n0' } }
     if (!answer) return [request]
     const arrow = { from: axes.point(answer.at, node), to: shift(answer.at, 6), look: 'n0 reply' }
-    return [request, { at: answer.at, client, sides, text: answerText(answer), look: `n0 ${answer.outcome}`, arrow }]
+    return [request, { at: answer.at, client, sides, shifts: [1, 0, 1.5], text: answerText(answer), look: `n0 ${answer.outcome}`, arrow }]
   }).filter(({ at }) => at >= axes.first).reverse()
 }
 
@@ -98,6 +98,16 @@ function nameFlights(flights: Flight[], room: Room) {
   }
 }
 
+/** A dot where a node stores something, and for each answer to a routine call. */
+function dotsOf(recording: Recording, { calls }: State, seen: TraceEvent[], axes: Axes) {
+  const stored = seen.flatMap((event) =>
+    event.kind === 'learn' || (event.kind === 'append' && event.value) || (event.kind === 'record' && event.state === 'listed') ? [event] : [])
+  return [
+    ...stored.map(({ at, node }) => ({ ...axes.point(at, node), look: recording.hue(node) })),
+    ...calls.flatMap(({ routine, client, answer }) => (routine && answer && answer.at >= axes.first ? [{ ...axes.point(answer.at, client), look: `n0 ${answer.outcome}` }] : [])),
+  ]
+}
+
 export function spacetimeOf(recording: Recording, state: State, layout: Layout, withRoutine: boolean) {
   const { now, nodes } = state
   const axes = new Axes(recording, now, layout)
@@ -113,24 +123,23 @@ export function spacetimeOf(recording: Recording, state: State, layout: Layout, 
 
   const room = new Room(layout.width, layout.height)
   room.take({ x: 0, y: layout.height / 2 }, 2 * axes.left, layout.height)
-  for (const { at } of rests) room.place(seconds(at, 2), 'plain', [{ x: axes.x(at), y: bottom + 10 }])
+  for (const { at } of rests) room.place(seconds(at, 3), 'plain', [{ x: axes.x(at), y: bottom + 10 }])
   for (const { from, to } of [...callArrows, ...flights.filter(({ message }) => !message.routine && !layout.isCrowd)]) {
     for (const at of range(17)) room.take(between(from, to, at / 16), 2, 2)
   }
   // Labels in the order of their importance: what clients see, then changes of nodes, then names of messages.
-  const label = (text: string, look: string, at: number, lane: string, sides: number[]) => {
-    const reach = textWidth(text) / 2 + 8
-    room.place(text, look, [0, 1, -1, 1.5, 2].flatMap((shift) => sides.map((dy) => ({ x: axes.x(at) + shift * reach, y: axes.y(lane) + dy }))))
+  const label = (text: string, look: string, at: number, lane: string, sides: number[], shifts: number[]) => {
+    const reach = textWidth(text) / 2 + 5
+    room.place(text, look, shifts.flatMap((shift) => sides.map((dy) => ({ x: axes.x(at) + shift * reach, y: axes.y(lane) + dy }))))
   }
-  for (const { text, look, at, client, sides } of calls) label(text, look, at, client, sides)
+  for (const { text, look, at, client, sides, shifts } of calls) label(text, look, at, client, sides, shifts)
   for (const event of seen) {
     const note = noteOf(event, state)
-    if (note && 'node' in event) label(note, recording.hue(event.node), event.at, event.node, [-12, 12])
+    if (note && 'node' in event) label(note, recording.hue(event.node), event.at, event.node, [-12, 12], [0, 1, -1, 1.5, 2])
   }
   if (!layout.isCrowd) nameFlights(flights, room)
 
   const upright = (time: number) => line({ x: axes.x(time), y: 0 }, { x: axes.x(time), y: bottom })
-  const stored = seen.flatMap((event) => (event.kind === 'learn' || (event.kind === 'append' && event.value) || (event.kind === 'record' && event.state === 'listed') ? [event] : []))
   return {
     left: axes.left,
     lanes: axes.lanes.map((lane) => ({
@@ -142,7 +151,7 @@ export function spacetimeOf(recording: Recording, state: State, layout: Layout, 
     rests: rests.map(({ at }) => upright(at)).join(''),
     now: upright(now),
     arrows: [...flights, ...callArrows] as Arrow[],
-    dots: stored.map(({ at, node }) => ({ ...axes.point(at, node), hue: recording.hue(node) })),
+    dots: dotsOf(recording, state, seen, axes),
     tags: room.tags,
   }
 }

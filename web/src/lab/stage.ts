@@ -11,6 +11,8 @@ import type { Message } from './trace'
 
 /** Offsets for the name of a message whose arrow is too short. */
 const NEARBY = [[0, 0], [-26, 0], [26, 0], [0, -18], [0, 18], [44, 0], [-44, 0], [44, 18], [0, 34]]
+/** A message that has just left still shows its direction. */
+const ARROW_LENGTH_MIN = 30
 const LABEL_WIDTH_MAX = 104
 const LABEL_LINE = 17
 
@@ -60,27 +62,27 @@ function flightOf(message: Message, hue: string, now: number, { places, radius, 
   const hasArrived = message.fate === 'arrived'
   const stop = between(from, goal, shareToWall(from, goal, wall))
   const last = hasArrived ? goal : towards(stop, from, Math.min(9, distance(stop, from) / 2))
-  const done = now >= message.end ? 1 : clamp((now - message.at) / (message.end - message.at), 0.05, 1)
+  const done = now >= message.end ? 1 : clamp((now - message.at) / (message.end - message.at), Math.min(0.5, ARROW_LENGTH_MIN / distance(from, last)), 1)
   const middle = (hasArrived && bend) || between(from, last, 0.5)
   const passed = between(from, middle, done)
   const to = between(passed, between(middle, last, done), done)
   const arrow: Arrow = { from, to, bend: passed, look: messageLook(message, hue), isStopped: !hasArrived && done === 1 }
-  return { message, hue, last, arrow }
+  return { message, hue, arrow }
 }
 
 /** Names each type of message once, on its longest arrow that has room. */
 function nameFlights(flights: ReturnType<typeof flightOf>[], room: Room) {
-  const length = ({ message, arrow, last }: (typeof flights)[0]) => distance(arrow.from, last) + (message.fate === 'arrived' ? 1000 : 0)
+  const length = ({ message, arrow }: (typeof flights)[0]) => distance(arrow.from, arrow.to) + (message.fate === 'arrived' ? 1000 : 0)
   const ranked = flights.toSorted((a, b) => Number(!a.message.value) - Number(!b.message.value) || length(b) - length(a))
   for (const name of distinct(ranked.map(({ message }) => messageName(message)))) {
     const alike = ranked.filter(({ message }) => messageName(message) === name)
-    const on = [0.5, 0.35, 0.65, 0.2].flatMap((share) => alike.map(({ arrow, last, hue }) => ({ ...between(arrow.from, last, share), look: hue })))
+    const on = [0.5, 0.35, 0.65, 0.2].flatMap((share) => alike.map(({ arrow, hue }) => ({ ...between(arrow.from, arrow.to, share), look: hue })))
     room.place(shorten(name, 170), '', NEARBY.flatMap(([dx, dy]) => on.map((spot) => ({ ...spot, x: spot.x + dx, y: spot.y + dy }))))
   }
 }
 
 function ownedText({ id, records }: NodeState): string[] {
-  const keys = [...records.values()].filter(({ owner, state }) => owner === id && state !== 'gone').map(({ key }) => key)
+  const keys = [...records.values()].filter(({ owner, state }) => owner === id && state !== 'gone').map(({ key }) => key).sort()
   const text = t('stage.owns', { keys: keys.join(' ') })
   return keys.length === 0 ? [] : [keys.length > 1 && textWidth(text) > LABEL_WIDTH_MAX ? t('stage.owns_many', { n: keys.length }) : text]
 }
@@ -135,9 +137,9 @@ export function stageOf(recording: Recording, state: State, layout: Layout, with
   const wall = wallOf(state, layout)
   const labels = isCrowd ? [] : state.nodes.flatMap((node) => labelsOf(node, state.now, layout, room))
   const flights = shownMessages(state, withRoutine).map((message) => flightOf(message, recording.hue(message.from), state.now, layout, wall))
-  for (const { last } of flights) room.take(last, 14, 14)
+  for (const { arrow } of flights) room.take(arrow.to, 14, 14)
   if (!isCrowd) nameFlights(flights, room)
-  const idle = layout.links.filter((link) => !flights.some(({ message: { from, to, fate } }) => fate === 'arrived' && link.includes(from) && link.includes(to)))
+  const idle = layout.links.filter((link) => !flights.some(({ message: { from, to, fate, end } }) => fate === 'arrived' && end <= state.now && link.includes(from) && link.includes(to)))
   return {
     links: idle.map(([a, b]) => ({ path: line(places[a], places[b]), isCut: isCut(state, a, b) })),
     wall: wall && line(...wall),

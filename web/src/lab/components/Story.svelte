@@ -121,6 +121,7 @@
       {:else}{t(source.branch ? 'play.hint' : 'play.recorded')}{/if}
     </Script>
     <Panel {recording} moment={player.state} />
+    {#if trace.panel === 'logs' && recording.events('record').length > 0}<Records {recording} moment={player.state} />{/if}
   </div>
 </div>
 <footer class="command">

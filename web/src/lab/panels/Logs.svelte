@@ -20,7 +20,7 @@
   const columnMin = $derived(Math.max(longest + (isNarrow ? 34 : 54), isNarrow ? 70 : 112, recording.events('truncate').length > 0 ? (isNarrow ? 86 : 140) : 0))
   const indexes = $derived(indexesOf(recording, moment, Math.max(2, Math.floor((width - resultWidth - 26) / columnMin))))
   const isRoomy = $derived((width - resultWidth) / indexes.length >= ROOMY_COLUMN)
-  const newest = $derived(Math.max(...moment.nodes.map((node) => appliedEntry(node)?.index ?? 0)))
+  const newest = $derived(appliedEntry(moment.nodes.reduce((best, node) => (node.commit > best.commit ? node : best))))
 </script>
 
 <Panel title="logs.title" key={[['dashed', 'logs.uncommitted'], ['solid', 'logs.just_now'], ['tinted', 'logs.committed'], ['struck', 'logs.removed']]} bind:width>
@@ -55,7 +55,7 @@
         </td>
       {/each}
       {const applied = $derived(appliedEntry(node))}
-      {const isStale = $derived((applied?.index ?? 0) < newest)}
+      {const isStale = $derived(applied?.value !== newest?.value)}
       <td class={['result', { warn: isStale }]}>
         <code>{isStale && isNarrow ? '≠' : ''}{applied?.value ?? '–'}</code>
         {#if isStale}<small class={{ unseen: isNarrow }}>{t('logs.old')}</small>{/if}

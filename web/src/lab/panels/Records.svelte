@@ -12,7 +12,7 @@
   let { recording, moment }: { recording: Recording; moment: State } = $props()
 
   let width = $state(0)
-  const keys = $derived(distinct(recording.events('record').map(({ key }) => key)))
+  const keys = $derived(distinct(recording.events('record').map(({ key }) => key)).sort())
   const owners = $derived(recording.trace.nodes.map(({ id }) => id).filter((id) => recording.events('digest').some(({ owner, sum }) => owner === id && sum)))
   const listWidth = $derived(clamp(textWidth(`≠${keys.join(' ')}`, 'code') + 16, 56, 240))
   const keyWidth = $derived(Math.max(62, ...[...keys, ...recording.events('record').map(({ value }) => `v9 ${value ?? ''}`)].map((text) => textWidth(text) + 8)))

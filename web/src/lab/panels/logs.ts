@@ -4,12 +4,15 @@ import { clamp, distinct, range } from '../geometry'
 import type { Entry, NodeState, Recording, State } from '../recording'
 import { t } from '../text'
 
+/** A shorter log is followed by empty cells. */
+const COLUMNS_MIN = 3
+
 /** At most `columns` indexes. They follow the newest entry. */
 export function indexesOf(recording: Recording, { nodes }: State, columns: number): number[] {
   const all = distinct(recording.events('append').map(({ index }) => index))
   if (all.length === 0) return []
   const first = Math.min(...all)
-  const count = Math.min(columns, Math.max(...all) - first + 1)
+  const count = Math.min(columns, Math.max(COLUMNS_MIN, Math.max(...all) - first + 1))
   const newest = Math.max(first, ...nodes.flatMap(({ log }) => [...log.keys()]))
   return range(count).map((at) => clamp(newest - count + 1, first, newest) + at)
 }

@@ -152,4 +152,5 @@ export interface Comparison extends Setup {
   say?: Pair | null
   protocols: Protocol[]
   faults: Fault[]
+  failures: string[]
 }

@@ -1,6 +1,7 @@
 <!-- The same faults for each protocol, the measures of one fault, and three questions. -->
 <script lang="ts">
   import { router } from '../../lib/router.svelte'
+  import Failure from '../components/Failure.svelte'
   import Key from '../components/Key.svelte'
   import { compareLink, NETWORKS, SIZES } from '../links'
   import { local, t } from '../text'
@@ -13,9 +14,9 @@
   let { comparison, stories, canRun }: { comparison: Comparison; stories: StorySummary[]; canRun: boolean } = $props()
 
   let answers = $state<Answers>({})
-  const { nodes, network, faults, length, from, until } = $derived(comparison)
+  const { nodes, network, faults, failures, length, from, until } = $derived(comparison)
   const advice = $derived(adviceFor(answers))
-  const fault = $derived(faults.find(({ id }) => id === router.route.query.get('fault')) ?? faults.find(({ sides }) => sides.length > 1) ?? faults[0])
+  const fault = $derived(faults.find(({ id }) => id === router.route.query.get('fault')) ?? faults.find(({ cut }) => cut.length > 0) ?? faults[0])
 </script>
 
 <svelte:head><title>{t('compare.title')} · Trine</title></svelte:head>
@@ -33,6 +34,7 @@
   {:else}<small>{t('compare.nodes', { n: nodes })} · {t(`compare.${network}`)}</small>{/if}
 </header>
 <div id="page">
+  {#if failures.length > 0}<Failure title={t('error.failures', { n: failures.length })} lines={failures} />{/if}
   {#if comparison.say}<p class="caption">{local(comparison.say)}</p>{/if}
   <div class="axis">
     <small>{t('compare.axis', { length, from, until })}</small>

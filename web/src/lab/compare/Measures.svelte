@@ -76,7 +76,7 @@
   small:not(:empty) { display: block; font-size: 11px; line-height: 14px; }
   p { margin-top: var(--s1); font: var(--t-small); color: var(--ink-3); }
   @media (max-width: 760px) {
-    .names { width: 34%; }
+    .names { width: 43%; }
     td, th { padding-inline: 2px; font-size: 12px; }
   }
 </style>

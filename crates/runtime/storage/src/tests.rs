@@ -3,6 +3,10 @@
 use crate::*;
 use base::{LogIndex, LogRecord, LogWrite, Rng, Row};
 
+fn in_memory() -> Location {
+    Location::Memory(MemoryDisk::default())
+}
+
 mod backups;
 mod basics;
 mod crashes;

@@ -22,7 +22,7 @@ fn backup(rows: usize) -> Vec<u8> {
 }
 
 fn backup_of(header: BackupHeader, rows: &[Row]) -> Vec<u8> {
-    let (mut disk, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
+    let (mut disk, _) = Disk::open(in_memory()).unwrap();
     disk.apply_rows(header.index, rows).unwrap();
     let reader = disk.snapshot_reader().unwrap().with_tables(|table| table == 1);
     let mut writer = BackupWriter::new(BackupHeader { index: 0, ..header }, reader);

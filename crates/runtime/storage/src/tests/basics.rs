@@ -50,7 +50,7 @@ fn data_directory_is_exclusive_and_keeps_its_data() {
 
 #[test]
 fn memory_disk_keeps_data_across_reopen() {
-    let (mut disk, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
+    let (mut disk, _) = Disk::open(in_memory()).unwrap();
     disk.append(&[put(vec![entry(1, "a")])]).unwrap();
     disk.apply_rows(1, &[row("k", "v")]).unwrap();
     disk.checkpoint().unwrap();
@@ -75,7 +75,7 @@ fn appended_writes_share_one_transaction() {
 
 #[test]
 fn ranges_work_in_both_directions_within_one_table() {
-    let (mut disk, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
+    let (mut disk, _) = Disk::open(in_memory()).unwrap();
     let rows: Vec<_> = [(0, "z"), (1, "a"), (1, "b"), (1, "c"), (2, "a"), (255, "a"), (255, "b")]
         .into_iter()
         .map(|(table, key)| Row { table, key: key.into(), value: Some(key.into()) })
@@ -123,7 +123,7 @@ proptest! {
 
     #[test]
     fn rows_behave_like_a_sorted_map(changes: Vec<(u8, Vec<u8>, Option<Vec<u8>>)>) {
-        let (mut disk, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
+        let (mut disk, _) = Disk::open(in_memory()).unwrap();
         let mut model = BTreeMap::new();
         for (n, (table, key, value)) in changes.into_iter().enumerate() {
             let table = table % 3;
@@ -144,4 +144,14 @@ proptest! {
             prop_assert_eq!(served, wanted);
         }
     }
+}
+
+#[test]
+fn memory_outlives_its_disk_and_has_one_user() {
+    let memory = in_memory();
+    let (mut disk, _) = Disk::open(memory.clone()).unwrap();
+    disk.set_identity(b"n1").unwrap();
+    assert!(matches!(Disk::open(memory.clone()), Err(Error::InUse { .. })));
+    drop(disk);
+    assert_eq!(Disk::open(memory).unwrap().1.identity.as_deref(), Some(&b"n1"[..]));
 }

@@ -187,7 +187,7 @@ fn power_failure_during_creation_leaves_usable_files() {
 /// new state, for log and tables together.
 #[test]
 fn power_failure_during_snapshot_install_is_atomic() {
-    let (mut source, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
+    let (mut source, _) = Disk::open(in_memory()).unwrap();
     source.apply_rows(90, &[row("new", "rows")]).unwrap();
     let mut reader = source.snapshot_reader().unwrap();
     let piece = reader.next_piece().unwrap().unwrap();

@@ -3,7 +3,7 @@
 use super::*;
 
 fn source(rows: usize) -> Disk {
-    let (mut disk, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
+    let (mut disk, _) = Disk::open(in_memory()).unwrap();
     let rows: Vec<_> = (0..rows).map(|n| row(&format!("{n:05}"), &"v".repeat(1000))).collect();
     disk.apply_rows(77, &rows).unwrap();
     disk
@@ -22,7 +22,7 @@ fn snapshot_is_transferred_in_pieces_of_limited_size() {
         let pieces = pieces(&source);
         assert!(pieces.iter().all(|piece| piece.len() < PIECE_BYTES + 2000));
         assert_eq!(pieces.len() > 3, rows == 1000);
-        let (mut target, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
+        let (mut target, _) = Disk::open(in_memory()).unwrap();
         target.append(&[put(vec![entry(1, "old")])]).unwrap();
         target.apply_rows(1, &[row("old", "row")]).unwrap();
         target.begin_install().unwrap();
@@ -50,7 +50,7 @@ fn snapshot_ignores_writes_during_transfer() {
         (0..600).map(|n| Row { table: 1, key: format!("{n:05}").into(), value: None }).collect();
     source.apply_rows(78, &gone).unwrap();
     source.checkpoint().unwrap();
-    let (mut target, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
+    let (mut target, _) = Disk::open(in_memory()).unwrap();
     target.begin_install().unwrap();
     target.install_piece(&first).unwrap();
     while let Some(piece) = reader.next_piece().unwrap() {
@@ -64,7 +64,7 @@ fn snapshot_ignores_writes_during_transfer() {
 fn invalid_snapshot_pieces_are_rejected() {
     let source = source(1000);
     let pieces = pieces(&source);
-    let (mut target, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
+    let (mut target, _) = Disk::open(in_memory()).unwrap();
     let why = |result: Result<bool, Error>| match result {
         Err(Error::Piece { why, .. }) => why,
         other => panic!("{other:?}"),
@@ -87,7 +87,7 @@ fn only_durable_complete_snapshot_survives_reopen() {
     let source = source(1000);
     let pieces = pieces(&source);
     for (checkpoint, outlasts) in [(true, true), (false, false)] {
-        let (mut target, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
+        let (mut target, _) = Disk::open(in_memory()).unwrap();
         target.append(&[put(vec![entry(1, "old")])]).unwrap();
         target.begin_install().unwrap();
         for piece in &pieces {
@@ -109,17 +109,13 @@ fn only_durable_complete_snapshot_survives_reopen() {
 #[test]
 fn abandoned_snapshot_leaves_no_rows() {
     let source = source(10);
-    let (mut target, _) = Disk::open(Location::Memory(crate::MemoryDisk::default())).unwrap();
+    let (mut target, _) = Disk::open(in_memory()).unwrap();
     target.begin_install().unwrap();
     target.install_piece(&pieces(&source)[0]).unwrap();
     target.abandon_install().unwrap();
     assert!(target.finish_install(77, b"meta").is_err());
     target.begin_install().unwrap();
-    let mut empty = Disk::open(Location::Memory(crate::MemoryDisk::default()))
-        .unwrap()
-        .0
-        .snapshot_reader()
-        .unwrap();
+    let mut empty = Disk::open(in_memory()).unwrap().0.snapshot_reader().unwrap();
     target.install_piece(&empty.next_piece().unwrap().unwrap()).unwrap();
     target.finish_install(78, b"meta").unwrap();
     assert_eq!(target.range(&Range::all(1, 10)).unwrap(), []);

@@ -9,6 +9,7 @@
   import ProblemView from './ProblemView.svelte'
 
   const INTERVAL_MS = 1000
+  const STATES = { running: 'faults.running', stopping: 'faults.stopping', stopped: 'faults.stopped', killed: 'faults.killed' } as const
 
   const faults = new Loader(readFaults, INTERVAL_MS, ALWAYS)
   const names = $derived(faults.data?.nodes.map(({ node }) => node) ?? [])
@@ -53,7 +54,7 @@
       {#each faults.data.nodes as { node, state } (node)}
         <li>
           <NodeName {node} />
-          <span class={{ warn: state !== 'running' }}>{t(`faults.${state}`)}</span>
+          <span class={{ warn: state !== 'running' }}>{t(STATES[state])}</span>
           <span class="acts">
             {#if state === 'running'}
               {#if names.length > 1}{@render act(t('faults.split'), node, { action: 'split', nodes: [node] })}{/if}

@@ -191,7 +191,15 @@ impl Cluster {
                 let label = match host::message_in_frame(&bytes)?.payload {
                     PeerPayload::Naming(message) => self.label_registry(&message.inspect()?),
                     _ if self.setup.protocol != Protocol::Raft => None,
-                    PeerPayload::Consensus(message) => Some(self.logs.label(ends, &message)),
+                    PeerPayload::Consensus(message) => {
+                        let is_reading = self
+                            .recorder
+                            .calls
+                            .iter()
+                            .rev()
+                            .any(|it| it.written.is_none() && it.answer.is_none());
+                        Some(self.logs.label(ends, &message, is_reading))
+                    }
                     PeerPayload::Proposal(message) => Some(self.logs.label_proposal(&message)),
                     PeerPayload::Cluster(_) | PeerPayload::Query(_) => None,
                 };

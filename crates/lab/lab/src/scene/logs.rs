@@ -27,12 +27,15 @@ impl Logs {
         Self { before, unacknowledged: BTreeMap::new(), key: key.to_owned() }
     }
 
+    /// `is_reading` is whether a client waits for a read. Otherwise, nodes confirm their freshness by a timer.
     pub(super) fn label(
         &mut self,
         (from, to): (Node, Node),
         message: &consensus::Message,
+        is_reading: bool,
     ) -> Label {
         use Weight::{Data, Notable, Periodic, Routine};
+        let of_read = if is_reading { Data } else { Periodic };
         let answer = |yes, no| Label::reply(if message.reject { no } else { yes }, Notable);
         match message.kind() {
             MessageKind::Append => {
@@ -59,8 +62,8 @@ impl Logs {
             MessageKind::TimeoutNow => Label::new("TimeoutNow", Notable),
             MessageKind::Heartbeat => Label::new("Heartbeat", Periodic),
             MessageKind::HeartbeatReply => Label::reply("HeartbeatAck", Periodic),
-            MessageKind::ReadIndex => Label::new("ReadIndex", Data),
-            MessageKind::ReadIndexReply => Label::reply("Confirm", Data),
+            MessageKind::ReadIndex => Label::new("ReadIndex", of_read),
+            MessageKind::ReadIndexReply => Label::reply("Confirm", of_read),
         }
     }
 

@@ -1,6 +1,6 @@
 // The card of a client: its newest calls, and their outcomes.
 
-import { line, towards } from './geometry'
+import { distanceToLine, line, towards } from './geometry'
 import { type Box, CALLS_UNCOUNTED_MAX, CARD, type Layout } from './layout'
 import { shorten, textWidth, wrap } from './measure'
 import type { Call, Recording, State } from './recording'
@@ -60,7 +60,9 @@ function cardOf(recording: Recording, client: Client, state: State, { cards, pla
   const name = shorten(clientName(recording, client.id), box.width - 2 * CARD.padding - textWidth(` ${via}`))
   const place = places[node]
   const edge = { x: box.x === 0 ? box.width : box.x, y: Math.max(box.y + 15, Math.min(box.y + height - 15, place.y)) }
-  const wire = isNarrow ? undefined : line(edge, towards(place, edge, radius + 9))
+  // A wire through another node would seem to end there. The card names its node anyway.
+  const isBlocked = Object.values(places).some((other) => other !== place && distanceToLine(other, edge, place) < radius + 8)
+  const wire = isNarrow || isBlocked ? undefined : line(edge, towards(place, edge, radius + 9))
   return [{ ...box, height, name, via, rows, wire, isActive: calls.some(({ answer }) => !answer || answer.at > state.since) }]
 }
 

@@ -1,14 +1,14 @@
 // Places of nodes and clients. They stay the same for a whole story, and are computed for the width, never scaled.
 
 import { clamp, type Point, range } from './geometry'
-import { textWidth } from './measure'
+import { type Font, textWidth, wrap } from './measure'
 import type { Recording } from './recording'
 import { answerText } from './text'
 import type { Link } from './trace'
 
 /** Larger clusters have small discs, and no links or labels. */
 export const NODES_IN_DETAIL_MAX = 9
-export const CARD = { padding: 10, head: 27, line: 16, gap: 6, linesMax: 2 }
+export const CARD = { padding: 10, head: 27, line: 16, gap: 6, linesMax: 3 }
 /** A card counts the outcomes of a client with more calls. */
 export const CALLS_UNCOUNTED_MAX = 4
 
@@ -49,8 +49,8 @@ function directions(recording: Recording): Point[] {
 /** Height of a card with the client's longest call. */
 function cardHeight({ calls }: Recording, client: string, width: number): number {
   const own = calls.filter((call) => call.client === client)
-  const lines = (needed: number) => (needed > width - 2 * CARD.padding ? CARD.linesMax : 1)
-  const longest = Math.max(2, ...own.map(({ text, answer }) => lines(textWidth(text, 'code')) + lines(textWidth(answerText(answer)))))
+  const lines = (text: string, font?: Font) => wrap(text, width - 2 * CARD.padding, CARD.linesMax, font).length
+  const longest = Math.max(2, ...own.map(({ text, answer }) => lines(text, 'code') + lines(answerText(answer))))
   return CARD.head + CARD.line * (longest + (own.length > CALLS_UNCOUNTED_MAX ? 1 : 0)) + CARD.gap
 }
 

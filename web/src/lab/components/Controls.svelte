@@ -1,7 +1,6 @@
 <!-- In the place of the console's ribbon. Each node has a line, thick while it leads; amber marks cut links. -->
 <script lang="ts">
   import Icon from '../../components/Icon.svelte'
-  import { NODES_IN_DETAIL_MAX } from '../layout'
   import type { Player } from '../player.svelte'
   import { seconds, t } from '../text'
 
@@ -9,13 +8,15 @@
   /** The slider rests on a step that is nearer than this share of a step. */
   const SNAP = 0.08
   const NUMBER_WIDTH = 20
+  /** More nodes share one line. */
+  const LINES_MAX = 14
 
   let { player }: { player: Player } = $props()
 
   let width = $state(0)
   const recording = $derived(player.recording)
   const steps = $derived(recording.trace.steps)
-  const lines = $derived(recording.trace.nodes.length > NODES_IN_DETAIL_MAX ? [''] : recording.trace.nodes.map(({ id }) => id))
+  const lines = $derived(recording.trace.nodes.length > LINES_MAX ? [''] : recording.trace.nodes.map(({ id }) => id))
   const numberEvery = $derived(Math.ceil((NUMBER_WIDTH * steps.length) / (width || 1)))
   const position = $derived(player.now === steps[player.step].at ? (player.step + 1) / steps.length : recording.pace.share(player.now))
   const percent = (share: number) => `${(100 * share).toFixed(2)}%`
@@ -42,7 +43,7 @@
       {/each}
       {#each lines as id, row}
         {const y = $derived(15 + (row - (lines.length - 1) / 2) * Math.min(4.4, 28 / lines.length))}
-        <g class={recording.hue(id)}>
+        <g class={[recording.hue(id), { dense: lines.length > 7 }]}>
           <line x2="100%" y1={y} y2={y} />
           {#each recording.leads(id, recording.end) as { at, until }}<line class="leads" x1={x(at)} x2={x(until)} y1={y} y2={y} />{/each}
         </g>
@@ -71,6 +72,7 @@
   svg { display: block; width: 100%; height: 100%; overflow: visible; }
   line { stroke: var(--who); opacity: 0.55; }
   .leads { stroke-width: 3.4; opacity: 1; }
+  .dense .leads { stroke-width: 2; }
   .tick { stroke: var(--edge); opacity: 1; }
   rect { fill: var(--warn-fill); opacity: 0.25; }
   text { font-size: 11px; fill: var(--ink-3); text-anchor: middle; }

@@ -37,7 +37,7 @@
       <li class={{ added: at > changedAt }}>
         <button aria-current={step === player.step ? 'step' : undefined} onclick={() => player.jump(step)}>
           <small>{step + 1}</small>
-          {#each lines as line}<span class={line.startsWith('> ') ? 'input' : 'output'}>{line}</span>{/each}
+          {#each lines as line}<span class={line.startsWith('> ') ? 'input' : 'output'}>{line}</span>{:else}<span>…</span>{/each}
         </button>
       </li>
     {/each}

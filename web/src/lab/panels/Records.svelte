@@ -11,11 +11,13 @@
 
   let { recording, moment }: { recording: Recording; moment: State } = $props()
 
+  const versionText = ({ version, value }: TraceEvent<'record'>) => (value ? `v${version} · ${value}` : `v${version}`)
+
   let width = $state(0)
   const keys = $derived(distinct(recording.events('record').map(({ key }) => key)).sort())
   const owners = $derived(recording.trace.nodes.map(({ id }) => id).filter((id) => recording.events('digest').some(({ owner, sum }) => owner === id && sum)))
   const listWidth = $derived(clamp(textWidth(`≠${keys.join(' ')}`, 'code') + 16, 56, 240))
-  const keyWidth = $derived(Math.max(62, ...[...keys, ...recording.events('record').map(({ value }) => `v9 ${value ?? ''}`)].map((text) => textWidth(text) + 8)))
+  const keyWidth = $derived(Math.max(62, ...[...keys, ...recording.events('record').map(versionText)].map((text) => textWidth(text) + 8)))
   const isRoomy = $derived(width >= 36 + (keyWidth + 68) * keys.length + 96 * owners.length + listWidth)
   const running = $derived(moment.nodes.filter(({ process }) => process !== 'stopped'))
 
@@ -48,7 +50,7 @@
         <td class={{ tight: !isRoomy }}>
           {#if record}
             {const [look, text] = $derived(lookOf(record))}
-            <span class="cell {recording.hue(record.owner)} {look}"><small>v{record.version} {record.value}</small>{t(text)}</span>
+            <span class="cell {recording.hue(record.owner)} {look}"><small>{versionText(record)}</small>{t(text)}</span>
           {:else if isRunning && current.includes(key)}<span class="cell lacks">{t('records.missing')}</span>
           {:else}<span class="cell vacant"></span>{/if}
         </td>

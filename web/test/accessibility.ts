@@ -20,8 +20,8 @@ export async function violations(page: Page): Promise<string[]> {
     return violations.map(({ id, nodes }) => `${id}: ${nodes.slice(0, 3).map(({ html }) => html.slice(0, 160)).join(' | ')}`)
   })
   const wide = await page.evaluate(() =>
-    // The slider of the ribbon is wider, so that the middle of its handle reaches both ends.
-    [...document.querySelectorAll('body :not(.ribbon-lines)')]
+    // A slider is wider, so that the middle of its handle reaches both ends.
+    [...document.querySelectorAll('body :not(.ribbon-lines, .timeline)')]
       // Texts of drawings have no place of their own, and are measured with rounded numbers.
       .filter((place) => place instanceof HTMLElement)
       .filter((place) => place.clientWidth > 0 && place.scrollWidth > place.clientWidth + 1 && getComputedStyle(place).overflowX === 'visible')

@@ -5,13 +5,11 @@ import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { violations, withAxe } from './accessibility'
-import { launch, logIn, openPlace, openTab, type Tab } from './browser'
+import { launch, logIn, openPlace, openTab } from './browser'
 import { Cluster } from './cluster'
+import { LOOKS, setLook, WIDTHS } from './looks'
 import { createSubjects, places } from './subjects'
 
-const WIDTHS = [1280, 390]
-const ALL_LOOKS = [['light', 'en'], ['dark', 'zh'], ['dark', 'en'], ['light', 'zh']]
-const LOOKS = process.env.CI_FULL ? ALL_LOOKS : ALL_LOOKS.slice(0, 2)
 const NAME = `shop-trade-${'very-'.repeat(9)}long`
 const LONG_CLASS = `providers:com.example.shop.trade.api.${'Very'.repeat(30)}LongFacade:1.0.0:`
 
@@ -27,16 +25,6 @@ afterAll(async () => {
   await browser?.close()
   cluster?.stop()
 })
-
-async function setLook({ page }: Tab, [theme, language]: string[]) {
-  await page.evaluate(([theme, language]) => {
-    const root = document.documentElement
-    const buttons = document.querySelectorAll<HTMLElement>('.me button')
-    if (root.dataset.theme !== theme) buttons[1].click()
-    if (!root.lang.startsWith(language)) buttons[0].click()
-  }, [theme, language])
-  await page.locator(`html[data-theme=${theme}]:lang(${language})`).waitFor({ state: 'attached' })
-}
 
 test.each(WIDTHS)('pages at a width of %i are accessible and fit', async (width) => {
   const tab = await openTab(browser, cluster.url, width)

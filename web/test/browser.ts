@@ -34,8 +34,8 @@ export interface Tab {
 }
 
 /** Opens the console in a new browser profile. */
-export async function openTab(browser: Browser, url: string, width = 1280): Promise<Tab> {
-  const page = await browser.newPage({ viewport: { width, height: 800 }, reducedMotion: 'reduce', locale: 'en-GB' })
+export async function openTab(browser: Browser, url: string, width = 1280, height = 800): Promise<Tab> {
+  const page = await browser.newPage({ viewport: { width, height }, reducedMotion: 'reduce', locale: 'en-GB' })
   page.setDefaultTimeout(60_000)
   const faults: string[] = []
   page.on('pageerror', (error) => faults.push(String(error.stack)))
@@ -49,9 +49,9 @@ export async function openTab(browser: Browser, url: string, width = 1280): Prom
   })
   page.on('request', (request) => {
     const target = request.url()
-    if (!target.startsWith(new URL(url).origin) && !/^(data|blob):/.test(target)) faults.push(`foreign request: ${target}`)
+    if (new URL(target).origin !== new URL(url).origin && !/^(data|blob):/.test(target)) faults.push(`foreign request: ${target}`)
   })
-  if (process.env.DIST) await serveFrom(process.env.DIST, page, url)
+  if (process.env.DIST && url.startsWith('http')) await serveFrom(process.env.DIST, page, url)
   await page.goto(url)
   return { page, faults }
 }

@@ -212,12 +212,52 @@ impl Ephemeral {
     /// Deletes a registration, which another node may own, and adds the event `kind` to the journal.
     fn remove(&mut self, context: &mut Context, key: RegistrationKey, kind: Kind) {
         self.closed.forget_ended_at(&key.service, &key.address);
+        let is_requested = matches!(kind, Kind::Deregistered);
         context.instance_event(kind, &key.service, &key.address);
-        let input = match &self.forwarded {
-            Some(forwarded) => Input::ForwardedDelete { key, at: forwarded.at },
-            None => Input::Delete { key },
+        let input = if is_requested || self.forwarded.is_some() {
+            self.requested(key, None)
+        } else {
+            Input::Delete { key }
         };
         self.step(context, input);
+    }
+
+    /// The input for a change that a client has requested; without a value, a deletion.
+    ///
+    /// An HTTP client may have been served by another node since this one became the owner, and the record from there may
+    /// not have arrived. So each of its changes gets an incarnation with the time of the request. The records of a
+    /// connection are written by one node only.
+    fn requested(
+        &self,
+        key: RegistrationKey,
+        value: Option<Registration>,
+    ) -> Input<RegistrationKey, Registration> {
+        let forwarded_at = self.forwarded.as_ref().map(|forwarded| forwarded.at);
+        match (forwarded_at, &*key.client, value) {
+            (Some(at), _, Some(value)) => Input::ForwardedWrite { key, value, at },
+            (Some(at), _, None) => Input::ForwardedDelete { key, at },
+            (None, ClientId::Address { .. }, Some(value)) => Input::Claim { key, value },
+            (None, ClientId::Address { .. }, None) => Input::Revoke { key },
+            (None, ClientId::Connection(_), Some(value)) => Input::Write { key, value },
+            (None, ClientId::Connection(_), None) => Input::Delete { key },
+        }
+    }
+
+    /// Gives the client's registrations in the service an incarnation of time `at`, if this node owns them with an older
+    /// one.
+    pub(crate) fn renew(
+        &mut self,
+        context: &mut Context,
+        client: &Arc<ClientId>,
+        service: &ServiceRef,
+        at: HybridTime,
+    ) {
+        for key in self.by_client.registrations_in(client, service) {
+            let owned = self.registrations.get(&key).filter(|entry| self.registrations.owns(entry));
+            if let Some(value) = owned.map(|entry| entry.value.clone()) {
+                self.step(context, Input::ForwardedWrite { key, value, at });
+            }
+        }
     }
 
     fn update_index(&mut self, key: &RegistrationKey, exists: bool) {

@@ -18,9 +18,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
     }
 
     pub(crate) fn forwarded_delete(&mut self, now: Now, key: K, at: HybridTime) {
-        if self.entries.contains_key(&key)
-            && let Some(version) = self.forwarded_version(now, &key, at)
-        {
+        if let Some(version) = self.forwarded_version(now, &key, at) {
             self.clock.observe(now, at);
             self.mark_deleted(now, key.clone(), version);
             self.broadcast(&key);

@@ -28,6 +28,10 @@
 //! record. No permission is needed: two nodes may own the same record during a partition, and the greater incarnation
 //! wins afterwards.
 //!
+//! So an owner may have been replaced without knowing it, and the next `seq` of its incarnation then loses. That is
+//! right for its own conclusions, such as an expiry. What a client requests must win against all that the client did
+//! before, on whichever node: `Claim` and `Revoke` always issue a new incarnation.
+//!
 //! The hybrid clock ignores incarnations that are more than a day ahead, which come from a node
 //! with a wrong wall clock. Their records are stored all the same. To take over such a record, a
 //! node issues an incarnation one tick above it, for this record only.
@@ -243,6 +247,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
             }
             Input::Amend { key, value } => self.amend(key, value),
             Input::Delete { key } => self.delete(now, key),
+            Input::Revoke { key } => self.revoke(now, key),
             Input::TakeOver { key, last_seen } => self.take_over(now, key, last_seen),
             Input::Broadcast { key } => self.broadcast(&key),
             Input::ForwardedWrite { key, value, at } => self.forwarded_write(now, key, value, at),
@@ -404,6 +409,12 @@ impl<K: Key, V: Clone> Distro<K, V> {
 
     fn delete(&mut self, now: Now, key: K) {
         let Some(version) = self.next_version(now, &key) else { return };
+        self.mark_deleted(now, key.clone(), version);
+        self.broadcast(&key);
+    }
+
+    fn revoke(&mut self, now: Now, key: K) {
+        let version = self.issue(now, self.known_version(&key));
         self.mark_deleted(now, key.clone(), version);
         self.broadcast(&key);
     }

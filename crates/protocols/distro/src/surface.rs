@@ -36,6 +36,12 @@ pub enum Input<K, V> {
         /// Key of the record.
         key: K,
     },
+    /// Like `Delete`, but always issues a new incarnation, and leaves a tombstone even if the record
+    /// is unknown. So it also wins against earlier writes of other nodes that have not arrived here.
+    Revoke {
+        /// Key of the record.
+        key: K,
+    },
     /// Like `Claim`, for a request that another node forwarded at `at`. That node may have timed
     /// out and written the record itself in the meantime. So the new incarnation has the time of
     /// the request, and the write is ignored if a later state is known or if this node has
@@ -48,7 +54,7 @@ pub enum Input<K, V> {
         /// Time of the request, by the hybrid clock of the forwarding node.
         at: HybridTime,
     },
-    /// Like `Delete`, for a request that another node forwarded, with the rules of
+    /// Like `Revoke`, for a request that another node forwarded, with the rules of
     /// `ForwardedWrite`.
     ForwardedDelete {
         /// Key of the record.

@@ -85,6 +85,9 @@ impl Ephemeral {
     pub(crate) fn deregister(&mut self, context: &mut Context, key: &RegistrationKey) {
         if let Some(known) = self.find(key).map(|(known, _)| known.clone()) {
             self.remove(context, known, Kind::Deregistered);
+        } else {
+            // The registration may be on its way from another node.
+            self.step(context, self.requested(key.clone(), None));
         }
         // A client has a new id after it reconnects. If it deregisters without having registered again, the orphan
         // under its old id must be removed, too.
@@ -121,10 +124,10 @@ impl Ephemeral {
                 (key.clone(), Registration { instance: Arc::new(instance), is_slow });
             // The view must show this instance before the reply, even if another client has registered the same
             // address.
-            let input = match &self.forwarded {
-                Some(forwarded) => Input::ForwardedWrite { key, value, at: forwarded.at },
-                None if is_covered => Input::Claim { key, value },
-                None => Input::Write { key, value },
+            let input = if is_covered && self.forwarded.is_none() {
+                Input::Claim { key, value }
+            } else {
+                self.requested(key, Some(value))
             };
             self.step(context, input);
         }

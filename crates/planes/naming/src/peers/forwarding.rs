@@ -10,6 +10,10 @@
 //! no link, no reply within `FORWARD_TIMEOUT`, or refused: n1 executes the request itself, with a later incarnation
 //! ```
 //!
+//! Without a reply, n2 may have executed the request all the same, and taken the record over. So n1 needs the later
+//! incarnation even if it owns the record and the request changes nothing. Otherwise n2, which gets no more beats, would
+//! remove the instance of a live client with the greater version.
+//!
 //! After a timeout, n1 forwards no more requests to n2 until n2 acknowledges a delta. The link may be cut, and TCP
 //! takes many seconds to detect this. Everything that n1 executes itself is sent to all peers as a delta, so a
 //! reachable node soon sends an acknowledgement.
@@ -126,6 +130,9 @@ impl ForwardReply {
 struct PendingForward {
     to: NodeId,
     due: Instant,
+    /// The hybrid time right after that of the request. It is taken in advance, because the timeout can be noticed after a
+    /// long pause, and must not override what the client has done elsewhere meanwhile.
+    after: HybridTime,
     from: ConnectionId,
     id: RequestId,
     request: Request,
@@ -184,7 +191,8 @@ impl Forwarding {
         self.last_number = number;
         let due = context.time.instant().after(FORWARD_TIMEOUT);
         self.due.insert((due, number));
-        self.pending.insert(number, PendingForward { to, due, from, id, request });
+        let after = ephemeral.clock().tick(context.time.now());
+        self.pending.insert(number, PendingForward { to, due, after, from, id, request });
         None
     }
 
@@ -197,12 +205,7 @@ impl Forwarding {
         {
             return None;
         }
-        let client = match request {
-            Request::Register { client, .. }
-            | Request::Deregister { client, .. }
-            | Request::Beat { client, .. } => client,
-            _ => return None,
-        };
+        let (client, _) = subject(request)?;
         context.nodes.responsible_peer(client).filter(|to| !self.unresponsive.contains(to))
     }
 
@@ -221,6 +224,16 @@ impl Forwarding {
         let pending = self.pending.remove(&number).expect("what is due is pending");
         self.unresponsive.insert(pending.to);
         Some(pending)
+    }
+}
+
+/// Client and service of a request; `None` for the kinds of request that are never forwarded.
+fn subject(request: &Request) -> Option<(&ClientId, &ServiceKey)> {
+    match request {
+        Request::Register { client, service, .. }
+        | Request::Deregister { client, service, .. }
+        | Request::Beat { client, service, .. } => Some((client, service)),
+        _ => None,
     }
 }
 
@@ -297,7 +310,9 @@ impl Naming {
         let unknown = of_client
             .into_iter()
             .filter(|key| registrations.get(key).is_some_and(|entry| Some(entry.version) != known));
-        let keys: BTreeSet<RegistrationKey> = unknown.chain(changed).collect();
+        // The sender may list a registration that this node has deleted without ever having it.
+        let deleted = (known.is_some() && registrations.get(&key).is_none()).then_some(key);
+        let keys: BTreeSet<RegistrationKey> = unknown.chain(changed).chain(deleted).collect();
         let records = keys.iter().filter_map(|key| registrations.state(key));
         let records = records.take(RECORDS_PER_REPLY_MAX).collect();
         let clock = self.ephemeral.clock().last();
@@ -374,7 +389,10 @@ impl Naming {
         for _ in 0..FORWARDS_EXPIRED_PER_WAKE {
             let now = self.context.time.instant();
             let Some(pending) = self.peers.forwarding.take_expired(now) else { return };
+            let (client, service) = subject(&pending.request).expect("it was forwarded");
+            let (client, service) = (Arc::new(client.clone()), self.views.shared_key(service));
             self.execute(pending.from, pending.id, pending.request);
+            self.ephemeral.renew(&mut self.context, &client, &service, pending.after);
         }
     }
 }

@@ -17,6 +17,9 @@ const BEAT: Duration = Duration::from_secs(5);
 /// Time since the last sign of life of an orphan's owner.
 const ORPHANED: Duration = Duration::from_secs(14);
 
+/// The links from and to n1.
+const ISOLATED: [(usize, usize); 4] = [(0, 1), (0, 2), (1, 0), (2, 0)];
+
 #[test]
 fn registration_on_any_node_is_owned_by_responsible_node() {
     let mut net = three();
@@ -180,6 +183,113 @@ fn late_forward_does_not_restore_deregistered_instance() {
     net.lossy_links.clear();
     net.wait(Duration::from_secs(5));
     assert!((0..3).all(|index| net.shown(index).is_empty()), "{:?}", net.views);
+}
+
+/// n1 owns the instance of a client for which n3 is responsible. It forwards a beat, n3 takes the record over, and n1 does not
+/// learn of it.
+fn beat_with_lost_reply() -> (Net, Instance) {
+    let mut net = three();
+    let one = net.client_of(2);
+    net.cut(0, 2);
+    net.request(0, register(&one));
+    net.link(0, 2);
+    net.wait(BEAT);
+    assert_eq!((net.owner(0, &one), net.owner(2, &one)), (Some(id(0)), Some(id(0))));
+    net.lossy_links = vec![(2, 0), (1, 0)];
+    let beat = net.send(0, beat(&one));
+    net.wait(Duration::from_millis(10));
+    assert_eq!((net.owner(0, &one), net.owner(2, &one)), (Some(id(0)), Some(id(2))));
+    net.lossy_links = ISOLATED.to_vec();
+    net.wait(FORWARD_TIMEOUT);
+    assert!(matches!(net.reply(beat), Some(Reply::Beat { known: true, .. })));
+    (net, one)
+}
+
+/// n1 owns an instance and is cut off. The client sends a beat to n2, which takes the record over.
+fn beat_on_other_side() -> (Net, Instance) {
+    let mut net = three();
+    let one = net.client_of(0);
+    net.request(0, register(&one));
+    net.wait(BEAT);
+    net.lossy_links = ISOLATED.to_vec();
+    net.request(1, beat(&one));
+    net.wait(Duration::from_millis(10));
+    assert_eq!((net.owner(0, &one), net.owner(1, &one)), (Some(id(0)), Some(id(1))));
+    (net, one)
+}
+
+/// Ends all losses, and returns the weights of the instances that each node lists when they have compared their records.
+fn weights_after_healing(net: &mut Net) -> Vec<Vec<f64>> {
+    net.lossy_links.clear();
+    net.wait(Duration::from_secs(8));
+    let weights = |index: usize| {
+        let instances = net.views[index].get(&service()).into_iter().flat_map(|it| &*it.instances);
+        instances.map(|instance| instance.weight).collect()
+    };
+    (0..3).map(weights).collect()
+}
+
+#[test]
+fn deregistration_at_former_owner_wins_against_earlier_beat() {
+    for (mut net, one) in [beat_with_lost_reply(), beat_on_other_side()] {
+        assert_eq!(net.request(0, deregister(&one)), Reply::Done);
+        assert_eq!(weights_after_healing(&mut net), [[0.0; 0]; 3]);
+    }
+}
+
+#[test]
+fn changed_registration_at_former_owner_wins_against_earlier_beat() {
+    for (mut net, one) in [beat_with_lost_reply(), beat_on_other_side()] {
+        assert_eq!(net.request(0, register(&Instance { weight: 2.0, ..one })), Reply::Done);
+        assert_eq!(weights_after_healing(&mut net), [[2.0]; 3]);
+    }
+}
+
+#[test]
+fn beats_after_lost_reply_win_against_expiry_on_responsible_node() {
+    let (mut net, one) = beat_with_lost_reply();
+    for _ in 0..7 {
+        net.wait(BEAT);
+        net.request(0, beat(&one));
+    }
+    assert_eq!((net.shown(0).len(), net.shown(2).len()), (1, 0));
+    assert_eq!(weights_after_healing(&mut net), [[1.0]; 3]);
+}
+
+#[test]
+fn forward_that_expires_in_pause_loses_against_later_deregistration() {
+    let mut net = three();
+    let one = net.client_of(2);
+    net.lossy_links = ISOLATED.to_vec();
+    net.cut(0, 2);
+    net.request(0, register(&one));
+    net.link(0, 2);
+    net.wait(BEAT);
+    net.send(0, beat(&one));
+    net.pause(0);
+    net.wait(BEAT);
+    assert_eq!(net.request(2, deregister(&one)), Reply::Done);
+    net.wait(BEAT);
+    net.resume();
+    net.wait(Duration::from_millis(10));
+    assert_eq!(weights_after_healing(&mut net), [[0.0; 0]; 3]);
+}
+
+#[test]
+fn deregistration_wins_against_registration_that_its_node_lacks() {
+    // n3 gets the deregistration from the client, or from n1.
+    for at in [2, 0] {
+        let mut net = three();
+        let one = net.client_of(2);
+        net.bulk_latency = Duration::from_secs(1);
+        net.cut(0, 2);
+        net.request(0, register(&one));
+        net.link(0, 2);
+        net.wait(Duration::from_millis(10));
+        assert_eq!(net.request(at, deregister(&one)), Reply::Done);
+        assert_eq!(net.shown(at), [""; 0], "at {at}");
+        assert_eq!(weights_after_healing(&mut net), [[0.0; 0]; 3], "at {at}");
+    }
 }
 
 #[test]

@@ -16,7 +16,7 @@ pub enum Consistency {
     Stale,
     /// A state at most this old.
     Bounded(Duration),
-    /// A state that includes everything this connection has read or written.
+    /// A state that includes the log up to the greatest index that was reported to the client.
     Session,
     /// The latest committed state at some moment during the request.
     Linearizable,

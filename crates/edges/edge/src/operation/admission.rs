@@ -185,7 +185,7 @@ impl Requirement {
             if let Some(token) = caller.token {
                 views.access().authenticate(token, now.unix_ms).map_err(NotAdmitted::Token)?;
             }
-            // The views may have advanced since the node's answer, and the client's session must cover what it reads.
+            // The views may have advanced since the node's answer. The client's session gets their current index.
             let current = views.freshness(now, Consistency::Stale, caller.seen);
             freshness.applied = current.map_or(LogIndex(0), |it| it.applied).max(freshness.applied);
         }

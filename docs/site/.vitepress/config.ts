@@ -4,9 +4,14 @@ import { defineConfig, type Plugin } from "vitepress"
 import { repositoryLinks } from "./links"
 import { locales, searchLocales } from "./navigation"
 import { tokenize } from "./search"
+import { recordStories, storyLinks } from "./stories"
 
+const root = fileURLToPath(new URL("../../..", import.meta.url))
 const docs = fileURLToPath(new URL("../..", import.meta.url))
 const site = fileURLToPath(new URL("..", import.meta.url))
+const staticFiles = `${site}.vitepress/cache/static`
+
+recordStories(root, staticFiles)
 
 /** Finds the packages that compiled pages import. Pages are not in the folder with the packages. */
 const packagesOfPages: Plugin = {
@@ -27,9 +32,12 @@ export default defineConfig({
   markdown: {
     // The anchors of the code host, so that links work in both places.
     anchor: { slugify: slug },
-    config: repositoryLinks(docs, process.env.SOURCE_URL),
+    config: (markdown) => {
+      storyLinks(root, docs)(markdown)
+      repositoryLinks(docs, process.env.SOURCE_URL)(markdown)
+    },
   },
-  vite: { plugins: [packagesOfPages] },
+  vite: { plugins: [packagesOfPages], publicDir: staticFiles },
   themeConfig: {
     search: {
       provider: "local",

@@ -264,3 +264,22 @@ fn leaving_node_updates_its_own_view() {
     world.run(Duration::from_millis(300));
     assert!(!world.alive_members(follower).contains(&follower));
 }
+
+/// Bug: a node that restarted while it was cut off had forgotten the last entry of its log, here the floor of a namespace.
+#[test]
+fn floor_survives_restart_without_a_leader() {
+    let (mut world, limit) =
+        (World::cluster(seeded(1), 3, WorldSettings::default(), false), Duration::from_secs(5));
+    world.run(limit);
+    world.publish(0, "a", "old", limit).expect("a reply");
+    let path = "/v1/namespaces/public/consistency";
+    let reply =
+        world.request_json(0, http::Method::PUT, path, r#"{"consistency": "linearizable"}"#, limit);
+    assert!(reply.as_ref().is_some_and(|reply| reply.status.is_success()), "{reply:?}");
+    world.run(Duration::from_secs(1));
+    world.split(&[&[0, 1], &[2]]);
+    world.plan_on(2, world.now(), Fault::Kill);
+    world.run(3 * limit);
+    let reply = world.read_config(2, "a", limit).expect("a reply");
+    assert!(reply.status == 503 && reply.text.contains("linearizable"), "{reply:?}");
+}

@@ -3,7 +3,7 @@
 use crate::{
     DiskJob, Halt, Node, Notice, Output, PeerMessage, PeerPayload, Phase, RESTORED_TABLES,
     command::Entry,
-    planes::{ListedPlane, NodeEvent, each_plane},
+    planes::{Command, ListedPlane, NodeEvent, each_plane},
     proposals::{self, ProposalRefusal},
     reads,
     start::{Initialization, SecretsRequest},
@@ -160,6 +160,7 @@ impl Node {
             Ok(entry) => entry,
             Err(reason) => return self.halt(Halt::permanent(reason)),
         };
+        self.needs_checkpoint |= must_survive_restart(&command);
         let outcome = self.apply_command(index, command);
         // Publish the views before the reply, so a read after the reply returns the written data.
         self.pump_planes();
@@ -203,6 +204,9 @@ impl Node {
             self.rows_flushed = self.applied;
             let rows = std::mem::take(&mut self.rows);
             self.disk(DiskJob::Tables { applied: self.applied, rows });
+            if std::mem::take(&mut self.needs_checkpoint) {
+                self.disk(DiskJob::Checkpoint);
+            }
         }
     }
 
@@ -227,6 +231,13 @@ impl Node {
             }
         }
     }
+}
+
+/// A restarted node does not know that its last entries are committed, and applies them only when a leader says so. A node that
+/// is cut off would then forget that a right was revoked, or that a namespace has a floor. These rare commands get a checkpoint.
+fn must_survive_restart(command: &Command) -> bool {
+    let Command::Access(command) = command else { return false };
+    !matches!(command.change, access::Change::Initialize { .. })
 }
 
 /// Whether this output needs the planes to have the complete replicated state.

@@ -183,6 +183,8 @@ pub struct Node {
     applied: LogIndex,
     /// Last log index whose rows were handed to the disk.
     rows_flushed: LogIndex,
+    /// Whether the next rows for the disk must become durable at once.
+    needs_checkpoint: bool,
     disk_full: bool,
     rows: Vec<Row>,
     outputs: VecDeque<Output>,

@@ -129,6 +129,7 @@ impl Node {
             term: Term(0),
             applied,
             rows_flushed: applied,
+            needs_checkpoint: false,
             disk_full: false,
             rows: Vec::new(),
             outputs: VecDeque::new(),

@@ -158,6 +158,11 @@ impl Guard {
         Self::Login(stale(Right::To(Action::Read, resource), Source::Node))
     }
 
+    /// Requires the permission to administer the server, for an operation on clients or on the node. These are not in the log.
+    pub(crate) fn administer(source: Source) -> Self {
+        Self::Login(stale(Right::To(Action::Write, Resource::Server), source))
+    }
+
     /// Requires a login, for an operation that reads those services for which the caller has the permission.
     pub(crate) fn read_permitted_services() -> Self {
         Self::Login(stale(Right::ToAll(Action::Read, Vec::new()), Source::Registry))

@@ -15,7 +15,6 @@ use crate::{
         response::Response,
     },
 };
-use access::Resource;
 use base::NodeId;
 use edge::{
     NodeResponse,
@@ -52,7 +51,7 @@ fn parse_client_id(text: &str) -> Option<ClientName> {
 }
 
 pub(crate) fn list(_: &Form) -> Result<Operation, ApiError> {
-    Ok(Operation::new(Guard::write(Resource::Server), |_| read_clients(Vec::new())))
+    Ok(Operation::new(Guard::administer(edge::Source::Registry), |_| read_clients(Vec::new())))
 }
 
 /// Reads the pages of this node's registry that follow `clients`.
@@ -239,7 +238,7 @@ impl<'a> SubscriberInfo<'a> {
 
 impl ShowClient {
     fn into_operation(self) -> Operation {
-        Operation::new(Guard::write(Resource::Server), move |context| self.run(context))
+        Operation::new(Guard::administer(edge::Source::Registry), move |context| self.run(context))
     }
 
     fn run(self, context: &Context<'_>) -> Next {

@@ -20,7 +20,6 @@ use crate::{
         response::Response,
     },
 };
-use access::Resource;
 use base::NodeId;
 use edge::{
     ConnectedClient, HostPort, MoveClients,
@@ -83,7 +82,7 @@ fn redirect_address(form: &Form) -> Result<Option<HostPort>, ApiError> {
 
 /// Requires an administrator, because the requests show clients of all namespaces and move them.
 fn guard() -> Guard {
-    Guard::write(Resource::Server)
+    Guard::administer(edge::Source::Node)
 }
 
 fn move_clients(clients: MoveClients) -> Operation {

@@ -21,6 +21,9 @@ fn node_without_majority_refuses_only_reads_with_a_floor() {
     });
     wait_until("the floor is set", || run(&cluster, "ns consistency public auto(2s,50ms)").0 == 0);
     assert!(run(&cluster, "ns get public").1.contains("auto(2000ms,50ms)"));
+    for clients in ["/nacos/v2/ns/client/list", "/nacos/v2/core/loader/current"] {
+        assert_eq!(get(&format!("{clients}?consistency=linearizable")).status, 400, "{clients}");
+    }
     assert_ne!(read("stale").header("x-trine-staleness-ms"), Some("unknown"));
     wait_until("a read is confirmed", || {
         read("auto(2s,500ms)").header("x-trine-consistency") == Some("linearizable")

@@ -1,7 +1,7 @@
 //! Checks that the requests of each config key are linearizable. Uses the search algorithm of Wing and Gong, with
 //! Lowe's cache of visited states (2017).
 //!
-//! Contents are unique in a run, so a read identifies the write that it returns. An acknowledged write takes effect
+//! Contents are usually unique in a run, so a read identifies the write that it returns. An acknowledged write takes effect
 //! between request and reply. A write without a reply takes effect at any later time, or never. These rules also hold
 //! across crashes. So lost writes, reads of uncommitted writes and reads of old content all have the same result: no
 //! valid order exists.
@@ -23,6 +23,9 @@ const STATES_MAX: usize = 400_000;
 
 /// State of a key: the number that `Key` assigns to its content, or `None` if the config does not exist.
 type State = Option<usize>;
+
+/// Number of all contents that nobody has read. Nothing tells them apart.
+const UNREAD: usize = usize::MAX;
 
 #[derive(Clone, Debug)]
 enum Effect {
@@ -72,8 +75,7 @@ impl<'a> Key<'a> {
         for request in epochs.iter().flat_map(|epoch| &epoch.requests) {
             if let ConfigOp::Publish { content, .. } = request.op {
                 let next = key.contents.len();
-                key.contents.insert(content, next);
-                key.md5s.insert(md5_of(content), next);
+                key.md5s.insert(md5_of(content), *key.contents.entry(content).or_insert(next));
             }
         }
         key
@@ -157,8 +159,8 @@ impl<'a> Key<'a> {
     }
 }
 
-/// Removes publishes without a reply whose content was never read, because they may never have taken effect. Removes
-/// nothing if there is a CAS conflict, because such a publish may have caused the conflict.
+/// Removes publishes without a reply whose content was never read, because they may never have taken effect. The
+/// other unread contents become [`UNREAD`]. Changes nothing if there is a CAS conflict, because such a publish may have caused the conflict.
 fn drop_unread(ops: &mut Vec<Op>) {
     let mut read: BTreeSet<usize> = BTreeSet::new();
     let mut conflicts = false;
@@ -175,6 +177,13 @@ fn drop_unread(ops: &mut Vec<Op>) {
             Effect::Publish { content, .. } => op.replied_at.is_some() || read.contains(content),
             Effect::Remove | Effect::Read(_) | Effect::Conflict { .. } => true,
         });
+        for op in ops {
+            if let Effect::Publish { content, .. } = &mut op.effect
+                && !read.contains(content)
+            {
+                *content = UNREAD;
+            }
+        }
     }
 }
 
@@ -233,6 +242,7 @@ impl Search<'_> {
             return false;
         }
         let candidates = self.enabled(&done);
+        let overwritten = self.with_unread(done.clone());
         candidates.into_iter().any(|n| {
             let next = match &self.ops[n].effect {
                 Effect::Publish { content, only_over: None } => Some(*content),
@@ -246,8 +256,19 @@ impl Search<'_> {
                 Effect::Remove => None,
                 Effect::Read(_) | Effect::Conflict { .. } => return false,
             };
-            self.linearize(done.clone().with(n), next)
+            let is_conditional =
+                matches!(self.ops[n].effect, Effect::Publish { only_over: Some(_), .. });
+            self.linearize(if is_conditional { &done } else { &overwritten }.clone().with(n), next)
         })
+    }
+
+    /// Adds the publishes of unread contents that can be next. They can always be ordered right before a write without a
+    /// condition, which hides them. Otherwise the search would try all subsets of concurrent writes.
+    fn with_unread(&self, done: OpSet) -> OpSet {
+        let is_unread = |n: &usize| {
+            matches!(self.ops[*n].effect, Effect::Publish { content: UNREAD, only_over: None })
+        };
+        self.enabled(&done).into_iter().filter(is_unread).fold(done, OpSet::with)
     }
 
     fn with_reply(&self) -> impl Iterator<Item = usize> {
@@ -277,6 +298,22 @@ mod tests {
 
     fn violations(script: &str) -> Vec<String> {
         check(&test_history::configs(script)).violations
+    }
+
+    #[test]
+    fn many_concurrent_writes_and_repeated_contents_are_decided() {
+        let concurrent: String = (0..60).map(|number| format!("1-2 set v{number}; ")).collect();
+        for (script, violations) in [
+            (format!("{concurrent}3-4 get v0"), 0),
+            (format!("{concurrent}3-4 get v0; 5-6 get v1"), 1),
+            ("1-2 set a; 3-4 set a; 5-6 set b; 7-8 get a".to_owned(), 1),
+        ] {
+            let found = check(&test_history::configs(&script)).violations;
+            assert!(
+                found.len() == violations && !found.concat().contains("undecided"),
+                "{found:?}"
+            );
+        }
     }
 
     #[test]

@@ -127,6 +127,10 @@ test('free play by keyboard gives a story that the program replays', async () =>
   await atStep(page, 2)
   expect(await page.locator('.script li').count()).toBe(trace.steps.length)
   expect(await page.locator('.disc.down').count()).toBe(0)
+
+  const reopened = await answerTo<Trace>(page, 'runs', () => page.locator('.script input').setInputFiles(file))
+  expect(reopened.events).toEqual(changed.events)
+  await page.locator('.script .input', { hasText: '> kill n2' }).waitFor()
 })
 
 test('click on a link cuts it, also on a phone', async () => {

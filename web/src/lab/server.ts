@@ -35,6 +35,7 @@ export const server: Source = {
     comparisons.set(key, comparison)
     return comparison
   },
-  cell: ({ text }) => request('runs', { text }),
-  branch: ({ text, seed }, at, line) => request('runs', { text, seed, then: { at, line } }),
+  cell: ({ story, text }) => request('runs', { story, text }),
+  open: (story, text) => request('runs', { story, text }),
+  branch: ({ story, text, seed }, at, line) => request('runs', { story, text, seed, then: { at, line } }),
 }

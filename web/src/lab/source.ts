@@ -13,7 +13,9 @@ export interface Source {
   story(name: string): Promise<Trace>
   comparison(setup: Setup): Promise<Comparison>
   cell(run: Run): Promise<Trace>
-  /** Keeps the story up to `at`, and adds a line. Only a server can run stories. */
+  /** Plays the text of a story. Only a server can run stories. */
+  open?(story: string, text: string): Promise<Trace>
+  /** Keeps the story up to `at`, and adds a line. */
   branch?(trace: Trace, at: number, line: string): Promise<Trace>
 }
 

@@ -70,7 +70,7 @@ export const texts = {
   'words.unaware': ['does not know', '还不知道'],
 
   'play.hint': ['Click a node or a link to step in.', '点击节点或链路即可改写故事。'],
-  'play.recorded': ['A recording. To step in, run “trine lab serve”.', '这是录制的结果。运行“trine lab serve”即可改写故事。'],
+  'play.recorded': ['A recording. To step in, save it and open it in “trine lab serve”.', '这是录制的结果。保存后在“trine lab serve”中打开即可改写故事。'],
   'play.running': ['Running again from here…', '正在从这里重新运行……'],
   'play.changed': ['You changed the story.', '你改写了这个故事。'],
   'play.node': ['Act on {node}', '操作 {node}'],
@@ -86,6 +86,7 @@ export const texts = {
   'play.one_way': ['Cut one way', '单向切断'],
   'play.links': ['Link to', '链路'],
   'play.undo': ['Undo', '撤销'],
+  'play.open': ['Open', '打开'],
   'play.save': ['Save', '保存'],
 
   'logs.title': ['The log of each node', '各节点的日志'],
@@ -167,6 +168,7 @@ export const texts = {
   'measure.bytes': ['Bytes for a write', '每次写入的字节数'],
   'measure.fsyncs': ['Fsyncs for a write', '每次写入的 fsync 次数'],
   'measure.seeds': ['Median and range of {n} {n|seed|seeds}; the lines show the first.', '{n} 个随机种子的中位数和范围；时间线来自第一个种子。'],
+  'measure.about_staleness': ['Staleness is the time since the value that a read returned was replaced; a side that keeps writing keeps it short.', '数据落后时间指读到的值已被取代了多久；持续写入的一侧这个数值会很小。'],
   'measure.limits': ['Virtual time. The simulator has no model of CPU, so it gives no throughput.', '均为虚拟时间。模拟器不模拟 CPU，因此不给出吞吐量。'],
   'choose.title': ['Which one for my data?', '我的数据该用哪一种？'],
   'choose.watch': ['Watch it', '看看它如何工作'],

@@ -62,7 +62,7 @@
     </tbody>
   </table>
   {#if fault.note}<p>{local(fault.note)}</p>{/if}
-  <p>{t('measure.seeds', { n: comparison.seeds.length })} {t('measure.limits')}</p>
+  <p>{t('measure.seeds', { n: comparison.seeds.length })} {t('measure.about_staleness')} {t('measure.limits')}</p>
 </section>
 
 <style>

@@ -9,11 +9,14 @@
     file: string
     /** Time after which the steps come from free play. */
     changedAt?: number
+    /** Plays a story file of the user. */
+    open?: (file: File) => void
     children: Snippet
   }
-  let { player, file, changedAt = Infinity, children }: Props = $props()
+  let { player, file, changedAt = Infinity, open, children }: Props = $props()
 
   let list: HTMLElement
+  let chooser = $state<HTMLInputElement>()
   const trace = $derived(player.recording.trace)
 
   // `scrollIntoView` would move the page, too.
@@ -23,6 +26,12 @@
     list.scrollTop = current.offsetTop - Math.max(0, list.clientHeight - current.offsetHeight) / 2
   })
 
+  function choose({ currentTarget: input }: { currentTarget: HTMLInputElement }) {
+    if (input.files?.[0]) open?.(input.files[0])
+    // Lets the user choose the same file again after an edit.
+    input.value = ''
+  }
+
   function save() {
     const url = URL.createObjectURL(new Blob([trace.text], { type: 'text/plain' }))
     Object.assign(document.createElement('a'), { href: url, download: file }).click()
@@ -31,7 +40,14 @@
 </script>
 
 <section class="script">
-  <header><h2 title={file}>{file}</h2><button onclick={save}>{t('play.save')}</button></header>
+  <header>
+    <h2 title={file}>{file}</h2>
+    {#if open}
+      <input bind:this={chooser} type="file" accept=".txt,text/plain" hidden onchange={choose}>
+      <button onclick={() => chooser?.click()}>{t('play.open')}</button>
+    {/if}
+    <button onclick={save}>{t('play.save')}</button>
+  </header>
   <ol bind:this={list}>
     {#each trace.steps as { at, lines }, step}
       <li class={{ added: at > changedAt }}>
@@ -47,8 +63,8 @@
 
 <style>
   .script { display: flex; flex-direction: column; contain: size; margin-bottom: var(--s3); background: var(--paper); border-radius: var(--round); }
-  header { display: flex; justify-content: space-between; gap: var(--s2); padding: 6px var(--s3); }
-  h2 { font: var(--t-code); font-weight: 600; line-height: 24px; overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
+  header { display: flex; gap: var(--s2); padding: 6px var(--s3); }
+  h2 { flex: 1; font: var(--t-code); font-weight: 600; line-height: 24px; overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
   header button { flex: none; font: var(--t-small); color: var(--ink-2); text-decoration: underline; }
   ol { position: relative; flex: 1; overflow: auto; scrollbar-width: thin; border-block: 1px solid var(--line); }
   li button { position: relative; display: block; width: 100%; min-height: 24px; padding: 3px var(--s1) 3px 30px; outline-offset: -2px; }

@@ -41,7 +41,7 @@
   const trace = $derived(recording.trace)
   const isStage = $derived(router.route.query.get('view') !== 'spacetime')
   const Panel = $derived(PANELS[trace.panel])
-  const file = $derived(`${original.story.replace(/[^\w.-]/g, '-')}.txt`)
+  const file = $derived(`${trace.story.replace(/[^\w.-]/g, '-')}.txt`)
 
   // The address names the step, so that it can be shared.
   $effect(() => {
@@ -53,14 +53,11 @@
   })
   onDestroy(player.halt)
 
-  async function addLine(line: string) {
-    const left = { recording, at: player.now }
+  async function run(work: () => Promise<void>) {
     isRunning = true
     problem = undefined
     try {
-      player.seek(left.at, new Recording(await source.branch!(trace, left.at, line)))
-      earlier = [...earlier, left]
-      player.toggle()
+      await work()
     } catch (error) {
       if (!(error instanceof SourceError)) throw error
       problem = error
@@ -68,6 +65,21 @@
       isRunning = false
     }
   }
+
+  const addLine = (line: string) =>
+    run(async () => {
+      const left = { recording, at: player.now }
+      player.seek(left.at, new Recording(await source.branch!(trace, left.at, line)))
+      earlier = [...earlier, left]
+      player.toggle()
+    })
+
+  const open = (chosen: File) =>
+    run(async () => {
+      const opened = await source.open!(chosen.name.replace(/\.txt$/, ''), await chosen.text())
+      player.seek(opened.steps[0]?.at ?? 0, new Recording(opened))
+      earlier = []
+    })
 
   function undo() {
     const { recording, at } = earlier.at(-1)!
@@ -93,13 +105,13 @@
   }
 </script>
 
-<svelte:head><title>{local(original.title)} · Trine</title></svelte:head>
+<svelte:head><title>{local(trace.title)} · Trine</title></svelte:head>
 <svelte:window onkeydown={press} />
 
 <Controls {player} />
 <header>
   {#if up}<a class="up" href={up} aria-label={t('compare.back')}><Icon name="back" /></a>{/if}
-  <h1>{local(original.title)}</h1>
+  <h1>{local(trace.title)}</h1>
   <span class="grow"></span>
   <div class="tabs">
     <button aria-pressed={isStage} onclick={() => router.update({ view: '' })}>{t('view.stage')}</button>
@@ -115,7 +127,7 @@
   <div class="story" aria-busy={isRunning}>
     <Caption {recording} step={player.step} />
     <Drawing {player} {isStage} {withRoutine} addLine={source.branch && !isRunning ? addLine : undefined} canPlay={source.branch !== undefined} />
-    <Script {player} {file} changedAt={earlier.length > 0 ? Math.min(...earlier.map(({ at }) => at)) : undefined}>
+    <Script {player} {file} open={source.open && open} changedAt={earlier.length > 0 ? Math.min(...earlier.map(({ at }) => at)) : undefined}>
       {#if isRunning}{t('play.running')}
       {:else if earlier.length > 0}{t('play.changed')} <button class="undo" onclick={undo}>{t('play.undo')}</button>
       {:else}{t(source.branch ? 'play.hint' : 'play.recorded')}{/if}
@@ -125,7 +137,7 @@
   </div>
 </div>
 <footer class="command">
-  <span aria-hidden="true">$</span><code>trine lab run {isBuiltIn && earlier.length === 0 ? original.story : file} --seed {trace.seed}</code>
+  <span aria-hidden="true">$</span><code>trine lab run {isBuiltIn && trace === original ? original.story : file} --seed {trace.seed}</code>
 </footer>
 
 <style>

@@ -222,7 +222,8 @@ fn play_all(stories: &[Story]) -> Vec<Run> {
     std::thread::scope(|scope| {
         for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
             scope.spawn(|| {
-                std::iter::from_fn(next).for_each(|(story, run)| *run = Some(story.run(TIME_MAX)))
+                std::iter::from_fn(next)
+                    .for_each(|(story, run)| *run = Some(story.run(TIME_MAX, &|| true)))
             });
         }
     });

@@ -31,7 +31,7 @@ const WAIT_MAX: Duration = Duration::from_secs(60);
 /// Time before each step that acts, so that the picture of the previous caption does not show its effects.
 const STEP_GAP: Duration = Duration::from_micros(10);
 /// Time for which a story goes on after a reader has stepped in.
-const PLAY_ON: &str = "> +6s";
+const PLAY_ON: Duration = Duration::from_secs(6);
 /// Number of colours that the page has for nodes.
 const COLOURS: usize = 9;
 
@@ -52,6 +52,7 @@ pub(crate) struct Played {
 
 struct Player<'a> {
     setup: &'a Setup,
+    is_wanted: &'a dyn Fn() -> bool,
     scene: Box<dyn Scene>,
     /// Time of the scene at which the story begins, and at which it must end.
     start: Instant,
@@ -60,9 +61,8 @@ struct Player<'a> {
     /// Cut directions between machines.
     cut: BTreeSet<(usize, usize)>,
     values_numbered: usize,
-    /// The calls whose answers an `until answer` has printed.
+    /// The calls whose answers an `until answer` or a `count` has printed.
     reported: BTreeSet<usize>,
-    counted: usize,
     measured: reports::Meter,
     announced: Option<Instant>,
     sweep: Vec<SweepRow>,
@@ -78,7 +78,13 @@ impl Story {
     /// Plays the story. A run that fails still has a trace up to the failure.
     #[must_use]
     pub fn play(&self) -> Trace {
-        self.run(TIME_MAX).trace
+        self.play_while(&|| true)
+    }
+
+    /// Plays the story, but fails as soon as nobody wants the result any more.
+    #[must_use]
+    pub fn play_while(&self, is_wanted: &dyn Fn() -> bool) -> Trace {
+        self.run(TIME_MAX, is_wanted).trace
     }
 
     /// The story up to a moment, followed by a step of the reader and some seconds more. Later steps and captions are dropped,
@@ -86,9 +92,14 @@ impl Story {
     ///
     /// # Errors
     /// If the step has a mistake, or does not fit on one line.
-    pub fn branch(&self, at: Duration, step: &str) -> Result<Self, StoryError> {
+    pub fn branch(
+        &self,
+        at: Duration,
+        step: &str,
+        is_wanted: &dyn Fn() -> bool,
+    ) -> Result<Self, StoryError> {
         // A trace has whole microseconds, and a step that ends at this moment must stay.
-        let played = self.run((at + STEP_GAP / 2).min(TIME_MAX)).played;
+        let played = self.run((at + STEP_GAP / 2).min(TIME_MAX), is_wanted).played;
         let mut text = self.transcript(played.iter().map(|played| &played.outputs));
         let waited = at.saturating_sub(played.last().map_or(Duration::ZERO, |played| played.end.0));
         if waited >= STEP_GAP {
@@ -100,12 +111,17 @@ impl Story {
                 why: "a step is one line".to_owned(),
             });
         }
-        Self::parse(&self.name, &format!("{text}> {step}\n{PLAY_ON}\n"))
+        let answers = if self.setup.protocol == Protocol::Gossip { "" } else { "> until answer\n" };
+        let time = PLAY_ON.min(TIME_MAX.saturating_sub(at) / 2);
+        Self::parse(
+            &self.name,
+            &format!("{text}> {step}\n> +{}ms\n{answers}> show\n", time.as_millis()),
+        )
     }
 
     /// Plays the steps that end within this time.
-    pub(crate) fn run(&self, time: Duration) -> Run {
-        let mut player = match Player::new(&self.setup, time) {
+    pub(crate) fn run(&self, time: Duration, is_wanted: &dyn Fn() -> bool) -> Run {
+        let mut player = match Player::new(&self.setup, time, is_wanted) {
             Ok(player) => player,
             Err(why) => {
                 let trace = self.trace(&[], Vec::new(), Vec::new(), vec![why]);
@@ -206,15 +222,18 @@ fn difference(line: &Line, outputs: &[String]) -> Option<String> {
 }
 
 impl<'a> Player<'a> {
-    fn new(setup: &'a Setup, time: Duration) -> Result<Self, String> {
+    fn new(
+        setup: &'a Setup,
+        time: Duration,
+        is_wanted: &'a dyn Fn() -> bool,
+    ) -> Result<Self, String> {
         let mut scene = scene::start(setup)?;
         let (start, measured) = (scene.recorder().now, reports::Meter::read(scene.as_mut()));
-        let (agenda, cut, values_numbered, reported, counted, announced, sweep) =
-            Default::default();
+        let (agenda, cut, values_numbered, reported, announced, sweep) = Default::default();
         let end = start.after(time);
         #[rustfmt::skip]
         let player = Self {
-            setup, scene, start, end, agenda, cut, values_numbered, reported, counted, measured, announced, sweep,
+            setup, is_wanted, scene, start, end, agenda, cut, values_numbered, reported, measured, announced, sweep,
         };
         Ok(player)
     }
@@ -222,15 +241,22 @@ impl<'a> Player<'a> {
     /// Returns the outputs of a step.
     fn play(&mut self, step: &Step) -> Result<Vec<String>, String> {
         if matches!(step, Step::Fault(_) | Step::Request(_) | Step::Every(..)) {
+            // Once a step has acted, `until leader` no longer means the leader of the start.
+            if self.now() == self.start {
+                self.scene.recorder().news.clear();
+            }
             let until = self.now().after(STEP_GAP);
             while self.advance(until)? {}
         }
         match step {
             Step::Setup | Step::SetSeed => {}
-            Step::Fault(fault) => self.inject(fault),
+            Step::Fault(fault) => self.inject(fault)?,
             Step::Request(request) => self.send(request, false),
             Step::Every(interval, request) => self.repeat(*interval, request.clone()),
-            Step::EveryOff => self.end_repeats(),
+            Step::EveryOff => {
+                self.scene.recorder().is_loaded = false;
+                self.cancel(|planned| matches!(planned, Planned::Repeat(..)));
+            }
             Step::Wait(time) => self.wait(*time)?,
             Step::Until(goal) => return self.reach(goal),
             Step::Show => return Ok(self.show()),
@@ -247,6 +273,9 @@ impl<'a> Player<'a> {
 
     /// Processes the next event. Returns false at the time `until`.
     fn advance(&mut self, until: Instant) -> Result<bool, String> {
+        if !(self.is_wanted)() {
+            return Err("the run was cancelled".to_owned());
+        }
         let recorder = self.scene.recorder();
         if recorder.events.len() > EVENTS_MAX || recorder.calls.len() > CALLS_MAX {
             return Err(format!(
@@ -344,11 +373,10 @@ impl<'a> Player<'a> {
         self.agenda.push(next, Planned::Repeat(interval, request));
     }
 
-    fn end_repeats(&mut self) {
-        self.scene.recorder().is_loaded = false;
+    fn cancel(&mut self, is_cancelled: impl Fn(&Planned) -> bool) {
         let mut agenda = std::mem::take(&mut self.agenda);
-        let others = std::iter::from_fn(|| agenda.pop())
-            .filter(|(_, it)| !matches!(it, Planned::Repeat(..)));
+        let others =
+            std::iter::from_fn(|| agenda.pop()).filter(|(_, planned)| !is_cancelled(planned));
         others.for_each(|(at, planned)| self.agenda.push(at, planned));
     }
 

@@ -91,8 +91,11 @@ impl Story {
         } else if line.is_empty() || line.starts_with('#') {
             self.lines.last_mut().map_or(&mut self.head, |last| &mut last.comments).add(line)?;
         } else {
-            let last = self.lines.last_mut().filter(|last| last.step.has_output());
-            let why = "no step before this line has an output: a step begins with `> `";
+            let last = self
+                .lines
+                .last_mut()
+                .filter(|last| last.step.has_output() && !Step::is_forgotten(line, &self.setup));
+            let why = "this is no output of the step before it: a step begins with `> `";
             last.ok_or(why)?.recorded.push(line.to_owned());
         }
         Ok(())

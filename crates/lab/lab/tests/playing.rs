@@ -44,8 +44,8 @@ fn mistake_has_its_line_and_the_nearest_word() {
         let error = Story::parse("test", &text(steps)).expect_err(steps);
         assert!(error.line == line && error.why.contains(why), "{steps}: {error}");
     }
-    let error = Story::parse("test", "> cluster raft 3\nkill n1\n").expect_err("no `>`");
-    assert!(error.line == 2 && error.why.contains("begins with `> `"), "{error}");
+    let error = Story::parse("test", "> cluster raft 3\n> show\nkill n1\n").expect_err("no `>`");
+    assert!(error.line == 3 && error.why.contains("begins with `> `"), "{error}");
     assert_eq!(find_story("bob-tom").expect_err("unknown").nearest, "bob-and-tom");
 }
 
@@ -80,12 +80,12 @@ fn branch_keeps_the_past_and_drops_later_captions() {
     let original = story.play();
     // A reader stands at the end of a passage, or in the middle of one.
     for at in [original.steps[2].at.0, original.steps[2].at.0 + Duration::from_millis(300)] {
-        let branched = story.branch(at, "heal").expect("a valid step").play();
+        let branched = story.branch(at, "heal", &|| true).expect("a valid step").play();
         assert_eq!(branched.failures, [""; 0]);
         assert_eq!(branched.steps[..3], original.steps[..3]);
         assert_eq!(
             captions(&branched)[3..5],
-            ["All links work again.", "`write bob` of Bob succeeds."]
+            ["All links work again.", "Bob's `write bob` succeeds."]
         );
         // The fate of a message may lie in the future.
         let past = |trace: &Trace| {
@@ -98,7 +98,7 @@ fn branch_keeps_the_past_and_drops_later_captions() {
         assert_eq!(past(&branched), past(&original));
         assert!(branched.steps.is_sorted_by(|a, b| a.at < b.at));
     }
-    assert!(story.branch(Duration::ZERO, "heal\n> kill n1").is_err());
+    assert!(story.branch(Duration::ZERO, "heal\n> kill n1", &|| true).is_err());
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn each_cluster_recovers_from_each_fault_twice() {
         [("raft 3", "write"), ("distro 3", "write"), ("slots 3", "write"), ("gossip 5", "announce")]
     {
         let faults = format!(
-            "stop n1; until stopped; start n1; {write} n2; until agreed; kill n2; pause n3 1s; cut n1 -> n3; {write} n1; +1s; \
+            "stop n1; start n1; {write} n2; until agreed; kill n2; pause n3 1s; cut n1 -> n3; {write} n1; +1s; \
              heal; start n2; {write} n3; until agreed"
         );
         let trace = play(&format!("cluster {cluster}; {faults}; {faults}"));
@@ -127,4 +127,35 @@ fn clean_stop_of_the_leader_needs_no_election_timeout() {
     };
     assert!(time("stop") < Duration::from_millis(1200));
     assert!(time("kill") > Duration::from_millis(1900));
+}
+
+#[test]
+fn first_leader_is_no_news_after_a_fault() {
+    assert!(!play("cluster raft 3; kill n1; until leader").text.contains("n1 leader"));
+}
+
+#[test]
+fn fault_must_fit_the_state_of_the_process() {
+    assert_eq!(
+        play("cluster gossip 3; start n1").failures,
+        ["line 2 `> start n1`: n1 runs already"]
+    );
+    let trace = play("cluster gossip 3; pause n2 1s; kill n2; start n2; pause n2 9s; +2s; stop n2");
+    assert_eq!(trace.failures, ["line 7 `> stop n2`: n2 is paused: wait, or kill it"]);
+}
+
+#[test]
+fn checkers_accept_concurrent_writes_and_spare_nodes() {
+    for steps in [
+        "cluster raft 3; kill n1; every 50ms write n2; every 50ms write n3; +800ms; every off; +4s; read n2; until answer",
+        "cluster raft 3+2; split n4 n5; start n4 n5; split n3; +100ms; write n1 a; until answer",
+    ] {
+        assert_eq!(play(steps).failures, [""; 0]);
+    }
+}
+
+#[test]
+fn unwanted_run_ends() {
+    let trace = find_story("sally").expect("a story").play_while(&|| false);
+    assert!(trace.failures[0].ends_with("the run was cancelled"));
 }

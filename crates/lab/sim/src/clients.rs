@@ -11,6 +11,7 @@ mod reader;
 mod servers;
 mod udp;
 
+pub use self::reader::parse_level_answer;
 pub(crate) use self::{
     beat::BeatClient,
     config::{ConfigClient, md5_of},

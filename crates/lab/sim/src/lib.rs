@@ -115,7 +115,8 @@ pub use cache::{
 };
 pub use check::{Findings, check, violations};
 pub use clients::{
-    BeatWorkload, ConfigWorkload, LevelAnswer, LevelRead, LevelResult, LockWorkload, NamingWorkload,
+    BeatWorkload, ConfigWorkload, LevelAnswer, LevelRead, LevelResult, LockWorkload,
+    NamingWorkload, parse_level_answer,
 };
 pub use faults::{DiskFile, Drill, Fault, NetworkFault, PlantedBug};
 pub use history::{

@@ -51,8 +51,8 @@ impl Default for Simulator {
 impl Simulator {
     pub(super) async fn run(&self, request: RunRequest) -> Result<String, LabError> {
         let permit = Arc::clone(&self.runs).acquire_owned().await.expect("it is never closed");
-        on_thread(move || {
-            let trace = request.into_story()?.play();
+        on_thread(move |is_wanted| {
+            let trace = request.into_story(is_wanted)?.play_while(is_wanted);
             drop(permit);
             Ok(serde_json::to_string(&trace).expect("a trace has text keys"))
         })
@@ -64,7 +64,7 @@ impl Simulator {
         if let Some(json) = known.get(&request) {
             return Ok(json.clone());
         }
-        on_thread(move || {
+        on_thread(move |_| {
             let comparison = lab::compare(request.nodes, request.network).map_err(invalid)?;
             let json = serde_json::to_string(&comparison).expect("a comparison has text keys");
             Ok(known.entry(request).or_insert(json).clone())
@@ -74,7 +74,7 @@ impl Simulator {
 }
 
 impl RunRequest {
-    fn into_story(self) -> Result<Story, LabError> {
+    fn into_story(self, is_wanted: &dyn Fn() -> bool) -> Result<Story, LabError> {
         let story = match (&self.story, &self.text) {
             (name, Some(text)) => {
                 Story::parse(name.as_deref().unwrap_or("story"), text).map_err(invalid)?
@@ -99,7 +99,7 @@ impl RunRequest {
         let at = at.ok_or_else(|| {
             invalid(format!("`at` must be from 0 to {} ms", TIME_MAX.as_millis()))
         })?;
-        story.branch(at, &line).map_err(invalid)
+        story.branch(at, &line, is_wanted).map_err(invalid)
     }
 }
 
@@ -113,15 +113,17 @@ fn invalid(why: impl ToString) -> LabError {
     )
 }
 
-/// A blocking task of tokio would delay the end of the process until the run has ended. A thread does not.
+/// A blocking task of tokio would delay the end of the process until the run has ended. A thread does not. `work`
+/// can ask whether the client still waits.
 async fn on_thread(
-    work: impl FnOnce() -> Result<String, LabError> + Send + 'static,
+    work: impl FnOnce(&dyn Fn() -> bool) -> Result<String, LabError> + Send + 'static,
 ) -> Result<String, LabError> {
     let (sender, receiver) = oneshot::channel();
     // If the thread does not start or panics, the sender is dropped. If the client has left, nobody receives.
-    let _ = std::thread::Builder::new()
-        .name("lab".to_owned())
-        .spawn(move || sender.send(work()).is_ok());
+    let _ = std::thread::Builder::new().name("lab".to_owned()).spawn(move || {
+        let result = work(&|| !sender.is_closed());
+        sender.send(result).is_ok()
+    });
     receiver.await.unwrap_or_else(|_| {
         let (why, next) = (
             "its thread has ended early; the log says why",

@@ -99,14 +99,16 @@ fn share(spans: &[Span]) -> f64 {
         / (until - from)
 }
 
-/// A pause begins when the next success is due.
+/// A pause begins when the next success is due, or with the fault if that is earlier.
 fn pauses(calls: &[Call]) -> Vec<Span> {
     let mut times: Vec<Duration> =
         calls.iter().filter_map(success).map(|(at, _)| at.min(LENGTH)).collect();
     times.extend([Duration::ZERO, LENGTH]);
     times.sort();
     let gaps = times.windows(2).filter(|pair| pair[1] - pair[0] > PAUSE_MIN);
-    gaps.map(|pair| span(pair[0] + INTERVAL, pair[1], "refused")).collect()
+    let begin =
+        |last: Duration| if last < FROM { FROM.min(last + INTERVAL) } else { last + INTERVAL };
+    gaps.map(|pair| span(begin(pair[0]), pair[1], "refused")).collect()
 }
 
 /// If a read has returned a replaced value: the time since the acknowledgement of the first write that replaced it. This uses
@@ -194,9 +196,9 @@ fn summary(names: &[Text], sides: &[Side], lost: Spread) -> Text {
     let pause = writing.iter().map(|(_, side)| 1.0 - side.writes.median).fold(0.0, f64::max)
         * (UNTIL - FROM).as_secs_f64();
     let (en, zh) = match writing[..] {
-        [] => ("No writes".to_owned(), "无法写入".to_owned()),
+        [] => ("Writes stop".to_owned(), "写入停止".to_owned()),
         [(name, _)] if sides.len() > 1 => {
-            (format!("Writes only at: {}", name.en), format!("只有{}可写", name.zh))
+            (format!("Writes go on only at: {}", name.en), format!("只有{}能持续写入", name.zh))
         }
         _ if pause > 0.0 => (format!("A pause of {pause:.1} s"), format!("暂停 {pause:.1} 秒")),
         _ => ("No pause".to_owned(), "没有暂停".to_owned()),

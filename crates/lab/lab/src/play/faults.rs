@@ -9,7 +9,7 @@ use base::Duration;
 use std::collections::BTreeSet;
 
 impl Player<'_> {
-    pub(super) fn inject(&mut self, fault: &Fault) {
+    pub(super) fn inject(&mut self, fault: &Fault) -> Result<(), String> {
         let setup = self.setup;
         let machine = |node: &Node| setup.machine(*node);
         let is_between =
@@ -39,9 +39,13 @@ impl Player<'_> {
             }
             Fault::SlowDisk(node, time) => self.set_disk_time(machine(node), Some(*time)),
             Fault::Process(nodes, change) => {
-                nodes.iter().for_each(|node| self.change_process(*node, *change))
+                let machines: BTreeSet<usize> = nodes.iter().map(machine).collect();
+                machines
+                    .into_iter()
+                    .try_for_each(|machine| self.change_process(machine, *change))?;
             }
         }
+        Ok(())
     }
 
     /// All directions between two machines.
@@ -101,21 +105,32 @@ impl Player<'_> {
         }
     }
 
-    /// A change that does not fit the state of the process does nothing, like `kill` for a process that has ended.
-    fn change_process(&mut self, node: Node, change: ProcessChange) {
-        let machine = self.setup.machine(node);
-        match (change, self.scene.recorder().states[&node].process) {
+    /// A clean stop takes time, and its step ends with the process.
+    fn change_process(&mut self, machine: usize, change: ProcessChange) -> Result<(), String> {
+        let node = Node::new(machine);
+        let process = move |this: &mut Self| this.scene.recorder().states[&node].process;
+        match (change, process(self)) {
             (ProcessChange::Pause(time), Process::Up) => {
                 self.set_processes(machine, Process::Up, Process::Paused);
                 let end = self.now().after(time);
                 self.agenda.push(end, Planned::Resume(machine));
             }
+            (ProcessChange::Kill, Process::Paused) => {
+                self.cancel(
+                    |planned| matches!(planned, Planned::Resume(paused) if *paused == machine),
+                );
+            }
             (ProcessChange::Start, Process::Stopped)
-            | (ProcessChange::Stop, Process::Up)
-            | (ProcessChange::Kill, Process::Up | Process::Paused) => {}
-            _ => return,
+            | (ProcessChange::Stop | ProcessChange::Kill, Process::Up) => {}
+            (_, Process::Up) => return Err(format!("{node} runs already")),
+            (_, Process::Paused) => return Err(format!("{node} is paused: wait, or kill it")),
+            (_, Process::Stopped) => return Err(format!("{node} does not run")),
         }
         self.scene.change_process(machine, change);
+        if change == ProcessChange::Stop {
+            self.wait_for(|this| (process(this) == Process::Stopped).then(Vec::new))?;
+        }
+        Ok(())
     }
 
     pub(super) fn set_processes(&mut self, machine: usize, from: Process, to: Process) {

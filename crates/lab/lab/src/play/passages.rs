@@ -3,13 +3,14 @@
 
 use super::Played;
 use crate::{
-    story::Story,
+    story::{Step, Story},
     trace::{Event, EventKind, Health, Listing, Node, Outcome, Passage, Process, Text, Time},
 };
 use base::Duration;
 
 /// Maximum number of passages with stock sentences. The last passage covers the rest.
 const STOCK_MAX: usize = 40;
+const STATES_BYTES_MAX: usize = 90;
 /// Events within this time share a passage, which has the sentence of the last one.
 const SAME_MOMENT: Duration = Duration::from_micros(500);
 
@@ -43,11 +44,7 @@ pub(super) fn cut(story: &Story, played: &[Played], events: &[Event]) -> Vec<Pas
     }
     let mut stock = stock_sentences(events, passages.last().map(|passage| passage.at));
     if stock.last().is_none_or(|(at, _)| *at < begin) {
-        let say = Text::new(
-            format!("The run ends at {begin}. Step in to go on."),
-            format!("运行在 {begin} 结束。可以继续操作。"),
-        );
-        stock.push((begin, say));
+        stock.push((begin, last_sentence(story, played)));
     }
     for (at, say) in stock {
         let count = open.iter().take_while(|(begun, _)| *begun < at || at == begin).count();
@@ -59,6 +56,21 @@ pub(super) fn cut(story: &Story, played: &[Played], events: &[Event]) -> Vec<Pas
         });
     }
     passages
+}
+
+/// Repeats the state of the nodes, if the last step has shown it and it fits into a caption.
+fn last_sentence(story: &Story, played: &[Played]) -> Text {
+    let shown =
+        story.lines.iter().zip(played).next_back().filter(|(line, _)| line.step == Step::Show);
+    let states = shown
+        .map(|(_, played)| played.outputs.join("`; `"))
+        .filter(|it| it.len() <= STATES_BYTES_MAX);
+    match states {
+        Some(states) => {
+            Text::new(format!("In the end: `{states}`."), format!("最终状态：`{states}`。"))
+        }
+        None => Text::new("The run ends here. Step in to go on.", "运行到此结束。可以继续操作。"),
+    }
 }
 
 fn stock_sentences(events: &[Event], after: Option<Time>) -> Vec<(Time, Text)> {
@@ -104,7 +116,7 @@ fn sentence(event: &Event, events: &[Event]) -> Option<Text> {
             };
             let colon = if text.is_empty() { ("", "") } else { (":", "：") };
             (
-                format!("`{request}` of {client} {en}{}{text}.", colon.0),
+                format!("{client}'s `{request}` {en}{}{text}.", colon.0),
                 format!("{client} 的 `{request}` {zh}{}{text}。", colon.1),
             )
         }

@@ -66,37 +66,25 @@ impl Player<'_> {
         Some(outputs)
     }
 
-    /// The outcomes of each client's repeated requests since the last count.
+    /// The outcomes of each client's repeated requests that were answered since the last count.
     pub(super) fn count(&mut self) -> Vec<String> {
-        let calls = &self.scene.recorder().calls;
-        let mut clients: BTreeMap<&str, (BTreeMap<Option<Outcome>, usize>, usize)> =
-            BTreeMap::new();
-        for call in &calls[std::mem::replace(&mut self.counted, calls.len())..] {
-            if !call.routine {
-                continue;
+        let mut clients: BTreeMap<&str, (BTreeMap<Outcome, usize>, usize)> = BTreeMap::new();
+        for (id, call) in self.scene.recorder().calls.iter().enumerate() {
+            if let Some((_, answer)) =
+                call.answer.as_ref().filter(|_| call.routine && self.reported.insert(id))
+            {
+                let (outcomes, dead_tried) = clients.entry(&call.client).or_default();
+                *outcomes.entry(answer.outcome).or_default() += 1;
+                *dead_tried += answer.dead_tried;
             }
-            let (outcomes, dead_tried) = clients.entry(&call.client).or_default();
-            let answer = call.answer.as_ref().map(|(_, answer)| answer);
-            *outcomes.entry(answer.map(|answer| answer.outcome)).or_default() += 1;
-            *dead_tried += answer.map_or(0, |answer| answer.dead_tried);
         }
-        let describe = |(client, (outcomes, dead_tried)): (
-            &str,
-            (BTreeMap<Option<Outcome>, usize>, usize),
-        )| {
-            let describe = |(outcome, count): (Option<Outcome>, usize)| {
-                outcome.map_or_else(
-                    || format!("{count} pending"),
-                    |outcome| format!("{count} {outcome}"),
-                )
-            };
+        let lines = clients.into_iter().map(|(client, (outcomes, dead_tried))| {
+            let outcomes =
+                outcomes.into_iter().map(|(outcome, count)| format!("{count} {outcome}"));
             let dead = (dead_tried > 0).then(|| format!("dead instances tried: {dead_tried}"));
-            format!(
-                "{client}: {}",
-                outcomes.into_iter().map(describe).chain(dead).collect::<Vec<_>>().join(", ")
-            )
-        };
-        clients.into_iter().map(describe).collect()
+            format!("{client}: {}", outcomes.chain(dead).collect::<Vec<_>>().join(", "))
+        });
+        lines.collect()
     }
 
     /// The costs since the last measure. Periodic messages, such as heartbeats, do not count.

@@ -6,7 +6,7 @@ use super::{Scene, around, logs::Logs, registry::Registry, stores::Stores};
 use crate::{
     recorder::{Label, Recorder},
     story::{Operation, ProcessChange, Request, Setup},
-    trace::{Client, Fate, Node, Process, Protocol},
+    trace::{Client, Fate, Node, Process, Protocol, Time},
 };
 use base::{Duration, Instant, LogIndex, NodeId};
 use bytes::Bytes;
@@ -16,14 +16,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Time for a durable write, minimum and maximum.
 const DISK_TIME: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(2));
-const LOOPBACK_TIME: Duration = Duration::from_micros(100);
+/// Time from a client to the node or store on its own machine.
+pub(super) const LOOPBACK_TIME: Duration = Duration::from_micros(100);
 const FORMATION_TIME_MAX: Duration = Duration::from_secs(60);
 /// Time in which a new cluster writes its last entries, such as the names of its nodes.
 const SETTLE_TIME: Duration = Duration::from_millis(500);
 /// Maximum time for which a stopping node hands over its work.
 const LEAVE_TIME_MAX: Duration = Duration::from_secs(10);
-/// Checkers of `sim` that hold under all faults of a story. The others assume the clients of `sim`, or a fast disk.
-const CHECKERS: [&str; 6] = ["leaders", "replicas", "formed", "minority", "linear", "views"];
 
 /// Continues the work of a client with the response of a node; `None` if the node's process has ended.
 type Continuation = Box<dyn FnOnce(&mut Cluster, Option<http::Response<Bytes>>)>;
@@ -90,7 +89,7 @@ impl Cluster {
     }
 
     /// Converts a time on the clock of a node's machine.
-    pub(super) fn story_time(&self, node: Node, instant: Instant) -> crate::trace::Time {
+    pub(super) fn story_time(&self, node: Node, instant: Instant) -> Time {
         let now = self.world.clocks(self.world_machine(node)).instant;
         let started = self.world.now().since(Instant::START) - now.since(Instant::START);
         self.recorder.time_of(instant.after(started))
@@ -226,6 +225,28 @@ impl Cluster {
         }
     }
 
+    /// Whether the checker of `sim` that reports this violation is right under all that a story can do. The other checkers
+    /// assume the clients of `sim`, or a fast disk.
+    fn applies(&self, violation: &str) -> bool {
+        let mut values = BTreeSet::new();
+        let mut written = self
+            .recorder
+            .calls
+            .iter()
+            .filter_map(|call| call.written.as_ref())
+            .flat_map(|it| it.split(','));
+        match violation.split(':').next().unwrap_or_default() {
+            "leaders" | "replicas" | "formed" | "linear" | "views" => true,
+            // It counts machines, and a machine that has not joined yet is no voter.
+            "minority" => self.setup.founders == self.setup.machines,
+            // It recognizes a write by its value, and does not know a slow disk as a fault.
+            "floors" => {
+                !violation.ends_with("without a fault") && written.all(|value| values.insert(value))
+            }
+            _ => false,
+        }
+    }
+
     fn endpoint(&self, machine: usize) -> Endpoint {
         Endpoint::Machine(self.machines[machine])
     }
@@ -332,10 +353,20 @@ impl Scene for Cluster {
     }
 
     fn violations(&self) -> Vec<String> {
-        let mut violations = sim::violations(self.world.history());
-        violations
-            .retain(|found| found.split(':').next().is_some_and(|name| CHECKERS.contains(&name)));
-        [self.world.violations(), &self.stores.violations, &violations].concat()
+        let mut found = sim::violations(self.world.history());
+        found.retain(|violation| self.applies(violation));
+        found.extend_from_slice(self.world.violations());
+        // `sim` has other names for the machines, and counts the time since they were switched on.
+        let machines = (0..self.machines.len())
+            .map(|it| format!("{} is m{}", Node::new(it), self.machines[it]));
+        let begin = Time(self.world.now().since(Instant::START) - self.recorder.time().0);
+        let legend =
+            format!("{}; the story begins at {begin}", machines.collect::<Vec<_>>().join(", "));
+        found
+            .iter()
+            .map(|violation| format!("{violation} ({legend})"))
+            .chain(self.stores.violations.clone())
+            .collect()
     }
 }
 

@@ -1,6 +1,6 @@
 //! Raft: clients that write and read configs, and the roles, timers, logs and messages of the nodes.
 
-use super::cluster::{Cluster, escaped, http_request, json};
+use super::cluster::{Cluster, LOOPBACK_TIME, escaped, http_request, json};
 use crate::{
     recorder::{Answer, Label, Weight},
     trace::{Client, EventKind, LogEntry, Node, Outcome, Role, Time},
@@ -229,13 +229,21 @@ impl Cluster {
             level.map(|level| format!("?consistency={}", escaped(level))).unwrap_or_default();
         let request =
             http_request(Method::GET, &format!("/v1/configs/{key}{query}"), String::new());
-        let shows_level = level.is_some();
+        let demand = level.map(|level| level.parse().expect("the parser has checked it"));
+        let (key, arrived) = (key.to_owned(), self.world.now().after(LOOPBACK_TIME));
         self.call(server.node, request, move |this, response| {
+            let answer = response
+                .as_ref()
+                .and_then(|response| sim::parse_level_answer(this.world.now(), response));
+            if let Some(demand) = demand.filter(|_| answer.is_some()) {
+                let read = sim::LevelRead { key, demand, seen: 0, arrived, answer };
+                this.add_history(id, ClientEvent::LevelRead(Box::new(read)));
+            }
             let (answer, outcome) = match response {
                 Some(response)
                     if [StatusCode::OK, StatusCode::NOT_FOUND].contains(&response.status()) =>
                 {
-                    content(&response, shows_level)
+                    content(&response, demand.is_some())
                 }
                 Some(response) => refusal(&response),
                 None => (Answer::no_node(), sim::Outcome::Unknown),

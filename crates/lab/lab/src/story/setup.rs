@@ -1,10 +1,11 @@
 //! The steps that describe what runs: `cluster`, `set` and `client`.
 
+use super::Operation;
 use super::words::{self, Words};
 use crate::trace::{Client, Node, Protocol};
 use base::Duration;
 use sim::CacheLayout;
-use std::ops::RangeInclusive;
+use std::{collections::BTreeSet, ops::RangeInclusive};
 
 pub(super) const NO_CLUSTER: &str = "a story begins with a cluster, such as `> cluster raft 3`";
 
@@ -17,6 +18,8 @@ const STORE_MACHINES: RangeInclusive<u64> = 3..=7;
 const LONE_PRIMARIES: RangeInclusive<u64> = 3..=4;
 const GOSSIP_NODES: RangeInclusive<u64> = 2..=100;
 const CLIENTS_MAX: usize = 8;
+/// Maximum number of instances and keys. Each instance beats, and each step of a node reads all its records.
+const NAMES_MAX: usize = 24;
 pub(super) const LATENCY: RangeInclusive<Duration> =
     Duration::from_micros(100)..=Duration::from_secs(2);
 
@@ -42,6 +45,8 @@ pub(crate) struct Setup {
     /// Whether a step has acted. From then on, `set` would come too late.
     pub(super) has_begun: bool,
     pub(super) has_sweep: bool,
+    /// Names of the instances and keys that steps write.
+    names: BTreeSet<String>,
 }
 
 impl Default for Setup {
@@ -59,6 +64,7 @@ impl Default for Setup {
             loss_percent: 0,
             has_begun: false,
             has_sweep: false,
+            names: BTreeSet::new(),
         }
     }
 }
@@ -134,6 +140,22 @@ impl Setup {
             return Err(format!("a story has at most {CLIENTS_MAX} clients"));
         }
         self.clients.push(client);
+        Ok(())
+    }
+
+    pub(super) fn count_names(&mut self, operation: &Operation) -> Result<(), String> {
+        match operation {
+            Operation::Write(changes) => {
+                self.names.extend(changes.iter().map(|(key, _)| key.clone()))
+            }
+            Operation::Register { instance, .. } | Operation::Deregister(instance) => {
+                self.names.extend([instance.clone()])
+            }
+            _ => {}
+        }
+        if self.names.len() > NAMES_MAX {
+            return Err(format!("a story has at most {NAMES_MAX} instances and keys"));
+        }
         Ok(())
     }
 

@@ -143,6 +143,9 @@ impl Step {
             None => Self::read(read_verb(&mut words, setup)?, &mut words, setup)?,
         };
         words.end()?;
+        if let Self::Request(request) | Self::Every(_, request) = &step {
+            setup.count_names(&request.operation)?;
+        }
         setup.has_begun |= !matches!(step, Self::Setup | Self::SetSeed);
         if setup.has_begun && setup.nodes.is_empty() {
             return Err(NO_CLUSTER.to_owned());
@@ -187,6 +190,13 @@ impl Step {
             ));
         }
         Ok(Self::Sweep(sizes.into_iter().map(|size| size as usize).collect()))
+    }
+
+    /// Whether a line without `>` begins like a step. No output does, unless a client has such a name.
+    pub(super) fn is_forgotten(line: &str, setup: &Setup) -> bool {
+        let word = line.split(' ').next().unwrap_or_default();
+        (word.starts_with('+') || verbs(setup.protocol).contains(&word))
+            && setup.callers().all(|it| it.id != word)
     }
 
     pub(crate) fn has_output(&self) -> bool {
@@ -305,11 +315,13 @@ fn read_read(words: &mut Words<'_>, setup: &Setup) -> Result<Operation, String> 
         if setup.protocol != Protocol::Raft {
             return Err("only `cluster raft` has levels of consistency".to_owned());
         }
-        // The node judges the times in parentheses.
         let name = level.split('(').next().unwrap_or_default();
         Words::new(name)
             .one_of("a level", &["stale", "bounded", "session", "linearizable", "auto"])?;
-        Ok(level.to_owned())
+        let is_valid = level.parse::<base::Demand>().is_ok();
+        is_valid.then(|| level.to_owned()).ok_or(format!(
+            "`{level}` is not a level: write it like `bounded(2s)` or `auto(2s,50ms)`"
+        ))
     })?;
     Ok(Operation::Read { key, consistency })
 }

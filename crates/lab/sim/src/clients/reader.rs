@@ -192,7 +192,7 @@ impl Reader {
         if call != self.call {
             return;
         }
-        let Some(answer) = parse(now, response) else {
+        let Some(answer) = parse_level_answer(now, response) else {
             let what = format!("a read was answered with {response:?}");
             return self.events.push_back(ClientEvent::Contradiction(what));
         };
@@ -234,7 +234,9 @@ impl Reader {
 }
 
 /// `None` if the response lacks a header, or is an error that no read should get.
-fn parse(at: Instant, response: &http::Response<Bytes>) -> Option<LevelAnswer> {
+/// Reads the response to a read of `/v1/configs/…`. `None` if it is neither data nor a refusal for lack of freshness.
+#[must_use]
+pub fn parse_level_answer(at: Instant, response: &http::Response<Bytes>) -> Option<LevelAnswer> {
     let header = |name| response.headers().get(name)?.to_str().ok();
     let [level, staleness, index, _] = FRESHNESS_HEADERS.map(header);
     let body: Value = serde_json::from_slice(response.body()).ok()?;

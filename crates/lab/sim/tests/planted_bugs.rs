@@ -7,7 +7,11 @@ use sim::{PlantedBug, Report, run};
 const SEEDS_MAX: u64 = 10;
 
 /// Bugs that need several nodes. `planted_peers.rs` tests them.
-const CLUSTER_BUGS: [&str; 22] = [
+const CLUSTER_BUGS: [&str; 26] = [
+    "staleness-from-heartbeat",
+    "staleness-from-end-of-round",
+    "read-budget-ignored",
+    "index-ahead-of-views",
     "snapshot-rows-lost",
     "tables-ahead-of-log",
     "identity-not-written",

@@ -1,6 +1,6 @@
 //! `trine dev --demo`.
 
-use super::DEV;
+use super::start_dev;
 use crate::harness::{Home, Server, wait_until};
 
 /// Waits until the output of a command contains a text.
@@ -10,7 +10,7 @@ fn wait_shown(dev: &Server, line: &str, text: &str) {
 
 #[test]
 fn demo_fills_every_page_and_survives_faults() {
-    let dev = Server::start(&Home::new(), &format!("{DEV} --demo"));
+    let dev = start_dev("--demo");
     for (line, text) in [
         ("instance list orders", "192.0.2.23:8080"),
         ("service subscribers stock", "127.0.0.1"),

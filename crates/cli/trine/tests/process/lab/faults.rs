@@ -1,7 +1,7 @@
 //! Faults in `trine dev`. Each test recovers from one fault, and then causes another.
 
-use super::{DEV, send};
-use crate::harness::{Home, Server, http::exchange, redis, wait_until};
+use super::{send, start_dev};
+use crate::harness::{Server, http::exchange, redis, wait_until};
 use serde_json::{Value, json};
 use std::{io::ErrorKind, net::SocketAddr, net::TcpStream};
 
@@ -10,7 +10,7 @@ struct Dev(Server);
 
 impl Dev {
     fn start(options: &str) -> Self {
-        Self(Server::start(&Home::new(), &format!("{DEV} {options}")))
+        Self(start_dev(options))
     }
 
     fn lab(&self, line: &str) -> Value {

@@ -79,6 +79,21 @@ class Server:
         (folder / "bin").mkdir()
         (folder / "bin/trine").symlink_to(binary)
         (folder / "work").mkdir()
+        # While n1 is down, commands look for the lab one port below it. Another program may have that port.
+        while int((ports := self.start(binary, folder))[-1]) + 1 != int(ports[0]):
+            self.stop()
+        self.ports = dict(zip(PORTS_IN_PAGES, ports, strict=True))
+        self.environment = {
+            "PATH": f"{folder}/bin:{os.environ['PATH']}",
+            "HOME": str(folder),
+            "LANG": "C.UTF-8",
+            "TERM": "xterm",
+            "NO_COLOR": "1",
+            "TRINE_SERVER": f"http://127.0.0.1:{ports[0]}",
+        }
+
+    def start(self, binary: Path, folder: Path) -> list[str]:
+        """Returns the real ports, in the order of those in the pages."""
         log = folder / "server.log"
         listen = ["--listen-api", "127.0.0.1:0", "--listen-peer", "127.0.0.1:0", "--listen-redis", "127.0.0.1:0"]
         with log.open("w") as output:
@@ -90,16 +105,7 @@ class Server:
                 self.process.kill()
                 raise RuntimeError(f"trine dev did not start:\n{log.read_text()}")
             time.sleep(0.1)
-        ports = [port for kind in ("nacos", "redis", "lab") for port in re.findall(rf"{kind} +(?:http://)?127\.0\.0\.1:(\d+)", log.read_text())]
-        self.ports = dict(zip(PORTS_IN_PAGES, ports, strict=True))
-        self.environment = {
-            "PATH": f"{folder}/bin:{os.environ['PATH']}",
-            "HOME": str(folder),
-            "LANG": "C.UTF-8",
-            "TERM": "xterm",
-            "NO_COLOR": "1",
-            "TRINE_SERVER": f"http://127.0.0.1:{ports[0]}",
-        }
+        return [port for kind in ("nacos", "redis", "lab") for port in re.findall(rf"{kind} +(?:http://)?127\.0\.0\.1:(\d+)", log.read_text())]
 
     def run(self, script: str) -> tuple[int, str]:
         """Runs a script in a terminal. Returns its exit code and output, both with the ports of the pages."""

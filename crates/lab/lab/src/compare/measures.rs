@@ -8,7 +8,7 @@ use super::{
 use crate::{
     play::{Played, Run},
     recorder::{Answer, Call},
-    trace::{EventKind, Fate, Message, Node, Outcome, Protocol, Text, Time, Trace},
+    trace::{EventKind, Fate, Message, Node, Outcome, Protocol, Text, Trace},
 };
 use base::Duration;
 use std::collections::BTreeSet;
@@ -144,8 +144,8 @@ fn stale_spans(reads: &[Call], all: &[Call]) -> Vec<Span> {
 /// Number of writes that were acknowledged until the end of the fault, and never reached the node whose data prevails. Later
 /// writes would hide such a loss from readers.
 fn undone(run: &Run) -> usize {
-    let Some((node, until)) = prevailing(&run.trace) else { return 0 };
-    let held = held_values(&run.trace, node, until);
+    let Some(node) = prevailing(&run.trace) else { return 0 };
+    let held = held_values(&run.trace, node);
     let is_own = |call: &Call| run.trace.protocol == Protocol::Slots && call.node == node;
     let acknowledged = run
         .calls
@@ -157,9 +157,8 @@ fn undone(run: &Run) -> usize {
         .count()
 }
 
-/// The last leader, the owner of the newest record at the end of the fault, or the last primary. A store that was promoted
-/// has accepted nothing from its former primary since, so the time of the promotion is returned with it.
-fn prevailing(trace: &Trace) -> Option<(Node, Time)> {
+/// The last leader, the owner of the newest record at the end of the fault, or the last primary.
+fn prevailing(trace: &Trace) -> Option<Node> {
     let has_key = |(first, last): &(u16, u16)| {
         trace.key.as_ref().is_some_and(|key| (*first..=*last).contains(&key.slot))
     };
@@ -172,14 +171,12 @@ fn prevailing(trace: &Trace) -> Option<(Node, Time)> {
         };
         Some((rank, event.at, node))
     });
-    claims.max().map(|(_, at, node)| (node, at))
+    claims.max().map(|(_, _, node)| node)
 }
 
-/// The values that a node has committed, stored as a record, or received as a replica before the time `promoted`.
-fn held_values(trace: &Trace, node: Node, promoted: Time) -> BTreeSet<&str> {
-    let is_received = |it: &Message| {
-        (it.name, it.to, it.fate) == ("SET", node, Fate::Arrived) && it.end < promoted
-    };
+/// The values that a node has committed, stored as a record, or received as a replica.
+fn held_values(trace: &Trace, node: Node) -> BTreeSet<&str> {
+    let is_received = |it: &Message| (it.name, it.to, it.fate) == ("SET", node, Fate::Arrived);
     let values = trace.events.iter().filter_map(|event| match &event.kind {
         EventKind::Commit { value, .. } if event.node == Some(node) => Some(value),
         EventKind::Record(record) if event.node == Some(node) => record.value.as_ref(),

@@ -132,6 +132,9 @@ impl Cluster {
                     }
                 }
                 Tapped::Held(number) => self.recorder.stopped(number, Fate::Held),
+                Tapped::Arrived(number) if self.is_too_late(number) => {
+                    self.recorder.stopped(number, Fate::Lost)
+                }
                 Tapped::Arrived(number) => self.recorder.arrived(number),
                 Tapped::NodeRan(machine) => self.observe_node(self.story_machine(machine)),
                 Tapped::BusRan(store) => self.observe_store(store),

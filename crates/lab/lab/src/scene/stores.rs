@@ -179,6 +179,13 @@ impl Cluster {
         );
     }
 
+    /// Whether a message is a write for a replica that has been promoted since, and has closed the connection.
+    pub(super) fn is_too_late(&mut self, number: u64) -> bool {
+        let receiver =
+            self.recorder.in_flight(number).filter(|it| it.name == "SET").map(|it| it.to);
+        receiver.is_some_and(|node| self.recorder.states[&node].has_role("primary"))
+    }
+
     /// Also records the vote, if the message is one.
     pub(super) fn label_bus(&mut self, (from, to): (Node, Node), frame: &[u8]) -> Label {
         let message = slots::Message::decode(frame).expect("own messages are valid");

@@ -53,6 +53,7 @@ fn signed(header: &[u8], claims: &[u8]) -> String {
 fn view() -> View {
     let user = User::new("".into());
     View {
+        config_consistency: Default::default(),
         revision: Revision(1),
         token_key: Some(Secret::new(KEY.to_vec())),
         users: [("a".into(), user)].into(),

@@ -238,7 +238,7 @@ fn deregistration_at_former_owner_wins_against_earlier_beat() {
 }
 
 #[test]
-fn changed_registration_at_former_owner_wins_against_earlier_beat() {
+fn change_at_former_owner_wins_against_earlier_beat() {
     for (mut net, one) in [beat_with_lost_reply(), beat_on_other_side()] {
         assert_eq!(net.request(0, register(&Instance { weight: 2.0, ..one })), Reply::Done);
         assert_eq!(weights_after_healing(&mut net), [[2.0]; 3]);
@@ -246,7 +246,7 @@ fn changed_registration_at_former_owner_wins_against_earlier_beat() {
 }
 
 #[test]
-fn beats_after_lost_reply_win_against_expiry_on_responsible_node() {
+fn beats_after_lost_reply_win_against_remote_expiry() {
     let (mut net, one) = beat_with_lost_reply();
     for _ in 0..7 {
         net.wait(BEAT);
@@ -257,7 +257,7 @@ fn beats_after_lost_reply_win_against_expiry_on_responsible_node() {
 }
 
 #[test]
-fn forward_that_expires_in_pause_loses_against_later_deregistration() {
+fn forward_expired_in_pause_loses_to_later_deregistration() {
     let mut net = three();
     let one = net.client_of(2);
     net.lossy_links = ISOLATED.to_vec();

@@ -1,7 +1,7 @@
 //! Settings of a Raft node.
 
 use crate::Error;
-use base::{Duration, NodeId};
+use base::{Duration, Engine, NodeId};
 
 /// Engine ticks per heartbeat. With two, a late wake-up delays a heartbeat by half an interval instead of a whole one.
 pub(crate) const TICKS_PER_HEARTBEAT: usize = 2;
@@ -9,6 +9,8 @@ pub(crate) const TICKS_PER_HEARTBEAT: usize = 2;
 /// Settings of a Raft node. The crate documentation describes what happens at each limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
+    /// Protocol of the cluster. A disk that another engine has written is refused.
+    pub engine: Engine,
     /// Id of this node. Never 0, and never reused after a data loss.
     pub id: NodeId,
     /// Initial voters, identical on all of them. Empty on a node that joins a cluster. Ignored unless the disk is
@@ -33,6 +35,7 @@ impl Settings {
     #[must_use]
     pub fn new(id: NodeId, voters: Vec<NodeId>, seed: u64) -> Self {
         Self {
+            engine: Engine::Raft,
             id,
             voters,
             seed,

@@ -22,6 +22,8 @@ use std::collections::BTreeSet;
 /// Summary of the log of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogSummary {
+    /// Engine that has written the log.
+    pub engine: base::Engine,
     /// Index of the last entry.
     pub last: LogIndex,
     /// Term of the last entry.
@@ -60,6 +62,7 @@ pub fn log_summary(recovered: RecoveredLog) -> Result<Option<LogSummary>, Error>
         }
     }
     Ok(Some(LogSummary {
+        engine: base::Engine::Raft,
         last: LogIndex(log.last()),
         last_term: Term(log.term_at(log.last()).expect("a log knows its last term")),
         commit: LogIndex(commit),
@@ -141,7 +144,7 @@ pub fn make_sole_voter(
 /// Creates the first log write of a node whose state was restored from a backup. The log starts
 /// after `index`, with this node as the only voter.
 #[must_use]
-pub fn start_after(index: LogIndex, me: NodeId) -> LogWrite {
+pub fn start_after(_engine: base::Engine, index: LogIndex, me: NodeId) -> LogWrite {
     let members = Members { voters: vec![me], ..Members::default() };
     let meta = SnapshotMeta { index: index.0, term: 1, members, checksum: Some(0) };
     LogWrite {

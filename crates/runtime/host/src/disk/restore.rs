@@ -87,7 +87,7 @@ pub fn restore_backup(
     let restored = RestoredNode { node: random_node(rng), cluster, index };
     let identity = Identity::fresh(restored.node).alone_in(cluster).encode();
     let clock = clock_after(&summary.header, now).0.to_be_bytes();
-    let write = consensus::start_after(index, restored.node);
+    let write = consensus::start_after(base::Engine::Raft, index, restored.node);
     disk.finish(&identity, (CLOCK_VALUE, &clock), &write)?;
     Ok((summary, restored))
 }

@@ -38,8 +38,10 @@ pub fn write_log(log: &mut RecoveredLog, write: LogWrite) {
         log.entries.retain(|(index, _)| *index < from);
     }
     for entry in write.entries {
-        log.entries.retain(|(index, _)| *index != entry.0);
-        log.entries.push(entry);
+        match log.entries.binary_search_by_key(&entry.0, |(index, _)| *index) {
+            Ok(at) => log.entries[at] = entry,
+            Err(at) => log.entries.insert(at, entry),
+        }
     }
     if let Some((through, snapshot)) = write.compact {
         log.entries.retain(|(index, _)| *index > through);

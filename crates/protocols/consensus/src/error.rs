@@ -1,6 +1,6 @@
 //! Errors of settings, records on disk and peer messages.
 
-use base::{LogIndex, NodeId};
+use base::{Engine, LogIndex, NodeId};
 
 /// Reason to refuse settings, a record or a message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -10,6 +10,16 @@ pub enum Error {
     Settings {
         /// Explanation of the contradiction.
         what: &'static str,
+    },
+    /// The log on disk belongs to another engine.
+    #[error(
+        "the cluster of this data directory was formed with the consensus engine {stored}, but {configured} is configured: start the node with {stored}. To change the engine, restore a backup into a new cluster"
+    )]
+    Engine {
+        /// Engine that has written the log.
+        stored: Engine,
+        /// Engine of the settings.
+        configured: Engine,
     },
     /// The record has an unknown format version.
     #[error("{what} has version {found}, this build reads {known}: start the build that wrote it")]

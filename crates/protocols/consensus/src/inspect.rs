@@ -1,9 +1,8 @@
-//! A read-only view of a node's role, timer and log, for tools that show the protocol at work.
+//! A read-only view of a node's role, timer and log, and of messages, for tools that show the protocol at work.
 
-use crate::{Consensus, Message, wire::Content, wire::LogEntry};
+use crate::content::Content;
 use base::{Duration, Instant, LogIndex, Term};
 use bytes::Bytes;
-use raft::StateRole;
 
 /// Role of a node in its current term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,7 +16,7 @@ pub enum Role {
         /// Votes so far, including its own.
         votes: usize,
     },
-    /// Has won the election of its term.
+    /// Has won the election of its term. It may still recover, see [`Inspection::phase`].
     Leader,
 }
 
@@ -26,6 +25,8 @@ pub enum Role {
 pub struct Inspection {
     /// Role of the node.
     pub role: Role,
+    /// Name of the phase that the node must finish before it serves, if any.
+    pub phase: Option<&'static str>,
     /// Current term of the node.
     pub term: Term,
     /// Number of votes that win an election.
@@ -36,9 +37,9 @@ pub struct Inspection {
     pub election_timeout_max: Duration,
     /// Last index that the node knows to be committed.
     pub commit: LogIndex,
-    /// Last index on the node's disk.
+    /// Last index up to which the log is on the node's disk.
     pub durable: LogIndex,
-    /// Durable entries from the requested index on, except compacted ones.
+    /// Durable entries from the requested index on, except compacted ones. Multi-Paxos can have gaps.
     pub entries: Vec<InspectedEntry>,
 }
 
@@ -49,58 +50,58 @@ pub struct InspectedEntry {
     pub index: LogIndex,
     /// Term of the leader that created the entry.
     pub term: Term,
+    /// Multi-Paxos: the ballot in which the entry is accepted.
+    pub ballot: Option<Term>,
+    /// ZAB: the counter of the zxid, whose epoch is the term.
+    pub counter: Option<u64>,
     /// The proposed data; empty in a no-op. `None` in a change of the members.
     pub data: Option<Bytes>,
 }
 
-impl From<&LogEntry> for InspectedEntry {
-    fn from(entry: &LogEntry) -> Self {
-        let data = match &entry.content {
+impl InspectedEntry {
+    pub(crate) fn new(index: u64, term: u64, content: &Content) -> Self {
+        let data = match content {
             Content::Data(data) => Some(data.0.clone()),
             Content::Members(_) => None,
         };
-        Self { index: LogIndex(entry.index), term: Term(entry.term), data }
+        Self { index: LogIndex(index), term: Term(term), ballot: None, counter: None, data }
     }
 }
 
-impl Consensus {
-    /// Reads the state of the node, with its log from the index `from` on.
-    #[must_use]
-    pub fn inspect(&self, from: LogIndex) -> Inspection {
-        let raft = &self.raw.raft;
-        let role = match raft.state {
-            StateRole::Follower => Role::Follower,
-            StateRole::PreCandidate => Role::PreCandidate,
-            StateRole::Candidate => Role::Candidate { votes: raft.prs().tally_votes().0 },
-            StateRole::Leader => Role::Leader,
-        };
-        let ticks = raft.randomized_election_timeout().saturating_sub(raft.election_elapsed + 1);
-        let campaigns = role != Role::Leader && self.members().is_voter(self.settings.id);
-        let durable = raft.raft_log.persisted;
-        let entries = self.raw.store().from(from.0).take_while(|entry| entry.index <= durable);
-        Inspection {
-            role,
-            term: self.term(),
-            quorum: self.members().voters.len() / 2 + 1,
-            election_at: campaigns
-                .then(|| self.next_tick.after(self.settings.tick() * ticks as u32)),
-            election_timeout_max: 2 * self.settings.election_timeout,
-            commit: LogIndex(raft.raft_log.committed),
-            durable: LogIndex(durable),
-            entries: entries.map(|entry| (&LogEntry::from_engine(entry)).into()).collect(),
-        }
-    }
+/// Description of a message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct InspectedMessage {
+    /// Name of the message in the literature of its protocol.
+    pub name: &'static str,
+    /// Part of the protocol that sends the message.
+    pub purpose: Purpose,
+    /// Whether the message answers another one.
+    pub is_reply: bool,
+    /// Entries that the message carries.
+    pub entries: Vec<InspectedEntry>,
 }
 
-impl Message {
-    /// The entries that an `Append` carries.
-    pub fn inspect_entries(&self) -> impl Iterator<Item = InspectedEntry> {
-        self.entries.iter().map(InspectedEntry::from)
+/// Part of a protocol that sends a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// Carries entries or the commit index.
+    Replication,
+    /// Acknowledges entries, the last of which has this index.
+    Acknowledgement(LogIndex),
+    /// Elects a leader, or repairs a log.
+    Recovery,
+    /// Shows that a node or a session is alive.
+    Heartbeat,
+    /// Requests or gives a read index.
+    Read,
+}
+
+impl InspectedMessage {
+    pub(crate) fn request(name: &'static str, purpose: Purpose) -> Self {
+        Self { name, purpose, is_reply: false, entries: Vec::new() }
     }
 
-    /// In an `AppendReply` that accepts: the last index that the sender has.
-    #[must_use]
-    pub fn index(&self) -> LogIndex {
-        LogIndex(self.index)
+    pub(crate) fn reply(name: &'static str, purpose: Purpose) -> Self {
+        Self { is_reply: true, ..Self::request(name, purpose) }
     }
 }

@@ -1,23 +1,44 @@
-//! Raft consensus: one replicated log, identical on all nodes.
+//! Consensus: one replicated log, identical on all nodes, by Raft, Multi-Paxos or ZAB.
 //!
 //! # Problem
 //!
-//! Config, users, locks and membership must never disagree between nodes, whatever crashes or partitions happen. The
-//! `raft` crate (the *engine*, a descendant of etcd's) implements the algorithm. This crate is its only importer and
-//! adds what the engine leaves to its user: ordering of disk writes and messages, validation of untrusted bytes, and
-//! deterministic randomness.
+//! Config, users, locks and membership must never disagree between nodes, whatever crashes or partitions happen. Three
+//! protocols solve this, and each is an *engine* behind the same [`Input`] and [`Output`]. A cluster keeps the engine with
+//! which it was formed.
+//!
+//! | code | content |
+//! |---|---|
+//! | `raft.rs`, `paxos.rs`, `zab.rs` | the engines, each with its invariants at the top |
+//! | `protocol.rs`, `replica.rs` | the interface of an engine, and the state that all have in common |
+//! | `writes.rs`, `reads.rs`, `proposals.rs`, `members.rs` | group commit, read rounds, outcomes of proposals, members |
+//! | `log.rs`, `heartbeats.rs`, `window.rs` | for Multi-Paxos and ZAB: the parts that the `raft` crate contains for Raft |
 //!
 //! # Roles
 //!
-//! A *voter* is a follower, (pre-)candidate or leader. A *learner* receives the log but has no vote. A sole voter
-//! becomes leader as soon as it starts. A node without voters in its settings and with an empty disk waits until a
-//! leader sends it the log.
+//! A *voter* follows, campaigns or leads. A *learner* receives the log but has no vote. A sole voter becomes leader as soon
+//! as it starts. A node without voters in its settings and with an empty disk waits until a leader sends it the log.
+//! Proposals are not forwarded: [`Refusal::NotLeader`] names the leader.
 //!
-//! # Messages
+//! # The contract
 //!
-//! Messages may be lost, duplicated, delayed and reordered. Timers retransmit whatever is lost;
-//! [`MessageKind`] has the details. Proposals are not forwarded: [`Refusal::NotLeader`] names the
-//! leader.
+//! The driver relies on these rules, and `tests/contract` checks them for every engine. A *term* is Raft's term, a ballot
+//! of Multi-Paxos, or an epoch of ZAB. The term of an entry is the term in which it was proposed.
+//!
+//! 1. **Once an entry of a later term is applied, no proposal of an earlier term is ever applied.** So the driver may send
+//!    a write to the next leader without the risk that it is applied twice.
+//! 2. A term has at most one leader. A proposal enters the log in the term of the last [`Output::Leader`], or not at all.
+//! 3. Log indexes are dense. Every node applies the same data at the same index, in order, or reports with
+//!    [`Output::Restore`] that it skips some.
+//! 4. An entry is applied only when it is durable on a majority and on this node. A proposal is applied at most once, and
+//!    never after [`Output::Refused`] or [`Output::Lost`].
+//! 5. The index of [`Output::ReadReady`] covers every entry that any node had applied when the read was requested.
+//! 6. Any list of [`base::MemberChange`]s takes effect as a whole, or is refused.
+//! 7. A node halts when its leader knows that its disk has lost acknowledged entries.
+//! 8. While a majority is connected, it elects a leader. That leader commits an entry of its term without any proposal.
+//! 9. The same seed, inputs and times produce the same outputs.
+//!
+//! Messages may be lost, duplicated, delayed and reordered without harm to rules 1 to 7. ZAB makes progress only while each
+//! lane ([`Message::lane`]) mostly keeps its order.
 //!
 //! # Duties of the driver (`node`)
 //!
@@ -56,7 +77,7 @@
 //! * [`Output::Leader`], [`Output::MembersChanged`]: publish the new leader or members, and update
 //!   the peer links. At start, `MembersChanged` is emitted again for the membership stored in the
 //!   log.
-//! * [`Output::LogReplaced`]: warn the operators that acknowledged writes may be lost.
+//! * [`Output::LogReplaced`]: warn the operators that acknowledged writes may be lost. Only Raft detects this.
 //! * [`Output::MessageRefused`]: count it. [`Output::Halt`]: stop the node, because its disk has lost acknowledged
 //!   entries.
 //!
@@ -64,45 +85,8 @@
 //! Entries after the applied index of the tables follow as `Apply`.
 //!
 //! When a majority is lost for good, operators work offline: [`log_summary`] describes the log of a node, and
-//! [`make_sole_voter`] lets this node continue alone. `survivor.rs` explains why the node keeps its whole log.
+//! [`make_sole_voter`] lets this node continue alone. `offline.rs` explains why the node keeps its whole log.
 //! [`start_after`] starts the log of a node that was restored from a backup.
-//!
-//! # Invariants
-//!
-//! * applied ≤ min(commit, persisted) ≤ last. These indexes never decrease, except that `last` does
-//!   when uncommitted entries are truncated.
-//! * A vote, acknowledgement or term is sent only after the hard state and the entries it refers to are durable. Two
-//!   exceptions: a leader sends entries before its own write completes, but only in a durable term; heartbeat replies
-//!   acknowledge no entries.
-//! * compacted ≤ applied index of the newest durable checkpoint.
-//! * There is at most one leader per term, and no two nodes apply different data at one index.
-//! * The same seed, inputs and times produce the same outputs.
-//!
-//! # Copied data directories
-//!
-//! If a data directory is copied and both nodes run, two processes vote under one id, and two majorities need not
-//! overlap. Then one term can have two leaders, and different entries can have the same index and term, which Raft
-//! considers equal. The cluster plane stops the copy after some seconds. Until then both sides may acknowledge writes,
-//! and some of these must be lost. These rules limit the damage:
-//!
-//! * **Logs are compared by content.** A running checksum covers each entry and all entries before
-//!   it. An append message carries the checksum of the entry that precedes its entries. The
-//!   follower compares this checksum with its own, and also compares each entry of the message that
-//!   it already has. So it never acknowledges an entry whose content differs from the leader's.
-//! * **A diverged follower requests a snapshot.** A follower has diverged if one of its entries
-//!   differs from the leader's, although the terms are equal or the follower has already committed
-//!   the entry. [`Output::LogReplaced`] reports this, and whether the follower had applied the
-//!   replaced entries. No write is lost silently.
-//! * **A node that detects two leaders ends the term.** The evidence is a message from the second
-//!   leader, or an acknowledgement of an entry that was never sent. The node then moves to the next
-//!   term, which forces a new election.
-//! * **One node cannot replace the log of a majority.** A node refuses its vote to a candidate with
-//!   different committed entries, and a leader steps down if a majority has applied entries that
-//!   differ from its own. After one of the two duplicate nodes has stopped, the nodes on the side
-//!   of the remaining duplicate form a majority and agree.
-//!
-//! If some nodes of that majority are down, there may be no leader until they return.
-//! `tests/copies.rs` tests these rules with random schedules.
 //!
 //! # Limits
 //!
@@ -117,32 +101,40 @@
 //! requests itself. Witness members.
 #![forbid(unsafe_code)]
 
-mod engine;
+mod codec;
+mod consensus;
+mod content;
 mod error;
-mod gate;
+mod heartbeats;
 mod inspect;
+mod log;
 mod members;
-mod memory_log;
+mod message;
+mod offline;
+mod paxos;
 mod proposals;
+mod protocol;
+mod raft;
 mod reads;
-mod recover;
+mod replica;
 mod settings;
-mod snapshots;
 mod surface;
-mod survivor;
-mod wire;
+mod window;
 mod writes;
+mod zab;
 
-pub use engine::{APPEND_BYTES_MAX, APPENDS_IN_FLIGHT_MAX, APPLY_BYTES_MAX, Consensus};
+pub use self::raft::{Message as RaftMessage, MessageKind as RaftMessageKind};
+pub use codec::format_byte;
+pub use consensus::Consensus;
 pub use error::{Error, HaltReason, MessageFault};
-pub use inspect::{InspectedEntry, Inspection, Role};
+pub use inspect::{InspectedEntry, InspectedMessage, Inspection, Purpose, Role};
 pub use members::{MEMBERS_MAX, Members};
+pub use message::{MESSAGE_BYTES_MAX, Message};
+pub use offline::{LogSummary, log_summary, make_sole_voter, start_after};
 pub use proposals::PROPOSALS_MAX;
 pub use reads::READS_WAITING_MAX;
-pub use settings::Settings;
+pub use settings::{APPEND_BYTES_MAX, APPENDS_IN_FLIGHT_MAX, APPLY_BYTES_MAX, Settings};
 pub use surface::{Input, Output, Refusal, WriteId};
-pub use survivor::{LogSummary, log_summary, make_sole_voter, start_after};
-pub use wire::{MESSAGE_BYTES_MAX, Message, MessageKind, WIRE_VERSION};
 
 #[cfg(test)]
 mod tests;

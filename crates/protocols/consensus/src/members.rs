@@ -1,8 +1,8 @@
-//! Raft membership, stored in the log. Members are identified by node id, never by address.
+//! Membership, stored in the log. Members are identified by node id, never by address.
 
 use base::{MemberChange, NodeId};
-use raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfState};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// Maximum number of nodes in each member list.
 pub const MEMBERS_MAX: usize = 1024;
@@ -20,42 +20,6 @@ pub struct Members {
     pub learners_next: Vec<NodeId>,
     /// Whether the leader ends the joint change automatically.
     pub auto_leave: bool,
-}
-
-/// Converts a change to the type of the engine.
-pub(crate) fn conf_change(change: MemberChange) -> ConfChangeSingle {
-    let mut single = ConfChangeSingle { node_id: change.node().0, ..Default::default() };
-    single.set_change_type(match change {
-        MemberChange::AddVoter(_) => ConfChangeType::AddNode,
-        MemberChange::AddLearner(_) => ConfChangeType::AddLearnerNode,
-        MemberChange::Remove(_) => ConfChangeType::RemoveNode,
-    });
-    single
-}
-
-/// Encodes the changes as a protobuf `ConfChangeV2`, which the engine parses when a change is
-/// proposed. The bytes are always built here, so the protobuf parser never sees bytes from a peer
-/// or a disk. Format: `changes = 2 { change_type = 1, node_id = 2 }`.
-pub(crate) fn conf_change_bytes(changes: &[MemberChange]) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    for change in changes {
-        let kind = match change {
-            MemberChange::AddVoter(_) => 0,
-            MemberChange::Remove(_) => 1,
-            MemberChange::AddLearner(_) => 2,
-        };
-        let mut single = vec![0x08, kind, 0x10];
-        let mut id = change.node().0;
-        while id >= 0x80 {
-            single.push(id as u8 | 0x80);
-            id >>= 7;
-        }
-        single.push(id as u8);
-        bytes.push(0x12);
-        bytes.push(single.len() as u8);
-        bytes.extend(single);
-    }
-    bytes
 }
 
 impl Members {
@@ -82,40 +46,47 @@ impl Members {
     /// Whether the voters that satisfy `agrees` are a majority. During a joint change, they must be
     /// a majority of both the old and the new voters.
     pub(crate) fn is_majority(&self, agrees: impl Fn(NodeId) -> bool) -> bool {
-        let decides = |voters: &[NodeId]| {
-            voters.is_empty() || voters.iter().filter(|id| agrees(**id)).count() * 2 > voters.len()
-        };
-        decides(&self.voters) && decides(&self.voters_outgoing)
+        let decides =
+            |voters: &[NodeId]| voters.iter().filter(|id| agrees(**id)).count() * 2 > voters.len();
+        decides(&self.voters) && (!self.is_joint() || decides(&self.voters_outgoing))
     }
 
-    pub(crate) fn from_state(state: &ConfState) -> Self {
-        let ids = |ids: &[u64]| {
-            let mut ids: Vec<_> = ids.iter().copied().map(NodeId).collect();
-            ids.sort_unstable();
-            ids
-        };
-        Self {
-            voters: ids(&state.voters),
-            learners: ids(&state.learners),
-            voters_outgoing: ids(&state.voters_outgoing),
-            learners_next: ids(&state.learners_next),
-            auto_leave: state.auto_leave,
+    /// The members of a new cluster.
+    pub(crate) fn of_voters(mut voters: Vec<NodeId>) -> Self {
+        voters.sort_unstable();
+        Self { voters, ..Self::default() }
+    }
+
+    /// Voters, outgoing voters and learners, each once.
+    pub(crate) fn all(&self) -> BTreeSet<NodeId> {
+        [&self.voters, &self.voters_outgoing, &self.learners]
+            .into_iter()
+            .flatten()
+            .copied()
+            .collect()
+    }
+
+    /// Members after a change that takes effect in one step. An invalid change changes nothing.
+    pub(crate) fn changed(&self, changes: &[MemberChange]) -> Self {
+        if self.check_changes(changes).is_err() {
+            return self.clone();
         }
-    }
-
-    pub(crate) fn state(&self) -> ConfState {
-        let ids = |ids: &[NodeId]| ids.iter().map(|id| id.0).collect::<Vec<_>>();
-        ConfState {
-            voters: ids(&self.voters),
-            learners: ids(&self.learners),
-            voters_outgoing: ids(&self.voters_outgoing),
-            learners_next: ids(&self.learners_next),
-            auto_leave: self.auto_leave,
-            ..ConfState::default()
+        let mut members = self.clone();
+        for change in changes {
+            members.voters.retain(|voter| *voter != change.node());
+            members.learners.retain(|learner| *learner != change.node());
+            match *change {
+                MemberChange::AddVoter(node) => members.voters.push(node),
+                MemberChange::AddLearner(node) => members.learners.push(node),
+                MemberChange::Remove(_) => {}
+            }
         }
+        members.voters.sort_unstable();
+        members.learners.sort_unstable();
+        members
     }
 
-    /// Rejects member lists that would make the engine panic.
+    /// Rejects member lists that contradict themselves.
     pub(crate) fn check(&self) -> Result<(), &'static str> {
         let lists = [&self.voters, &self.learners, &self.voters_outgoing, &self.learners_next];
         if lists.iter().any(|ids| ids.len() > MEMBERS_MAX) {

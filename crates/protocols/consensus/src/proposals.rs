@@ -1,30 +1,16 @@
 //! Pending proposals of this node and their outcomes.
 
-use crate::{
-    Consensus, Output, Refusal,
-    memory_log::cost,
-    wire::{LogEntry, data_entry, members_entry},
-};
-use base::{MemberChange, ProposalId};
-use raft::{
-    StateRole,
-    eraftpb::{self, MessageType},
-};
-use std::collections::BTreeMap;
+use crate::{Output, Refusal, content::Content, protocol::Protocol, replica::Replica};
+use base::ProposalId;
+use std::collections::{BTreeMap, VecDeque};
 
 /// Maximum number of undecided proposals per node. Further ones are refused with `Busy`.
 pub const PROPOSALS_MAX: usize = 65_536;
 
-#[derive(Debug)]
-pub(crate) enum ProposalData {
-    Data(Vec<u8>),
-    Members(Vec<MemberChange>),
-}
-
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Proposals {
-    /// Proposals since the last poll. The engine receives them as one append.
-    queued: Vec<(ProposalId, eraftpb::Entry)>,
+    /// Proposals that are not in the log yet. The engine takes them as one batch.
+    queued: VecDeque<(ProposalId, Content)>,
     queued_bytes: usize,
     /// Proposals that are in the log but not decided yet, by index and term. Even after this node
     /// has overwritten an entry, another leader may still commit it. So a proposal is decided only
@@ -32,125 +18,73 @@ pub(crate) struct Proposals {
     undecided: BTreeMap<(u64, u64), ProposalId>,
 }
 
-/// Effect of a committed entry on the proposals of this node.
-#[derive(Debug, Default)]
-pub(crate) struct Outcome {
-    pub(crate) own: Option<ProposalId>,
-    pub(crate) lost: Vec<ProposalId>,
-}
-
 impl Proposals {
-    pub(crate) fn committed(&mut self, index: u64, term: u64) -> Outcome {
-        let mut outcome = Outcome::default();
-        while let Some(first) = self.undecided.first_entry() {
-            if first.key().0 > index {
-                break;
-            }
-            let key = *first.key();
-            let id = first.remove();
-            if key == (index, term) { outcome.own = Some(id) } else { outcome.lost.push(id) }
-        }
-        outcome
+    pub(crate) fn enqueue(&mut self, id: ProposalId, content: Content) {
+        self.queued_bytes += content.cost();
+        self.queued.push_back((id, content));
     }
 
-    /// Removes and returns the proposals up to `index`. A snapshot has covered their indexes, so
-    /// their outcome is unknown.
-    pub(crate) fn skip_through(&mut self, index: u64) -> Vec<ProposalId> {
-        let later = self.undecided.split_off(&(index + 1, 0));
-        std::mem::replace(&mut self.undecided, later).into_values().collect()
+    /// Takes the oldest queued proposal. The engine must append it or refuse it.
+    pub(crate) fn dequeue(&mut self) -> Option<(ProposalId, Content)> {
+        let (id, content) = self.queued.pop_front()?;
+        self.queued_bytes -= content.cost();
+        Some((id, content))
+    }
+
+    pub(crate) fn appended(&mut self, id: ProposalId, index: u64, term: u64) {
+        self.undecided.insert((index, term), id);
+    }
+
+    /// Removes the first proposal up to `index`, and returns it with its index and term.
+    pub(crate) fn take_through(&mut self, index: u64) -> Option<((u64, u64), ProposalId)> {
+        let first = self.undecided.first_entry().filter(|first| first.key().0 <= index)?;
+        Some(first.remove_entry())
     }
 }
 
-impl Consensus {
-    pub(crate) fn propose(&mut self, id: ProposalId, data: ProposalData) {
-        if let Err(why) = self.enqueue(id, data) {
+/// Checks whether a node can accept a proposal now.
+pub(crate) fn admit(engine: &dyn Protocol, content: &Content) -> Result<(), Refusal> {
+    let replica = engine.replica();
+    let Replica { settings, proposals, .. } = replica;
+    if !engine.is_leader() && !replica.is_sole_voter() {
+        return Err(Refusal::NotLeader { leader: engine.leadership().leader });
+    }
+    if proposals.undecided.len() + proposals.queued.len() >= PROPOSALS_MAX {
+        return Err(Refusal::Busy);
+    }
+    let bytes = engine.log_bytes() + proposals.queued_bytes + content.cost();
+    match content {
+        Content::Data(data) if data.0.is_empty() => Err(Refusal::Empty),
+        Content::Data(data) if data.0.len() > settings.entry_bytes_max => Err(Refusal::TooLarge),
+        Content::Data(_) if bytes > settings.log_bytes_max => Err(Refusal::LogFull),
+        Content::Data(_) => Ok(()),
+        // Membership changes are allowed even when the log is full, because they may be needed to shrink the log.
+        Content::Members(changes) => {
+            replica.members().check_changes(changes).map_err(Refusal::InvalidMembers)?;
+            let is_queued = proposals.queued.iter().any(|(_, queued)| queued.changes_members());
+            if is_queued || engine.has_pending_change() { Err(Refusal::Busy) } else { Ok(()) }
+        }
+    }
+}
+
+impl Replica {
+    pub(crate) fn refuse_queued(&mut self, why: Refusal) {
+        while let Some((id, _)) = self.proposals.dequeue() {
             self.outputs.push_back(Output::Refused { id, why });
         }
     }
 
-    fn enqueue(&mut self, id: ProposalId, data: ProposalData) -> Result<(), Refusal> {
-        if !self.is_leader() && !self.members().is_sole_voter(self.settings.id) {
-            return Err(Refusal::NotLeader { leader: self.leader() });
-        }
-        let proposals = &self.proposals;
-        if proposals.undecided.len() + proposals.queued.len() >= PROPOSALS_MAX {
-            return Err(Refusal::Busy);
-        }
-        let entry = match data {
-            ProposalData::Data(data) if data.is_empty() => return Err(Refusal::Empty),
-            ProposalData::Data(data) if data.len() > self.settings.entry_bytes_max => {
-                return Err(Refusal::TooLarge);
-            }
-            ProposalData::Data(data) => data_entry(data.into()),
-            ProposalData::Members(changes) => {
-                self.members().check_changes(&changes).map_err(Refusal::InvalidMembers)?;
-                if self.is_change_pending() {
-                    return Err(Refusal::Busy);
-                }
-                members_entry(&changes)
-            }
-        };
-        let bytes = cost(&entry);
-        // Membership changes are allowed even when the log is full, because they may be needed to shrink the log.
-        let is_data = entry.get_entry_type() == eraftpb::EntryType::EntryNormal;
-        let full = self.log_bytes() + proposals.queued_bytes + bytes > self.settings.log_bytes_max;
-        if is_data && full {
-            return Err(Refusal::LogFull);
-        }
-        self.proposals.queued_bytes += bytes;
-        self.proposals.queued.push((id, entry));
-        Ok(())
-    }
-
-    fn is_change_pending(&self) -> bool {
-        let queued = self.proposals.queued.iter();
-        self.raw.raft.has_pending_conf()
-            || queued
-                .into_iter()
-                .any(|(_, entry)| entry.get_entry_type() != eraftpb::EntryType::EntryNormal)
-    }
-
-    /// Passes all queued proposals to the engine.
-    pub(crate) fn propose_queued(&mut self) {
-        if self.proposals.queued.is_empty() {
-            return;
-        }
-        let leads = self.raw.raft.state == StateRole::Leader;
-        if !leads && self.members().is_sole_voter(self.settings.id) && self.leader().is_none() {
-            return; // This node becomes leader after the pending disk write.
-        }
-        self.proposals.queued_bytes = 0;
-        let (ids, entries): (Vec<_>, Vec<_>) =
-            std::mem::take(&mut self.proposals.queued).into_iter().unzip();
-        let first = self.raw.raft.raft_log.last_index() + 1;
-        let term = self.raw.raft.term;
-        let mut message = eraftpb::Message::default();
-        message.set_msg_type(MessageType::MsgPropose);
-        message.from = self.settings.id.0;
-        message.set_entries(entries.into());
-        // On a follower, the engine would forward the proposals to the leader. They are refused
-        // instead, so that the caller learns which node leads.
-        let taken = leads && self.raw.step(message).is_ok();
-        for (n, id) in ids.into_iter().enumerate() {
-            if taken {
-                self.proposals.undecided.insert((first + n as u64, term), id);
+    /// Ends the proposals up to `index`, which is committed. Returns the proposal that the entry holds, if any. All others
+    /// are lost. `term` is `None` if the entry is skipped.
+    pub(crate) fn decide(&mut self, index: u64, term: Option<u64>) -> Option<ProposalId> {
+        let mut own = None;
+        while let Some(((at, of), id)) = self.proposals.take_through(index) {
+            if (at, Some(of)) == (index, term) {
+                own = Some(id);
             } else {
-                let why = if leads {
-                    Refusal::HandingOver
-                } else {
-                    Refusal::NotLeader { leader: self.leader() }
-                };
-                self.outputs.push_back(Output::Refused { id, why });
+                self.outputs.push_back(Output::Lost { id });
             }
         }
-    }
-
-    pub(crate) fn take_entries(&mut self, entries: &[eraftpb::Entry]) {
-        if entries.is_empty() {
-            return;
-        }
-        let truncated = self.raw.mut_store().append(entries);
-        let entries = entries.iter().map(LogEntry::from_engine).collect();
-        self.writes.put_entries(truncated, entries);
+        own
     }
 }

@@ -4,6 +4,7 @@
 //! committed since the running round took its read index. If a round is overdue, the next round
 //! starts without waiting for it. So even on a slow network, a read takes one round trip, not two.
 
+use crate::replica::Leadership;
 use base::{Duration, Instant, NodeId, RequestId};
 use std::collections::VecDeque;
 
@@ -19,23 +20,20 @@ struct Read {
     deadline: Instant,
 }
 
-/// Leader and term at the start of a round. The round is void once either changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Leadership {
-    pub(crate) leader: u64,
-    pub(crate) term: u64,
-}
+/// Names a round among all rounds of all nodes and their restarts.
+pub(crate) type RoundName = [u8; 24];
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Round {
-    name: Vec<u8>,
+    name: RoundName,
     reads: VecDeque<Read>,
+    /// Leader and term at the start of the round. The round is void once either changes.
     leadership: Leadership,
     /// Time at which the round is overdue. Then it is repeated, or the next round starts.
     retry_at: Instant,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Reads {
     /// Part of every round's name. It differs after each restart, so that a reply to a round of an
     /// earlier process cannot confirm a new read.
@@ -71,7 +69,7 @@ impl Reads {
         now: Instant,
         leadership: Leadership,
         retry: Duration,
-    ) -> Option<Vec<u8>> {
+    ) -> Option<RoundName> {
         if self.rounds.back().is_some_and(|round| round.leadership != leadership) {
             self.give_up_rounds();
         }
@@ -82,16 +80,17 @@ impl Reads {
         }
         if let Some(round) = newest.filter(|_| is_full || self.waiting.is_empty()) {
             round.retry_at = now.after(retry);
-            return Some(round.name.clone());
+            return Some(round.name);
         }
         if self.waiting.is_empty() {
             return None;
         }
         self.counter += 1;
         let name = [self.generation, self.node.0, self.counter].map(u64::to_le_bytes).concat();
+        let name = name.try_into().expect("three numbers of eight bytes");
         let reads = std::mem::take(&mut self.waiting);
         let retry_at = now.after(retry);
-        self.rounds.push_back(Round { name: name.clone(), reads, leadership, retry_at });
+        self.rounds.push_back(Round { name, reads, leadership, retry_at });
         Some(name)
     }
 
@@ -155,9 +154,9 @@ mod tests {
     use super::*;
 
     const HOUR: Duration = Duration::from_secs(3600);
-    const LEADERSHIP: Leadership = Leadership { leader: 1, term: 1 };
+    const LEADERSHIP: Leadership = Leadership { leader: Some(NodeId(1)), term: 1 };
 
-    fn started(generation: u64, id: u64) -> (Reads, Vec<u8>) {
+    fn started(generation: u64, id: u64) -> (Reads, RoundName) {
         let mut reads = Reads::new(NodeId(1), generation);
         assert!(reads.add(RequestId(id), Instant::START.after(HOUR)));
         let name = reads.start(Instant::START, LEADERSHIP, HOUR).unwrap();
@@ -176,7 +175,7 @@ mod tests {
     #[test]
     fn leader_change_restarts_read_round_with_new_name() {
         let (mut reads, old) = started(1, 1);
-        let later = Leadership { leader: 2, term: 2 };
+        let later = Leadership { leader: Some(NodeId(2)), term: 2 };
         let new = reads.start(Instant::START, later, HOUR).unwrap();
         assert_ne!(old, new);
         assert_eq!(reads.confirmed(&old), [], "an answer of the old leader may be too old");
@@ -219,7 +218,7 @@ mod tests {
             "a later index serves"
         );
         assert_eq!(reads.confirmed(&names[1]), []);
-        let later = Leadership { leader: 2, term: 2 };
+        let later = Leadership { leader: Some(NodeId(2)), term: 2 };
         assert!(reads.add(RequestId(4), Instant::START.after(HOUR)));
         let new = reads.start(late(3), later, retry).unwrap();
         assert_eq!(reads.confirmed(&names[3]), [], "of the old leader");

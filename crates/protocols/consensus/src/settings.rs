@@ -1,12 +1,19 @@
-//! Settings of a Raft node.
+//! Settings of a node.
 
 use crate::Error;
 use base::{Duration, Engine, NodeId};
 
-/// Engine ticks per heartbeat. With two, a late wake-up delays a heartbeat by half an interval instead of a whole one.
+/// Maximum number of unacknowledged messages with entries, per follower.
+pub const APPENDS_IN_FLIGHT_MAX: usize = 256;
+/// Maximum size of the entries in one message, in bytes. A longer entry is sent alone.
+pub const APPEND_BYTES_MAX: u64 = 1 << 20;
+/// Maximum size of the committed entries applied in one batch, in bytes.
+pub const APPLY_BYTES_MAX: u64 = 4 << 20;
+
+/// Ticks per heartbeat. With two, a late wake-up delays a heartbeat by half an interval instead of a whole one.
 pub(crate) const TICKS_PER_HEARTBEAT: usize = 2;
 
-/// Settings of a Raft node. The crate documentation describes what happens at each limit.
+/// Settings of a node. The crate documentation describes what happens at each limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// Protocol of the cluster. A disk that another engine has written is refused.
@@ -18,7 +25,8 @@ pub struct Settings {
     pub voters: Vec<NodeId>,
     /// A different number at each start. Seeds the election timeouts and the ids of linearizable reads.
     pub seed: u64,
-    /// Minimum election timeout. A follower campaigns after a silence of one to two times this duration.
+    /// Minimum election timeout. A follower campaigns after a silence of one to two times this duration; in ZAB, which
+    /// needs no random timeouts, after exactly this duration.
     pub election_timeout: Duration,
     /// Interval between heartbeats of the leader.
     pub heartbeat_interval: Duration,
@@ -47,6 +55,7 @@ impl Settings {
         }
     }
 
+    /// The unit in which engines measure time.
     pub(crate) fn tick(&self) -> Duration {
         self.heartbeat_interval / TICKS_PER_HEARTBEAT as u32
     }

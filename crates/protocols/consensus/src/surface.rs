@@ -1,4 +1,4 @@
-//! Inputs and outputs of a Raft node.
+//! Inputs and outputs of a node.
 
 use crate::{HaltReason, Members, Message, MessageFault};
 use base::{LogIndex, LogWrite, MemberChange, NodeId, ProposalId, RequestId, Term};
@@ -7,7 +7,7 @@ use base::{LogIndex, LogWrite, MemberChange, NodeId, ProposalId, RequestId, Term
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WriteId(pub u64);
 
-/// Event for a Raft node.
+/// Event for a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
     /// Propose data. Results in at most one of `Apply` (with the id), `Refused`, `Lost` or `Unknown`. An isolated node

@@ -1,16 +1,9 @@
-//! Tests of Raft groups on a simulated network with simulated disks.
+//! Tests of groups on a simulated network with simulated disks.
 
 use crate::*;
-use base::{
-    Duration, LogIndex, LogWrite, MemberChange, NodeId, Now, ProposalId, RecoveredLog, RequestId,
-};
+use base::{Duration, Engine, LogIndex, MemberChange, NodeId, ProposalId, RecoveredLog, RequestId};
 use world::World;
 
-mod bytes;
-mod copies;
-mod formats;
-mod groups;
-mod safety;
-mod scripts;
-mod survivor;
-mod world;
+mod contract;
+mod untrusted;
+pub(crate) mod world;

@@ -52,11 +52,11 @@ impl PeerPayload {
     #[must_use]
     pub fn lane(&self) -> Lane {
         match self {
-            Self::Consensus(message) if message.entries() == 0 => Lane::Urgent,
+            Self::Consensus(message) => message.lane(),
             Self::Cluster(message) => message.lane(),
             // Urgent, because the reply to a client depends on this message.
             Self::Naming(message) if message.is_awaited() => Lane::Urgent,
-            Self::Consensus(_) | Self::Naming(_) | Self::Proposal(_) | Self::Query(_) => Lane::Bulk,
+            Self::Naming(_) | Self::Proposal(_) | Self::Query(_) => Lane::Bulk,
         }
     }
 

@@ -42,7 +42,7 @@ fn first_start() -> RecoveredLog {
 
 /// Encodes an entry of term 1 with this command.
 fn entry(index: u64, command: &[u8]) -> Vec<u8> {
-    let mut bytes = vec![consensus::WIRE_VERSION, 1];
+    let mut bytes = vec![consensus::format_byte(base::Engine::Raft), 1];
     number(&mut bytes, index);
     bytes.push(0);
     number(&mut bytes, command.len() as u64);

@@ -7,7 +7,7 @@ use crate::{
 };
 use base::LogIndex;
 use bytes::Bytes;
-use consensus::{InspectedEntry, MessageKind};
+use consensus::{InspectedEntry, Purpose};
 use http::{Method, StatusCode};
 use node::ProposalMessage;
 use sim::{ClientEvent, ConfigOp};
@@ -35,36 +35,29 @@ impl Logs {
         is_reading: bool,
     ) -> Label {
         use Weight::{Data, Notable, Periodic, Routine};
-        let of_read = if is_reading { Data } else { Periodic };
-        let answer = |yes, no| Label::reply(if message.reject { no } else { yes }, Notable);
-        match message.kind() {
-            MessageKind::Append => {
-                let entries = message.inspect_entries().map(|entry| self.entry(&entry));
-                let values: Vec<_> = entries.filter_map(|it| Some((it.index, it.value?))).collect();
+        let message = message.inspect();
+        let entries = message.entries.iter().map(|entry| self.entry(entry));
+        let values: Vec<_> = entries.filter_map(|it| Some((it.index, it.value?))).collect();
+        let weight = match message.purpose {
+            Purpose::Replication => {
                 self.unacknowledged
                     .extend(values.last().map(|(index, _)| ((from, to), LogIndex(*index))));
-                let values: Vec<String> = values.into_iter().map(|(_, value)| value).collect();
-                Label::new("Append", Routine).carrying(&values)
+                Routine
             }
-            MessageKind::AppendReply if message.reject => Label::reply("Reject", Notable),
-            MessageKind::AppendReply => {
+            Purpose::Acknowledgement(acknowledged) => {
                 let awaited = self.unacknowledged.get(&(to, from)).copied();
-                if awaited.is_some_and(|index| index <= message.index()) {
+                if awaited.is_some_and(|index| index <= acknowledged) {
                     self.unacknowledged.remove(&(to, from));
                 }
-                Label::reply("Ack", if awaited.is_some() { Data } else { Routine })
+                if awaited.is_some() { Data } else { Routine }
             }
-            MessageKind::PreVote => Label::new("PreVote", Notable),
-            MessageKind::PreVoteReply => answer("PreVoteOk", "PreVoteNo"),
-            MessageKind::Vote => Label::new("RequestVote", Notable),
-            MessageKind::VoteReply => answer("Vote", "VoteNo"),
-            MessageKind::Snapshot => Label::new("Snapshot", Notable),
-            MessageKind::TimeoutNow => Label::new("TimeoutNow", Notable),
-            MessageKind::Heartbeat => Label::new("Heartbeat", Periodic),
-            MessageKind::HeartbeatReply => Label::reply("HeartbeatAck", Periodic),
-            MessageKind::ReadIndex => Label::new("ReadIndex", of_read),
-            MessageKind::ReadIndexReply => Label::reply("Confirm", of_read),
-        }
+            Purpose::Recovery => Notable,
+            Purpose::Read if is_reading => Data,
+            Purpose::Read | Purpose::Heartbeat => Periodic,
+        };
+        let label = if message.is_reply { Label::reply } else { Label::new };
+        let values: Vec<String> = values.into_iter().map(|(_, value)| value).collect();
+        label(message.name, weight).carrying(&values)
     }
 
     fn entry(&self, entry: &InspectedEntry) -> LogEntry {

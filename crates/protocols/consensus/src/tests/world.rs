@@ -2,7 +2,7 @@
 
 use crate::*;
 use base::{
-    Duration, Instant, LogIndex, LogWrite, NodeId, Now, ProposalId, RecoveredLog, RequestId,
+    Duration, Engine, Instant, LogIndex, LogWrite, NodeId, Now, ProposalId, RecoveredLog, RequestId,
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use testkit::{Faults, Network, Wait};
@@ -34,15 +34,25 @@ pub struct Node {
     pub staged: Option<(u64, State)>,
     pub state: State,
     pub applied: u64,
+    /// Term of the last entry that was applied since the start.
+    applied_term: u64,
     pub views: BTreeMap<NodeId, (u64, State)>,
     settings: Settings,
     pub halted: Option<HaltReason>,
+}
+
+impl Node {
+    fn reach_term(&mut self, term: u64) {
+        assert!(term >= self.applied_term, "term {term} is applied after {}", self.applied_term);
+        self.applied_term = term;
+    }
 }
 
 /// Encoded message, with the rows of a snapshot.
 type Packet = (Vec<u8>, Option<(u64, State)>);
 
 pub struct World {
+    pub engine: Engine,
     pub now: Now,
     pub nodes: BTreeMap<u64, Node>,
     pub network: Network<u64, Packet>,
@@ -56,6 +66,8 @@ pub struct World {
     pub log_bytes_max: usize,
     /// Vote of each node by term, across restarts.
     votes: BTreeMap<(u64, u64), u64>,
+    /// For each read, the last index with data that any node had applied when it began.
+    reads: BTreeMap<u64, u64>,
     /// Leader of each term.
     leaders: BTreeMap<u64, u64>,
     /// Maps the process number of each copy to the node id that it uses. While there are copies,
@@ -65,18 +77,22 @@ pub struct World {
     pub crash_at: Option<(u64, u64)>,
 }
 
-const FAULTS: Faults = Faults {
+pub const FAULTS: Faults = Faults {
     delay_min: Duration::from_micros(200),
     delay_max: Duration::from_micros(4200),
     ..Faults::none(Duration::ZERO)
 };
 
 impl World {
-    pub fn new(seed: u8, voters: &[u64]) -> Self {
+    /// ZAB receives links that keep the order of messages, because its sessions end otherwise.
+    pub fn new(engine: Engine, seed: u8, voters: &[u64]) -> Self {
+        let faults =
+            if engine == Engine::Zab { Faults::none(FAULTS.delay_max / 2) } else { FAULTS };
         let mut world = Self {
+            engine,
             now: Now::START,
             nodes: BTreeMap::new(),
-            network: Network::datagrams([seed; 32], FAULTS),
+            network: Network::datagrams([seed; 32], faults),
             disk_max: Duration::from_millis(5),
             disk_due: BTreeMap::new(),
             trace: Vec::new(),
@@ -84,6 +100,7 @@ impl World {
             first_applied: BTreeMap::new(),
             log_bytes_max: 64 << 20,
             votes: BTreeMap::new(),
+            reads: BTreeMap::new(),
             leaders: BTreeMap::new(),
             copies: BTreeMap::new(),
             crash_at: None,
@@ -97,6 +114,7 @@ impl World {
     pub fn add(&mut self, id: u64, voters: &[u64]) {
         let voters = voters.iter().copied().map(NodeId).collect();
         let mut settings = Settings::new(NodeId(id), voters, 7);
+        settings.engine = self.engine;
         settings.log_bytes_max = self.log_bytes_max;
         settings.entry_bytes_max = self.log_bytes_max / 4;
         self.add_with(id, settings, Disk::default());
@@ -110,6 +128,7 @@ impl World {
             staged: None,
             state: Vec::new(),
             applied: 0,
+            applied_term: 0,
             views: BTreeMap::new(),
             settings,
             halted: None,
@@ -125,6 +144,7 @@ impl World {
             Consensus::recover(node.settings.clone(), self.now, node.disk.recovered.clone())
                 .unwrap();
         node.running = Some(running);
+        node.applied_term = 0;
         node.state = node.disk.tables.clone();
         node.applied = node.disk.recovered.applied.0;
         self.drain(id);
@@ -156,6 +176,15 @@ impl World {
     pub fn crash(&mut self, id: u64) {
         let node = self.nodes.get_mut(&id).unwrap();
         node.running = None;
+        // A snapshot is installed before the rest of its write, so a crash can separate the two.
+        if let Some((_, write)) =
+            node.pending.pop_front().filter(|_| self.network.rng.below(2) == 0)
+        {
+            node.disk.write(
+                &LogWrite { install: write.install, ..LogWrite::default() },
+                &mut node.staged,
+            );
+        }
         node.pending.clear();
         node.staged = None;
         node.views.clear();
@@ -197,10 +226,11 @@ impl World {
                     self.crash(id);
                 }
             }
-            Output::Send { to, message } => {
+            Output::Send { to, mut message } => {
                 // A node and its copy may both vote, because they share one id.
                 if self.copies.is_empty()
-                    && message.kind() == MessageKind::VoteReply
+                    && let Some(message) = message.as_raft_mut()
+                    && message.kind() == RaftMessageKind::VoteReply
                     && !message.reject
                 {
                     let to = to.0;
@@ -219,7 +249,8 @@ impl World {
                 self.send(id, to.0, &message, rows);
                 self.step(id, Input::SnapshotSent { to, ok: true });
             }
-            Output::Apply { index, data, .. } => {
+            Output::Apply { index, term, data, .. } => {
+                node.reach_term(term.0);
                 assert!(index.0 > node.applied, "applied twice, or backwards");
                 node.applied = index.0;
                 node.state.push((index.0, data.clone()));
@@ -229,12 +260,29 @@ impl World {
                 let first = self.first_applied.entry(index.0).or_insert_with(|| data.clone());
                 assert_eq!(*first, data, "two nodes applied different data at {index}");
             }
-            Output::Advance { index, term: _ } => node.applied = index.0,
+            Output::Advance { index, term } => {
+                node.reach_term(term.0);
+                node.applied = index.0;
+            }
+            Output::ReadReady { id: read, index } => {
+                let needed = self.reads.get(&read.0).copied().unwrap_or(0);
+                assert!(
+                    index.0 >= needed,
+                    "read {read} gets index {index}, but {needed} was applied"
+                );
+            }
             Output::Restore { index } => {
+                // After a copied node has voted, a snapshot can replace entries of later terms.
+                node.applied_term = 0;
                 node.state = node.disk.tables.clone();
                 node.applied = index.0;
             }
             Output::Checkpoint => self.checkpoint(id),
+            Output::MessageRefused { from, why: MessageFault::Invalid(why) }
+                if self.engine != Engine::Raft =>
+            {
+                panic!("n{id} has refused a message of {from}: {why}")
+            }
             Output::Halt(reason) => node.halted = Some(reason),
             Output::Leader { term, is_self: true, .. } if self.copies.is_empty() => {
                 let leads = *self.leaders.entry(term.0).or_insert(id);
@@ -244,7 +292,6 @@ impl World {
             Output::Refused { .. }
             | Output::Lost { .. }
             | Output::Unknown { .. }
-            | Output::ReadReady { .. }
             | Output::ReadFailed { .. }
             | Output::MembersChanged { .. }
             | Output::MessageRefused { .. }
@@ -278,6 +325,10 @@ impl World {
     fn deliver(&mut self, from: u64, to: u64, (bytes, rows): Packet) {
         let Some(node) = self.nodes.get_mut(&to) else { return };
         let message = Message::decode(&bytes).unwrap();
+        // As the real driver, accepts no second snapshot while one is being installed.
+        if rows.is_some() && node.running.as_ref().is_none_or(Consensus::installs) {
+            return;
+        }
         node.staged = rows.or(node.staged.take());
         let from = NodeId(self.copies.get(&from).copied().unwrap_or(from));
         self.step(to, Input::Message { from, message });
@@ -360,6 +411,7 @@ impl World {
     }
 
     pub fn read(&mut self, id: u64, request: u64) {
+        self.reads.insert(request, self.first_applied.keys().last().copied().unwrap_or(0));
         self.step(id, Input::ReadIndex { id: RequestId(request) });
     }
 }

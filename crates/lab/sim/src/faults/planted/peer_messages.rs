@@ -4,7 +4,7 @@ use super::{PlantedBug, node_bug::NodeBug};
 use base::HybridTime;
 use distro::Record;
 use naming::RegistrationKey;
-use node::{PeerMessage, PeerPayload, consensus::MessageKind};
+use node::{PeerMessage, PeerPayload, consensus::RaftMessageKind as MessageKind};
 
 pub(super) type Registration = Record<RegistrationKey, naming::Registration>;
 
@@ -15,6 +15,7 @@ impl NodeBug {
     pub(super) fn peer_messages(&mut self, mut message: PeerMessage) -> Vec<PeerMessage> {
         if let (PlantedBug::RejectedVotesCounted, PeerPayload::Consensus(reply)) =
             (self.bug, &mut message.payload)
+            && let Some(reply) = reply.as_raft_mut()
             && matches!(reply.kind(), MessageKind::VoteReply | MessageKind::PreVoteReply)
         {
             reply.reject = false;

@@ -3,7 +3,7 @@
 use super::PlantedBug;
 use base::{Consistency, Demand, Instant, READ_BUDGET_MAX};
 use edge::{Reply, Request};
-use node::{Input, Output, PeerPayload, ViewUpdate, consensus::MessageKind};
+use node::{Input, Output, PeerPayload, ViewUpdate};
 
 /// State of these bugs in one run of a node.
 #[derive(Default)]
@@ -21,7 +21,7 @@ impl ReadBug {
         match (bug, input) {
             (PlantedBug::StalenessFromHeartbeat, Input::Peer { message, .. }) => {
                 if let PeerPayload::Consensus(message) = &message.payload
-                    && message.kind() == MessageKind::Heartbeat
+                    && message.inspect().name == "Heartbeat"
                 {
                     self.claimed = Some(now);
                 }

@@ -28,7 +28,8 @@ fn frames_keep_their_encoding() {
         decode: |bytes| decode(&bytes.to_vec().into()).map_err(|error| error.to_string()),
     };
     let through = LogIndex(7);
-    let snapshots = samples::<node::consensus::Message>().into_iter();
+    let snapshots =
+        samples::<node::consensus::RaftMessage>().into_iter().map(node::consensus::Message::from);
     let snapshot = snapshots.filter(|message| message.snapshot_index().is_some()).map(|message| {
         let through = message.snapshot_index().expect("a snapshot");
         let message =

@@ -1,70 +1,19 @@
-//! Encoding of peer messages and disk records: postcard after a version byte. The engine's protobuf types never leave
-//! the process, because their parser is unsafe for untrusted bytes (RUSTSEC-2024-0437).
+//! Raft's messages and disk records. The protobuf types of the `raft` crate never leave the process, because their parser
+//! is unsafe for untrusted bytes (RUSTSEC-2024-0437).
 
-use crate::{Error, Members, members::conf_change_bytes};
-use base::MemberChange;
+use super::members::conf_change_bytes;
+use crate::{
+    Error, Members,
+    codec::{self, ENTRY_BYTES, decode_body},
+    content::{Blob, Content},
+};
+use base::{Engine, MemberChange};
 use bytes::Bytes;
 use raft::eraftpb;
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-use std::fmt;
+use serde::{Deserialize, Serialize};
 
-/// Format version of messages and records.
-pub const WIRE_VERSION: u8 = 2;
 /// Oldest readable record version. Its snapshot records have no checksum; the other records are the same.
 const FIRST_RECORD_VERSION: u8 = 1;
-
-/// Maximum size of a readable message in bytes, well above the largest valid one.
-pub const MESSAGE_BYTES_MAX: usize = 72 << 20;
-
-/// Typical size of a message without its entries. Like `ENTRY_BYTES` for an entry without its data,
-/// it is only used to reserve memory.
-const MESSAGE_BYTES: usize = 96;
-const ENTRY_BYTES: usize = 32;
-
-/// Limit for terms and indexes, so that incrementing them never overflows. Larger ones come from a faulty peer.
-pub(crate) const NUMBER_MAX: u64 = 1 << 62;
-
-/// Bytes that serde handles as one block instead of byte by byte. With `Bytes` inside, the engine's
-/// log, the pending write and the messages to all followers share one copy of an entry's data.
-#[derive(Clone, Default, PartialEq, Eq)]
-pub(crate) struct Blob<T = Bytes>(pub(crate) T);
-
-impl<T: AsRef<[u8]>> fmt::Debug for Blob<T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} B", self.0.as_ref().len())
-    }
-}
-
-impl<T: AsRef<[u8]>> Serialize for Blob<T> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_bytes(self.0.as_ref())
-    }
-}
-
-impl<'de, T: From<Vec<u8>>> Deserialize<'de> for Blob<T> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Visitor;
-        impl de::Visitor<'_> for Visitor {
-            type Value = Vec<u8>;
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("bytes")
-            }
-            fn visit_bytes<E: de::Error>(self, bytes: &[u8]) -> Result<Vec<u8>, E> {
-                Ok(bytes.to_vec())
-            }
-        }
-        deserializer.deserialize_bytes(Visitor).map(|bytes| Self(bytes.into()))
-    }
-}
-
-/// Content of a log entry.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Content {
-    /// Proposed data. Empty in the no-op entry that a new leader appends.
-    Data(Blob),
-    /// Membership change. Empty at the end of a joint change.
-    Members(Vec<MemberChange>),
-}
 
 /// Log entry, as sent to peers and stored on disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,34 +36,30 @@ impl LogEntry {
 
     /// Encodes the entry for the disk.
     pub(crate) fn encode(&self) -> Vec<u8> {
-        encode_onto(Vec::with_capacity(ENTRY_BYTES + self.data_bytes()), self)
-    }
-
-    fn data_bytes(&self) -> usize {
-        match &self.content {
-            Content::Data(data) => data.0.len(),
-            Content::Members(_) => 0,
-        }
+        let bytes = Vec::with_capacity(ENTRY_BYTES + self.content.data_bytes());
+        codec::encode_onto(Engine::Raft, bytes, self)
     }
 
     pub(crate) fn into_engine(self) -> eraftpb::Entry {
-        let mut entry = match self.content {
-            Content::Data(data) => data_entry(data.0),
-            Content::Members(changes) => members_entry(&changes),
-        };
-        entry.term = self.term;
-        entry.index = self.index;
-        entry
+        eraftpb::Entry { term: self.term, index: self.index, ..entry_of(self.content) }
     }
 }
 
-pub(crate) fn data_entry(data: Bytes) -> eraftpb::Entry {
+/// Creates an entry without term and index.
+pub(crate) fn entry_of(content: Content) -> eraftpb::Entry {
+    match content {
+        Content::Data(data) => data_entry(data.0),
+        Content::Members(changes) => members_entry(&changes),
+    }
+}
+
+fn data_entry(data: Bytes) -> eraftpb::Entry {
     eraftpb::Entry { data, ..Default::default() }
 }
 
 /// Creates the log entry of a membership change. `data` contains the protobuf form, which the engine parses when the
 /// change is proposed. `context` contains our own encoding, which `changes_of` reads.
-pub(crate) fn members_entry(changes: &[MemberChange]) -> eraftpb::Entry {
+fn members_entry(changes: &[MemberChange]) -> eraftpb::Entry {
     let mut entry = eraftpb::Entry::default();
     entry.set_entry_type(eraftpb::EntryType::EntryConfChangeV2);
     if !changes.is_empty() {
@@ -137,7 +82,7 @@ pub(crate) struct SnapshotMeta {
     pub(crate) index: u64,
     pub(crate) term: u64,
     pub(crate) members: Members,
-    /// Checksum of all entries up to `index`, see [`crate::memory_log::chain`]. `None` in logs of the first record
+    /// Checksum of all entries up to `index`, see [`super::memory_log::chain`]. `None` in logs of the first record
     /// version.
     pub(crate) checksum: Option<u32>,
 }
@@ -174,7 +119,13 @@ pub(crate) struct HardState {
     pub(crate) commit: u64,
 }
 
-/// Type of a message.
+impl From<HardState> for crate::writes::TermAndCommit {
+    fn from(HardState { term, commit, .. }: HardState) -> Self {
+        Self { term, commit }
+    }
+}
+
+/// Type of a Raft message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MessageKind {
     /// Entries from the leader to a follower. If lost, repeated after the next heartbeat.
@@ -211,7 +162,7 @@ impl MessageKind {
     }
 }
 
-/// Message between two nodes. The connection identifies the sender.
+/// Message of Raft.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Message {
     pub(crate) kind: MessageKind,
@@ -238,45 +189,6 @@ impl Message {
     #[must_use]
     pub fn kind(&self) -> MessageKind {
         self.kind
-    }
-
-    /// Number of log entries in the message.
-    #[must_use]
-    pub fn entries(&self) -> usize {
-        self.entries.len()
-    }
-
-    /// Applied index of the snapshot that the message announces.
-    #[must_use]
-    pub fn snapshot_index(&self) -> Option<base::LogIndex> {
-        self.snapshot.as_ref().map(|snapshot| base::LogIndex(snapshot.index))
-    }
-
-    /// Encodes the message.
-    #[must_use]
-    pub fn encode(&self) -> Vec<u8> {
-        self.encode_onto(Vec::new())
-    }
-
-    /// Appends the encoded message to `bytes`.
-    #[must_use]
-    pub fn encode_onto(&self, mut bytes: Vec<u8>) -> Vec<u8> {
-        let entries = self.entries.iter().map(|entry| ENTRY_BYTES + entry.data_bytes());
-        // Avoids copying the entries whenever the buffer grows.
-        bytes.reserve(MESSAGE_BYTES + entries.sum::<usize>());
-        encode_onto(bytes, self)
-    }
-
-    /// Decodes a message. Never panics.
-    ///
-    /// # Errors
-    /// [`Error::Version`] or [`Error::Malformed`].
-    pub fn decode(bytes: &[u8]) -> Result<Self, Error> {
-        const WHAT: &str = "a consensus message";
-        if bytes.len() > MESSAGE_BYTES_MAX {
-            return Err(Error::Malformed { what: WHAT, why: "it is too long" });
-        }
-        decode(WHAT, bytes)
     }
 
     /// `None` for messages that are local to the engine.
@@ -377,23 +289,7 @@ fn body(value: &impl Serialize) -> Vec<u8> {
 }
 
 pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
-    encode_onto(Vec::new(), value)
-}
-
-fn encode_onto(mut bytes: Vec<u8>, value: &impl Serialize) -> Vec<u8> {
-    bytes.push(WIRE_VERSION);
-    postcard::to_extend(value, bytes).expect(PLAIN)
-}
-
-pub(crate) fn decode<'a, T: Deserialize<'a>>(
-    what: &'static str,
-    bytes: &'a [u8],
-) -> Result<T, Error> {
-    match bytes.split_first() {
-        None => Err(Error::Malformed { what, why: "it is empty" }),
-        Some((&WIRE_VERSION, body)) => read(what, body),
-        Some((&found, _)) => Err(Error::Version { what, found, known: WIRE_VERSION }),
-    }
+    codec::encode(Engine::Raft, value)
 }
 
 /// Decodes a record type that is unchanged since the first version.
@@ -402,8 +298,8 @@ pub(crate) fn decode_record<'a, T: Deserialize<'a>>(
     bytes: &'a [u8],
 ) -> Result<T, Error> {
     match bytes.split_first() {
-        Some((&FIRST_RECORD_VERSION, body)) => read(what, body),
-        _ => decode(what, bytes),
+        Some((&FIRST_RECORD_VERSION, body)) => decode_body(what, body),
+        _ => codec::decode(Engine::Raft, what, bytes),
     }
 }
 
@@ -412,16 +308,8 @@ pub(crate) fn decode_snapshot_record(bytes: &[u8]) -> Result<SnapshotMeta, Error
     match bytes.split_first() {
         Some((&FIRST_RECORD_VERSION, body)) => {
             let no_checksum = postcard::to_extend(&None::<u32>, body.to_vec()).expect(PLAIN);
-            read(WHAT, &no_checksum)
+            decode_body(WHAT, &no_checksum)
         }
-        _ => decode(WHAT, bytes),
-    }
-}
-
-fn read<'a, T: Deserialize<'a>>(what: &'static str, body: &'a [u8]) -> Result<T, Error> {
-    match postcard::take_from_bytes(body) {
-        Ok((value, [])) => Ok(value),
-        Ok(_) => Err(Error::Malformed { what, why: "it has trailing bytes" }),
-        Err(_) => Err(Error::Malformed { what, why: "its content is malformed" }),
+        _ => codec::decode(Engine::Raft, WHAT, bytes),
     }
 }

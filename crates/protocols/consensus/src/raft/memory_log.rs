@@ -1,6 +1,7 @@
 //! In-memory copy of the log since the last compaction, because the engine reads entries synchronously.
 
-use crate::wire::{HardState, SnapshotMeta};
+use super::wire::{HardState, SnapshotMeta};
+use crate::content::ENTRY_OVERHEAD_BYTES;
 use base::NodeId;
 use raft::{
     Error, GetEntriesContext, RaftState, Result, Storage, StorageError,
@@ -10,9 +11,6 @@ use std::{
     cell::RefCell,
     collections::{BTreeMap, BTreeSet, VecDeque},
 };
-
-/// Estimated memory of an entry besides its data, in bytes.
-pub(crate) const ENTRY_OVERHEAD_BYTES: usize = 96;
 
 /// A log entry, with the checksum of the log up to and including it.
 #[derive(Debug)]
@@ -123,21 +121,6 @@ impl MemoryLog {
         self.start = start;
         self.entries.clear();
         self.bytes = 0;
-    }
-
-    /// Index through which to compact so that at most `bytes` of entries remain. Compaction never
-    /// goes beyond `limit`.
-    pub(crate) fn index_leaving(&self, bytes: usize, limit: u64) -> u64 {
-        let mut through = self.start.index;
-        let mut left = self.bytes;
-        for StoredEntry { entry, .. } in &self.entries {
-            if left <= bytes || entry.index > limit {
-                break;
-            }
-            left -= cost(entry);
-            through = entry.index;
-        }
-        through
     }
 
     pub(crate) fn compact(&mut self, start: SnapshotMeta) {

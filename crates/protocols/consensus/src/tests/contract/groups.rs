@@ -1,12 +1,11 @@
 use super::*;
 
-#[test]
-fn sole_voter_leads_at_once_and_acknowledges_durable_writes() {
-    let mut world = World::new(1, &[1]);
-    assert_eq!(world.leader(), Some(1), "a sole voter needs no other vote");
+fn sole_voter_leads_at_once_and_acknowledges_durable_writes(engine: Engine) {
+    let mut world = World::new(engine, 1, &[1]);
     world.propose(1, 10, "a");
     assert!(world.applied_proposals().is_empty(), "unsynced writes are not acknowledged");
-    world.run(20);
+    world.run(30);
+    assert_eq!(world.leader(), Some(1), "a sole voter waits for no timeout");
     assert_eq!(world.applied_proposals(), [10].into());
     world.crash(1);
     world.start(1);
@@ -14,9 +13,8 @@ fn sole_voter_leads_at_once_and_acknowledges_durable_writes() {
     assert_eq!(world.texts(1), ["a"]);
 }
 
-#[test]
-fn three_voters_elect_and_replicate() {
-    let mut world = World::new(2, &[1, 2, 3]);
+fn three_voters_elect_and_replicate(engine: Engine) {
+    let mut world = World::new(engine, 2, &[1, 2, 3]);
     world.run(3000);
     let leader = world.leader().expect("a leader is elected within three seconds");
     world.propose(leader, 1, "a");
@@ -36,9 +34,8 @@ fn three_voters_elect_and_replicate() {
     assert_eq!(behind(other), [(NodeId(other), 0)], "followers report themselves");
 }
 
-#[test]
-fn isolated_leader_reports_uncommitted_proposal_as_lost() {
-    let mut world = World::new(3, &[1, 2, 3]);
+fn isolated_leader_reports_uncommitted_proposal_as_lost(engine: Engine) {
+    let mut world = World::new(engine, 3, &[1, 2, 3]);
     world.run(3000);
     let old = world.leader().unwrap();
     let others: Vec<u64> = (1..=3).filter(|id| *id != old).collect();
@@ -70,9 +67,8 @@ fn refusals(world: &World) -> Vec<Refusal> {
     world.outputs.iter().filter_map(|(_, output)| why(output)).collect()
 }
 
-#[test]
-fn node_joins_as_learner_then_votes() {
-    let mut world = World::new(4, &[1]);
+fn node_joins_as_learner_then_votes(engine: Engine) {
+    let mut world = World::new(engine, 4, &[1]);
     world.run(50);
     world.propose(1, 1, "before");
     world.run(50);
@@ -94,9 +90,8 @@ fn node_joins_as_learner_then_votes() {
     assert!(world.leader().is_some());
 }
 
-#[test]
-fn several_voters_change_in_one_joint_change() {
-    let mut world = World::new(5, &[1, 2, 3]);
+fn several_voters_change_at_once(engine: Engine) {
+    let mut world = World::new(engine, 5, &[1, 2, 3]);
     world.run(3000);
     let leader = world.leader().unwrap();
     world.add(4, &[]);
@@ -125,9 +120,8 @@ fn several_voters_change_in_one_joint_change() {
     }
 }
 
-#[test]
-fn invalid_member_changes_are_refused() {
-    let mut world = World::new(6, &[1]);
+fn invalid_member_changes_are_refused(engine: Engine) {
+    let mut world = World::new(engine, 6, &[1]);
     world.run(50);
     for changes in [
         vec![],
@@ -143,8 +137,8 @@ fn invalid_member_changes_are_refused() {
     assert!(all.iter().all(|why| matches!(why, Refusal::InvalidMembers(_))));
 }
 
-fn small_log(seed: u8) -> World {
-    let mut world = World::new(seed, &[]);
+fn small_log(engine: Engine, seed: u8) -> World {
+    let mut world = World::new(engine, seed, &[]);
     world.log_bytes_max = 8000;
     for id in 1..=3 {
         world.add(id, &[1, 2, 3]);
@@ -153,9 +147,8 @@ fn small_log(seed: u8) -> World {
     world
 }
 
-#[test]
-fn follower_behind_compacted_log_gets_snapshot() {
-    let mut world = small_log(7);
+fn follower_behind_compacted_log_gets_snapshot(engine: Engine) {
+    let mut world = small_log(engine, 7);
     let leader = world.leader().unwrap();
     let behind = (1..=3).find(|id| *id != leader).unwrap();
     world.crash(behind);
@@ -184,9 +177,8 @@ fn follower_behind_compacted_log_gets_snapshot() {
     assert_eq!(world.texts(behind), world.texts(leader), "the snapshot is on its disk");
 }
 
-#[test]
-fn full_log_refuses_proposals_until_checkpoint() {
-    let mut world = World::new(8, &[]);
+fn full_log_refuses_proposals_until_checkpoint(engine: Engine) {
+    let mut world = World::new(engine, 8, &[]);
     world.log_bytes_max = 8000;
     world.add(1, &[1]);
     world.run(20);
@@ -206,9 +198,8 @@ fn full_log_refuses_proposals_until_checkpoint() {
     assert_eq!(refusals(&world).len(), before, "the checkpoint came by itself");
 }
 
-#[test]
-fn read_index_covers_earlier_acknowledged_writes() {
-    let mut world = World::new(9, &[1, 2, 3]);
+fn read_index_covers_earlier_acknowledged_writes(engine: Engine) {
+    let mut world = World::new(engine, 9, &[1, 2, 3]);
     world.run(3000);
     let leader = world.leader().unwrap();
     for id in 1..=3 {
@@ -234,9 +225,8 @@ fn read_index_covers_earlier_acknowledged_writes() {
     }
 }
 
-#[test]
-fn simultaneous_reads_share_round_and_later_read_waits() {
-    let mut world = World::new(10, &[1, 2, 3]);
+fn simultaneous_reads_share_round_and_later_read_waits(engine: Engine) {
+    let mut world = World::new(engine, 10, &[1, 2, 3]);
     world.run(3000);
     let leader = world.leader().unwrap();
     world.outputs.clear();
@@ -248,7 +238,7 @@ fn simultaneous_reads_share_round_and_later_read_waits() {
         let mut count = 0;
         while let Some(output) = running.poll() {
             if let Output::Send { message, .. } = output {
-                count += usize::from(message.kind() == MessageKind::Heartbeat);
+                count += usize::from(message.inspect().name == "Heartbeat");
             }
         }
         count
@@ -258,9 +248,8 @@ fn simultaneous_reads_share_round_and_later_read_waits() {
     assert_eq!(rounds(running), 0, "the index of the running round may be too old for it");
 }
 
-#[test]
-fn reads_fail_in_minority_and_without_leader() {
-    let mut world = World::new(11, &[1, 2, 3]);
+fn reads_fail_in_minority_and_without_leader(engine: Engine) {
+    let mut world = World::new(engine, 11, &[1, 2, 3]);
     world.read(1, 1);
     let failed = |id| Output::ReadFailed { id: RequestId(id) };
     assert!(world.outputs.contains(&(1, failed(1))), "there is no leader yet");
@@ -272,9 +261,8 @@ fn reads_fail_in_minority_and_without_leader() {
     assert!(world.outputs.contains(&(leader, failed(2))), "no majority confirms");
 }
 
-#[test]
-fn leadership_transfer_reaches_designated_node() {
-    let mut world = World::new(12, &[1, 2, 3]);
+fn leadership_transfer_reaches_designated_node(engine: Engine) {
+    let mut world = World::new(engine, 12, &[1, 2, 3]);
     world.run(3000);
     let old = world.leader().unwrap();
     let to = (1..=3).find(|id| *id != old).unwrap();
@@ -285,9 +273,8 @@ fn leadership_transfer_reaches_designated_node() {
 
 /// A sole voter leads without votes from others. If it sent entries of a term that is not durable, it could crash, lead
 /// the same term again, and send different entries with the same index and term.
-#[test]
-fn sole_voter_sends_nothing_before_term_is_durable() {
-    let mut world = World::new(13, &[1]);
+fn sole_voter_sends_nothing_before_term_is_durable(engine: Engine) {
+    let mut world = World::new(engine, 13, &[1]);
     world.run(50);
     world.add(2, &[]);
     change(&mut world, 1, 1, vec![MemberChange::AddLearner(NodeId(2))]);
@@ -303,37 +290,39 @@ fn sole_voter_sends_nothing_before_term_is_durable() {
     world.start(1);
     world.propose(1, 2, "unpersisted");
     world.run(2000);
-    let sent = world.outputs.iter().filter(|(id, o)| *id == 1 && matches!(o, Output::Send { .. }));
-    assert_eq!(sent.count(), 0);
-    assert!(world.fsync(1));
-    world.run(10);
-    assert!(world.outputs.iter().any(|(id, o)| *id == 1 && matches!(o, Output::Send { .. })));
+    // ZAB invites the learner earlier, with a message that names no epoch.
+    let has_sent = |world: &World| {
+        world.outputs.iter().any(|(id, output)| {
+            *id == 1 && matches!(output, Output::Send { message, .. } if message.inspect().name != "LEADING")
+        })
+    };
+    assert!(!has_sent(&world));
+    while world.fsync(1) {}
+    world.run(200);
+    assert!(has_sent(&world));
 }
 
-#[test]
-fn node_with_lost_acknowledged_entries_halts() {
-    let mut world = World::new(14, &[1, 2, 3]);
+fn node_with_lost_acknowledged_entries_halts(engine: Engine) {
+    let mut world = World::new(engine, 14, &[1, 2, 3]);
+    world.run(20);
+    let old_disks: Vec<_> = world.nodes.values().map(|node| node.disk.clone()).collect();
     world.run(3000);
     let leader = world.leader().unwrap();
     world.propose(leader, 1, "a");
     world.run(500);
     let victim = (1..=3).find(|id| *id != leader).unwrap();
     world.crash(victim);
-    world.nodes.get_mut(&victim).unwrap().disk.recovered.entries.clear();
-    let state = wire::HardState { term: 1, vote: 0, commit: 1 };
-    world.nodes.get_mut(&victim).unwrap().disk.recovered.hard_state = Some(wire::encode(&state));
-    world.nodes.get_mut(&victim).unwrap().disk.recovered.applied = LogIndex(1);
+    world.nodes.get_mut(&victim).unwrap().disk = old_disks[victim as usize - 1].clone();
     world.start(victim);
     world.run(500);
     let halted = world.nodes[&victim].halted;
     assert!(matches!(halted, Some(HaltReason::LogLost { .. })), "{halted:?}");
 }
 
-/// The engine parses the protobuf that `conf_change_bytes` encodes by hand. The ids cover varints
+/// The `raft` crate parses the protobuf that `conf_change_bytes` encodes by hand. The ids cover varints
 /// of many lengths; a wrong byte would drop the proposal.
-#[test]
-fn member_change_accepts_any_node_id() {
-    let mut world = World::new(15, &[1]);
+fn member_change_accepts_any_node_id(engine: Engine) {
+    let mut world = World::new(engine, 15, &[1]);
     world.run(50);
     for (n, id) in
         [2, 127, 128, 300, 16_384, 1 << 40, u64::MAX >> 1, u64::MAX].into_iter().enumerate()
@@ -343,4 +332,93 @@ fn member_change_accepts_any_node_id() {
         let members = world.nodes[&1].running.as_ref().unwrap().members();
         assert!(members.learners.contains(&NodeId(id)), "{id}: {:?}", refusals(&world));
     }
+}
+
+fn log_of_another_engine_is_refused(engine: Engine) {
+    let mut world = World::new(engine, 16, &[1]);
+    world.run(50);
+    let recovered = &world.nodes[&1].disk.recovered;
+    assert_eq!(log_summary(recovered.clone()).unwrap().unwrap().engine, engine);
+    for configured in Engine::ALL.into_iter().filter(|other| *other != engine) {
+        let settings = Settings { engine: configured, ..Settings::new(NodeId(1), vec![], 1) };
+        let refusal = Consensus::recover(settings, world.now, recovered.clone()).unwrap_err();
+        assert_eq!(refusal, Error::Engine { stored: engine, configured });
+    }
+}
+
+fn restored_log_continues_after_its_index(engine: Engine) {
+    let mut world = World::new(engine, 17, &[]);
+    world.add(1, &[]);
+    world.crash(1);
+    let disk = &mut world.nodes.get_mut(&1).unwrap().disk;
+    disk.write(&start_after(engine, LogIndex(1 << 32), NodeId(1)), &mut None);
+    disk.recovered.applied = LogIndex(1 << 32);
+    world.start(1);
+    world.propose(1, 1, "a");
+    world.run(50);
+    assert_eq!(world.nodes[&1].state, [((1 << 32) + 2, b"a".to_vec())]);
+}
+
+fn voter_is_replaced_while_it_is_down(engine: Engine) {
+    let mut world = World::new(engine, 18, &[1, 2, 3]);
+    world.run(3000);
+    let leader = world.leader().unwrap();
+    let (lost, term) = (1 + leader % 3, world.nodes[&leader].running.as_ref().unwrap().term());
+    world.crash(lost);
+    world.add(4, &[]);
+    change(&mut world, leader, 1, vec![MemberChange::AddLearner(NodeId(4))]);
+    world.propose(leader, 2, "during");
+    world.run(1000);
+    let swap = vec![MemberChange::Remove(NodeId(lost)), MemberChange::AddVoter(NodeId(4))];
+    change(&mut world, leader, 3, swap);
+    world.propose(leader, 4, "behind");
+    world.run(1000);
+    assert_eq!(world.nodes[&4].running.as_ref().unwrap().term(), term, "without an election");
+    world.crash(leader);
+    world.run(6000);
+    world.propose(world.leader().expect("the new voter counts"), 5, "after");
+    world.run(500);
+    assert_eq!(world.texts(4), ["during", "behind", "after"]);
+}
+
+/// Rule 1. Plain Paxos would find the old value in its slot, and apply it after the newer write.
+fn write_of_deposed_leader_does_not_return(engine: Engine) {
+    let mut world = World::new(engine, 19, &[1, 2, 3]);
+    world.run(3000);
+    let first = world.leader().unwrap();
+    let others: Vec<u64> = (1..=3).filter(|id| *id != first).collect();
+    world.cut(&[&others]);
+    for n in 1..=5 {
+        world.propose(first, n, "old");
+    }
+    world.run(6000);
+    let second = world.leader().unwrap();
+    world.propose(second, 6, "new");
+    world.run(500);
+    world.crash(second);
+    world.heal();
+    world.run(8000);
+    assert_eq!(world.texts(first), ["new"]);
+}
+
+for_each_engine! {
+    sole_voter_leads_at_once_and_acknowledges_durable_writes
+    three_voters_elect_and_replicate
+    isolated_leader_reports_uncommitted_proposal_as_lost
+    node_joins_as_learner_then_votes
+    several_voters_change_at_once
+    invalid_member_changes_are_refused
+    follower_behind_compacted_log_gets_snapshot
+    full_log_refuses_proposals_until_checkpoint
+    read_index_covers_earlier_acknowledged_writes
+    simultaneous_reads_share_round_and_later_read_waits
+    reads_fail_in_minority_and_without_leader
+    leadership_transfer_reaches_designated_node
+    sole_voter_sends_nothing_before_term_is_durable
+    node_with_lost_acknowledged_entries_halts
+    member_change_accepts_any_node_id
+    log_of_another_engine_is_refused
+    restored_log_continues_after_its_index
+    voter_is_replaced_while_it_is_down
+    write_of_deposed_leader_does_not_return
 }

@@ -1,51 +1,19 @@
-//! Offline recovery from the log of a single node, after a majority is lost for good.
-//!
-//! An entry is committed once a majority has it. With only one log left, nobody can tell which of its last entries were
-//! committed: the commit index on disk is only a lower bound. Therefore recovery keeps the whole log and treats it as
-//! committed. Dropping the tail could lose acknowledged writes, for example those of a leader that counted this node's
-//! copy and then died. Keeping the tail can at most apply writes whose outcome was reported as unknown.
-//!
-//! Membership changes in the log are replaced by empty entries, and the snapshot record at the
-//! start of the log is rewritten to name this node as the only voter. The former members must not
-//! replicate this log afterwards, so the driver gives the cluster a new id in the same transaction.
+//! Raft's part of the offline functions, see `offline.rs`.
 
-use crate::{
-    Error, Members,
+use super::{
     memory_log::MemoryLog,
     recover,
-    wire::{Blob, Content, HardState, LogEntry, SnapshotMeta, encode},
+    wire::{HardState, LogEntry, SnapshotMeta, encode},
+};
+use crate::{
+    Error, LogSummary, Members,
+    content::{Blob, Content},
 };
 use base::{LogIndex, LogWrite, MemberChange, NodeId, RecoveredLog, Term};
 use raft::{GetEntriesContext, Storage, eraftpb::Entry};
 use std::collections::BTreeSet;
 
-/// Summary of the log of one node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LogSummary {
-    /// Engine that has written the log.
-    pub engine: base::Engine,
-    /// Index of the last entry.
-    pub last: LogIndex,
-    /// Term of the last entry.
-    pub last_term: Term,
-    /// Commit index on disk, which is a lower bound.
-    pub commit: LogIndex,
-    /// Newest term known to this node.
-    pub term: Term,
-    /// Voters as of the last entry, committed or not.
-    pub voters: BTreeSet<NodeId>,
-    /// All nodes that were ever members according to this log.
-    pub named: BTreeSet<NodeId>,
-    /// The only voter, if the cluster had exactly one voter at the commit index and at every later
-    /// entry.
-    pub sole_voter: Option<NodeId>,
-}
-
-/// Summarizes the log on a disk. `None` if the log was never written.
-///
-/// # Errors
-/// As [`crate::Consensus::recover`].
-pub fn log_summary(recovered: RecoveredLog) -> Result<Option<LogSummary>, Error> {
+pub(crate) fn log_summary(recovered: RecoveredLog) -> Result<Option<LogSummary>, Error> {
     let Some(found) = recover::written(recovered)? else { return Ok(None) };
     let (log, start) = (&found.log, found.log.start());
     let HardState { term, commit, .. } = found.hard_state;
@@ -100,12 +68,7 @@ fn changed(mut members: Members, changes: &[MemberChange]) -> Members {
     members
 }
 
-/// Creates the write that makes this node the only voter of its log. `commands` are appended as the first entries of a
-/// new term, and the whole log counts as committed. The same transaction must change the cluster id.
-///
-/// # Errors
-/// As [`crate::Consensus::recover`], and if the log was never written.
-pub fn make_sole_voter(
+pub(crate) fn make_sole_voter(
     me: NodeId,
     recovered: RecoveredLog,
     commands: Vec<Vec<u8>>,
@@ -141,10 +104,7 @@ pub fn make_sole_voter(
     })
 }
 
-/// Creates the first log write of a node whose state was restored from a backup. The log starts
-/// after `index`, with this node as the only voter.
-#[must_use]
-pub fn start_after(_engine: base::Engine, index: LogIndex, me: NodeId) -> LogWrite {
+pub(crate) fn start_after(index: LogIndex, me: NodeId) -> LogWrite {
     let members = Members { voters: vec![me], ..Members::default() };
     let meta = SnapshotMeta { index: index.0, term: 1, members, checksum: Some(0) };
     LogWrite {

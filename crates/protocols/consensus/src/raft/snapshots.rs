@@ -1,90 +1,53 @@
 //! Log compaction, and snapshots for followers that need compacted entries.
 
-use crate::{
-    Consensus, Members, Output, WriteId, memory_log::Mark, recover::FIRST_SNAPSHOT_INDEX,
-    wire::SnapshotMeta,
+use super::{
+    Raft,
+    memory_log::{Mark, cost},
+    wire::{SnapshotMeta, encode},
 };
+use crate::{Output, protocol::Protocol, replica::FIRST_SNAPSHOT_INDEX};
 use base::{LogIndex, NodeId};
 use raft::{SnapshotStatus, StateRole, eraftpb::Snapshot};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A checkpoint is requested when the log exceeds `log_bytes_max` divided by this number.
-const CHECKPOINT_AT: usize = 2;
-/// Compaction keeps about `log_bytes_max` divided by this number, so that slightly slower followers still receive
-/// entries.
-const KEEP: usize = 4;
 /// A diverged follower can request a snapshot with an index beyond the leader's log. The leader fills the gap with
 /// empty entries, but only if no more than this many are needed.
 const FILL_ENTRIES_MAX: u64 = 4096;
-/// After a checkpoint, the log must grow by `log_bytes_max` divided by this number before the next one is requested.
-const REPEAT_AFTER: usize = 8;
 
 #[derive(Debug, Default)]
 pub(crate) struct Snapshots {
     /// Peers for which `SnapshotWanted` was emitted.
     requested: BTreeSet<NodeId>,
-    checkpoint_requested: bool,
     /// Leader whose log differs from that of this node, and the first differing index. The next snapshot from this
     /// leader replaces the state of this node.
     pub(crate) replaced: Option<(NodeId, LogIndex)>,
-    /// Write that must complete before the checkpoint is requested, because the write contains the commit index.
-    pub(crate) checkpoint_after: Option<WriteId>,
-    /// Size of the log that triggers the next checkpoint, in bytes.
-    next_at: usize,
 }
 
-impl Consensus {
-    pub(crate) fn request_checkpoint(&mut self) {
-        let at = (self.settings.log_bytes_max / CHECKPOINT_AT).max(self.snapshots.next_at);
-        let start = self.raw.store().start().index;
-        if self.snapshots.checkpoint_requested || self.log_bytes() <= at || self.applied <= start {
-            return;
-        }
-        self.snapshots.checkpoint_requested = true;
-        self.writes.flush();
-        match self.writes.newest_urgent() {
-            Some(write) => self.snapshots.checkpoint_after = Some(write),
-            None => self.outputs.push_back(Output::Checkpoint),
-        }
-    }
-
-    pub(crate) fn checkpointed(&mut self, applied: LogIndex) {
-        self.snapshots.checkpoint_requested = false;
-        let limit = applied.0.min(self.raw.raft.raft_log.applied());
-        let mut limit = limit;
-        // Keeps the entries after any snapshot that is being sent, because its receiver needs them
-        // next. But if the log is close to its size limit, compaction takes precedence so that
-        // writes can continue, and the transfer starts over.
-        if self.log_bytes() <= self.settings.log_bytes_max / 4 * 3 {
-            let travelling = self.raw.store().ready.values().map(|meta| meta.index);
-            limit = travelling.fold(limit, u64::min);
-        }
-        let leave = self.settings.log_bytes_max / KEEP;
-        let through = self.raw.store().index_leaving(leave, limit);
-        if through > self.raw.store().start().index {
+impl Raft {
+    pub(crate) fn compact_through(&mut self, checkpoint: u64) {
+        let log = self.raw.store();
+        let (extent, sizes) = ((log.start().index, log.bytes()), log.from(0).map(cost));
+        let sent = log.ready.values().map(|meta| meta.index);
+        let through = self.replica.compaction_point(extent, sizes, checkpoint, sent);
+        if through > log.start().index {
             let meta = self.meta_at(through).expect("the log holds what is compacted now");
-            self.raw.mut_store().compact(meta.clone());
-            let later = self.members.split_off(&(through + 1));
-            self.members = later;
-            self.members.insert(through, meta.members.clone());
-            self.writes.put_compact(meta);
-            self.writes.flush();
+            self.replica.compact(through, meta.members.clone(), encode(&meta));
+            self.raw.mut_store().compact(meta);
         }
-        self.snapshots.next_at = self.log_bytes() + self.settings.log_bytes_max / REPEAT_AFTER;
     }
 
     /// Snapshot metadata for `index`. `None` if the index is compacted or beyond the end of the
     /// log.
     fn meta_at(&self, index: u64) -> Option<SnapshotMeta> {
         let Mark { term, checksum } = self.raw.store().mark_at(index)?;
-        let members: &Members = self.members.range(..=index).next_back()?.1;
+        let members = self.replica.members_at(index)?;
         Some(SnapshotMeta { index, term, members: members.clone(), checksum })
     }
 
     pub(crate) fn request_snapshots(&mut self) {
         for to in self.raw.store().take_wanted() {
             if self.snapshots.requested.insert(to) {
-                self.outputs.push_back(Output::SnapshotWanted { to });
+                self.replica.outputs.push_back(Output::SnapshotWanted { to });
             }
         }
     }
@@ -118,7 +81,7 @@ impl Consensus {
             .map(|(id, known)| (NodeId(*id), known.pending_request_snapshot))
             .collect();
         let Some(most) = wanted.values().max() else { return };
-        if !self.members().is_majority(|voter| !wanted.contains_key(&voter)) {
+        if !self.replica.members().is_majority(|voter| !wanted.contains_key(&voter)) {
             return self.end_term();
         }
         if most.saturating_sub(last) <= FILL_ENTRIES_MAX {
@@ -129,7 +92,7 @@ impl Consensus {
         }
     }
 
-    pub(crate) fn snapshot_ready(&mut self, to: NodeId, index: LogIndex) {
+    pub(crate) fn offer_snapshot(&mut self, to: NodeId, index: LogIndex) {
         let mut index = index.0;
         if self.raw.store().start().index == FIRST_SNAPSHOT_INDEX {
             // Tables that were never written correspond to the initial snapshot.
@@ -137,8 +100,8 @@ impl Consensus {
         }
         let wanted =
             self.raw.raft.prs().get(to.0).map_or(0, |known| known.pending_request_snapshot);
-        let usable =
-            (wanted..=self.applied).contains(&index) && self.raw.raft.state == StateRole::Leader;
+        let usable = (wanted..=self.replica.applied).contains(&index)
+            && self.raw.raft.state == StateRole::Leader;
         match self.meta_at(index).filter(|_| usable) {
             Some(meta) => {
                 self.raw.mut_store().ready.insert(to, meta);
@@ -149,11 +112,11 @@ impl Consensus {
             // The snapshot is unusable, for example because its index is below the one that the
             // follower requested, or this node no longer leads. The engine requests another
             // snapshot if needed.
-            None => self.snapshot_sent(to, false),
+            None => self.end_transfer(to, false),
         }
     }
 
-    pub(crate) fn snapshot_sent(&mut self, to: NodeId, ok: bool) {
+    pub(crate) fn end_transfer(&mut self, to: NodeId, ok: bool) {
         self.snapshots.requested.remove(&to);
         self.raw.mut_store().ready.remove(&to);
         let status = if ok { SnapshotStatus::Finish } else { SnapshotStatus::Failure };
@@ -170,23 +133,10 @@ impl Consensus {
     pub(crate) fn take_snapshot(&mut self, snapshot: Snapshot) {
         let meta = SnapshotMeta::from_engine(&snapshot);
         if let Some((leader, index)) = self.snapshots.replaced.take() {
-            let applied = LogIndex(self.applied);
-            self.outputs.push_back(Output::LogReplaced { leader, index, applied });
+            let applied = LogIndex(self.replica.applied);
+            self.replica.outputs.push_back(Output::LogReplaced { leader, index, applied });
         }
-        self.raw.mut_store().restart(meta.clone());
-        self.members.clear();
-        self.members.insert(meta.index, meta.members.clone());
-        self.writes.put_install(meta);
-    }
-
-    /// Finishes the installation of a received snapshot, once it is durable.
-    pub(crate) fn installed(&mut self, meta: &SnapshotMeta) {
-        self.raw.advance_apply_to(meta.index);
-        for id in self.proposals.skip_through(meta.index) {
-            self.outputs.push_back(Output::Unknown { id });
-        }
-        self.set_applied(meta.index);
-        self.outputs.push_back(Output::Restore { index: LogIndex(meta.index) });
-        self.report_members(meta.index, None);
+        self.replica.install(meta.index, meta.members.clone(), encode(&meta));
+        self.raw.mut_store().restart(meta);
     }
 }

@@ -1,5 +1,5 @@
-//! Random crashes, partitions and message loss. The simulated world asserts one vote per node and term, one leader per
-//! term, and one content per index.
+//! Random crashes, partitions, message loss and changes of the members. The simulated world asserts one leader per term, one
+//! content per index, the order of applied terms, and the freshness of reads.
 
 use super::*;
 use std::collections::BTreeSet;
@@ -17,11 +17,10 @@ fn assert_kept(world: &World, acknowledged: &BTreeSet<u64>) {
     }
 }
 
-#[test]
-fn sole_voter_crash_at_any_write_keeps_acknowledged_writes() {
+fn sole_voter_crash_at_any_write_keeps_acknowledged_writes(engine: Engine) {
     for crash_at in 2..12 {
         for checkpoint_at in [0, 3] {
-            let mut world = World::new(1, &[1]);
+            let mut world = World::new(engine, 1, &[1]);
             world.crash_at = Some((1, crash_at));
             for n in 1..=10 {
                 world.propose(1, n, &format!("w{n}"));
@@ -44,11 +43,10 @@ fn sole_voter_crash_at_any_write_keeps_acknowledged_writes() {
     }
 }
 
-#[test]
-fn voter_crash_at_any_write_keeps_acknowledged_writes() {
+fn voter_crash_at_any_write_keeps_acknowledged_writes(engine: Engine) {
     for victim in 1..=3 {
         for crash_at in 1..14 {
-            let mut world = World::new(crash_at as u8, &[1, 2, 3]);
+            let mut world = World::new(engine, crash_at as u8, &[1, 2, 3]);
             world.crash_at = Some((victim, crash_at));
             world.run(1500);
             let mut next = 0;
@@ -70,8 +68,8 @@ fn voter_crash_at_any_write_keeps_acknowledged_writes() {
 }
 
 /// Runs 30 s of random faults, then lets the group recover.
-fn chaos(seed: u8) -> World {
-    let mut world = World::new(seed, &[]);
+fn chaos(engine: Engine, seed: u8) -> World {
+    let mut world = World::new(engine, seed, &[]);
     world.log_bytes_max = 6000;
     for id in 1..=3 {
         world.add(id, &[1, 2, 3]);
@@ -89,7 +87,7 @@ fn chaos(seed: u8) -> World {
             4 => world.checkpoint_if_alive(id),
             5 => world.step(id, Input::TransferLeader { to: NodeId(1 + id % 3) }),
             6 => world.start_dead(),
-            7 => world.read(id, next),
+            7 => world.read(id, rng.next_u64()),
             _ => {
                 next += 1;
                 world.propose(id, next, &format!("w{next}"));
@@ -105,12 +103,11 @@ fn chaos(seed: u8) -> World {
     world
 }
 
-#[test]
-fn random_faults_keep_acknowledged_writes() {
+fn random_faults_keep_acknowledged_writes(engine: Engine) {
     let mut acknowledged = 0;
     let mut restores = 0;
     for seed in testkit::seeds(0..12) {
-        let world = chaos(seed);
+        let world = chaos(engine, seed);
         assert!(world.leader().is_some(), "seed {seed}: no leader after the faults ended");
         let told: BTreeSet<_> =
             world.applied_proposals().into_iter().filter(|id| *id < 10_000).collect();
@@ -140,13 +137,100 @@ fn random_faults_keep_acknowledged_writes() {
     assert!(restores > 3, "too few snapshots: {restores}");
 }
 
-#[test]
-fn same_seed_produces_same_trace() {
-    let (first, second, other) = (chaos(3), chaos(3), chaos(4));
+fn same_seed_produces_same_trace(engine: Engine) {
+    let (first, second, other) = (chaos(engine, 3), chaos(engine, 3), chaos(engine, 4));
     assert!(first.trace.len() > 1000);
     for (a, b) in first.trace.iter().zip(&second.trace) {
         assert_eq!(a, b);
     }
     assert_eq!(first.trace.len(), second.trace.len());
     assert_ne!(first.trace, other.trace);
+}
+
+/// Five nodes change their votes and suffer faults in quick succession, on a network that also reorders and repeats.
+fn churn(engine: Engine, seed: u8) -> World {
+    let mut world = World::new(engine, seed, &[]);
+    world.log_bytes_max = 6000;
+    for id in 1..=5 {
+        world.add(id, if id <= 3 { &[1, 2, 3] } else { &[] });
+    }
+    let calm = world.network.faults;
+    let mut rng = base::Rng::from_seed([seed.wrapping_add(7); 32]);
+    for n in 1..=1500 {
+        world.run(rng.below(if n % 10 == 0 { 600 } else { 8 }));
+        let (id, other) = (1 + rng.below(5), 1 + rng.below(5));
+        let leader = world.leader().unwrap_or(id);
+        match rng.below(40) {
+            0 => world.crash(if other <= 2 { leader } else { id }),
+            1 | 2 => world.start_dead(),
+            3..=5 => drop(world.network.cut_one_way(&id, &other)),
+            6 => world.heal(),
+            7 => {
+                world.network.faults =
+                    testkit::Faults { lost_per_mille: 100, doubled_per_mille: 100, ..world::FAULTS }
+            }
+            8 | 9 => world.network.faults = calm,
+            10 => world.step(leader, Input::TransferLeader { to: NodeId(id) }),
+            11..=13 => {
+                let toggle = |(id, is_voter)| {
+                    if is_voter {
+                        MemberChange::AddVoter(NodeId(id))
+                    } else {
+                        MemberChange::AddLearner(NodeId(id))
+                    }
+                };
+                let changes =
+                    [(id, rng.below(3) > 0), (other, rng.below(3) > 0)].map(toggle).to_vec();
+                world.step(leader, Input::ChangeMembers { id: ProposalId(n), changes });
+            }
+            14..=19 => world.read(id, n),
+            20..=25 => world.propose(id, n, &format!("w{n}")),
+            _ => world.propose(leader, n, &format!("w{n}")),
+        }
+    }
+    world.heal();
+    world.network.faults = calm;
+    world.start_dead();
+    world.run(15_000);
+    world
+}
+
+fn changes_of_members_under_faults_keep_writes(engine: Engine) {
+    let (mut acknowledged, mut changes) = (0, 0);
+    for seed in testkit::seeds(0..10) {
+        let world = churn(engine, seed);
+        let leader = world.leader().unwrap_or_else(|| panic!("seed {seed}: no leader"));
+        let texts = world.texts(leader);
+        for member in world.nodes[&leader].running.as_ref().unwrap().members().all() {
+            assert_eq!(world.texts(member.0), texts, "seed {seed}: {member} differs");
+        }
+        let count =
+            |id: &ProposalId| texts.iter().filter(|it| **it == format!("w{}", id.0)).count();
+        for (node, output) in &world.outputs {
+            match output {
+                Output::Apply { proposal: Some(id), .. } => {
+                    assert_eq!(count(id), 1, "seed {seed}: {id}")
+                }
+                Output::Lost { id } | Output::Refused { id, .. } => {
+                    assert_eq!(count(id), 0, "seed {seed}: {id}")
+                }
+                Output::MembersChanged { proposal: Some(_), .. } => changes += 1,
+                Output::Halt(reason) => panic!("seed {seed}: n{node}: {reason}"),
+                _ => {}
+            }
+        }
+        acknowledged += texts.len();
+    }
+    assert!(
+        testkit::seeds_are_overridden() || acknowledged > 1000 && changes > 50,
+        "{acknowledged}, {changes}"
+    );
+}
+
+for_each_engine! {
+    sole_voter_crash_at_any_write_keeps_acknowledged_writes
+    voter_crash_at_any_write_keeps_acknowledged_writes
+    random_faults_keep_acknowledged_writes
+    same_seed_produces_same_trace
+    changes_of_members_under_faults_keep_writes
 }

@@ -1,9 +1,13 @@
 //! Tests with untrusted bytes and messages: invalid input causes a typed error, never a panic.
 
 use super::{scripts::blank, *};
-use crate::wire::{Blob, Content, HardState, LogEntry, NUMBER_MAX, SnapshotMeta, encode};
-use base::Term;
+use crate::{
+    codec::NUMBER_MAX,
+    content::{Blob, Content},
+    protocol::{self, Protocol},
+};
 use proptest::prelude::*;
+use wire::{HardState, LogEntry, SnapshotMeta, encode};
 
 fn kinds() -> impl Strategy<Value = MessageKind> {
     prop::sample::select(vec![
@@ -82,24 +86,18 @@ prop_compose! {
 
 proptest! {
     #[test]
-    fn random_bytes_never_panic_message_decoder(mut bytes: Vec<u8>) {
-        let _ = Message::decode(&bytes);
-        bytes.insert(0, WIRE_VERSION);
-        let _ = Message::decode(&bytes);
-    }
-
-    #[test]
     fn message_round_trips(message in messages()) {
-        prop_assert_eq!(Message::decode(&message.encode()), Ok(message));
+        let message = crate::Message::from(message);
+        prop_assert_eq!(crate::Message::decode(&message.encode()), Ok(message));
     }
 
     #[test]
     fn truncated_or_extended_message_is_refused(message in messages(), cut: usize) {
-        let mut bytes = message.encode();
+        let mut bytes = crate::Message::from(message).encode();
         let cut = cut % bytes.len();
-        prop_assert!(Message::decode(&bytes[..cut]).is_err());
+        prop_assert!(crate::Message::decode(&bytes[..cut]).is_err());
         bytes.push(0);
-        prop_assert!(Message::decode(&bytes).is_err());
+        prop_assert!(crate::Message::decode(&bytes).is_err());
     }
 
     #[test]
@@ -107,7 +105,7 @@ proptest! {
         role in 0..3,
         steps in prop::collection::vec((2_u64..4, messages()), 1..12)
     ) {
-        let mut world = World::new(1, if role == 2 { &[] } else { &[1, 2, 3] });
+        let mut world = World::new(Engine::Raft, 1, if role == 2 { &[] } else { &[1, 2, 3] });
         if role == 2 {
             world.add(1, &[]);
         }
@@ -117,7 +115,7 @@ proptest! {
         let id = if role == 1 { world.leader().unwrap() } else { 1 };
         let node = world.nodes.get_mut(&id).unwrap().running.as_mut().unwrap();
         for (from, message) in steps {
-            node.step(world.now, Input::Message { from: NodeId(from), message });
+            node.step(world.now, Input::Message { from: NodeId(from), message: message.into() });
             while let Some(output) = node.poll() {
                 if let Output::Persist { id, .. } = output {
                     node.step(world.now, Input::Persisted(id));
@@ -164,12 +162,12 @@ proptest! {
 /// would match a missing entry.
 #[test]
 fn append_without_preceding_entry_is_refused() {
-    let mut world = World::new(1, &[1, 2, 3]);
+    let mut world = World::new(Engine::Raft, 1, &[1, 2, 3]);
     let mut message = blank(MessageKind::Append, 1);
     message.index = 2;
     message.entries =
         vec![LogEntry { term: 1, index: 3, content: Content::Data(Blob(vec![7].into())) }];
-    world.step(1, Input::Message { from: NodeId(2), message });
+    world.step(1, Input::Message { from: NodeId(2), message: message.into() });
     let (_, last) = world.outputs.last().unwrap();
     let why = MessageFault::Invalid("it names no preceding entry");
     assert_eq!(*last, Output::MessageRefused { from: NodeId(2), why });
@@ -179,14 +177,14 @@ fn append_without_preceding_entry_is_refused() {
 /// engine would count the acknowledgement and commit entries that do not exist.
 #[test]
 fn impossible_acknowledgement_ends_the_term() {
-    let mut world = World::new(2, &[1, 2, 3]);
+    let mut world = World::new(Engine::Raft, 2, &[1, 2, 3]);
     world.run(3000);
     let leader = world.leader().unwrap();
     let other = (1..=3).find(|id| *id != leader).unwrap();
     let mut message =
         blank(MessageKind::AppendReply, world.nodes[&leader].running.as_ref().unwrap().term().0);
     message.index = 1000;
-    world.step(leader, Input::Message { from: NodeId(other), message });
+    world.step(leader, Input::Message { from: NodeId(other), message: message.into() });
     let why = MessageFault::TwoLeaders("it acknowledges entries that were never sent");
     let refused = Output::MessageRefused { from: NodeId(other), why };
     assert!(world.outputs.contains(&(leader, refused)));
@@ -272,9 +270,10 @@ fn snapshot_ahead_of_hard_state_raises_it() {
         entries: Vec::new(),
         applied: LogIndex(90),
     };
-    let mut node = recover(recovered).unwrap();
-    while node.poll().is_some() {}
-    assert_eq!((node.applied(), node.term()), (LogIndex(90), Term(5)));
+    let mut node =
+        Raft::recover(Settings::new(NodeId(1), vec![], 1), Now::START, recovered).unwrap();
+    while protocol::poll(&mut node).is_some() {}
+    assert_eq!((node.replica.reported, node.leadership().term), (90, 5));
     assert_eq!(node.raw.raft.vote, 0, "the vote was for an older term");
 }
 
@@ -299,24 +298,28 @@ fn contradictory_settings_are_refused() {
 /// its match index or lower.
 #[test]
 fn delayed_rejection_keeps_next_index_above_match() {
-    let mut world = World::new(2, &[1, 2, 3]);
-    world.run(3000);
-    let leader = world.leader().unwrap();
-    let other = (1..=3).find(|id| *id != leader).unwrap();
+    let voters = [1, 2].map(NodeId).to_vec();
+    let settings = Settings::new(NodeId(1), voters, 1);
+    let mut node = Raft::recover(settings, Now::START, RecoveredLog::default()).unwrap();
+    node.raw.raft.become_candidate();
+    node.raw.raft.become_leader();
+    let mut step = |input| {
+        protocol::step(&mut node, Now::START, input);
+        while protocol::poll(&mut node).is_some() {}
+    };
+    let reply = |index, reject| {
+        let message =
+            Message { index, reject, reject_hint: 1, ..blank(MessageKind::AppendReply, 2) };
+        Input::Message { from: NodeId(2), message: message.into() }
+    };
     for n in 0..3 {
-        world.propose(leader, n, "x");
+        step(Input::Propose { id: ProposalId(n), data: vec![1] });
     }
-    world.run(300);
-    let node = world.nodes.get_mut(&leader).unwrap().running.as_mut().unwrap();
-    let matched = node.raw.raft.prs().get(other).unwrap().matched;
-    assert!(matched >= 4);
-    node.step(world.now, Input::Unreachable { peer: NodeId(other) });
-    let mut late = blank(MessageKind::AppendReply, node.term().0);
-    late.reject = true;
-    late.index = node.raw.raft.prs().get(other).unwrap().next_idx - 1;
-    late.reject_hint = 1;
-    node.step(world.now, Input::Message { from: NodeId(other), message: late });
-    let progress = node.raw.raft.prs().get(other).unwrap();
+    step(reply(5, false));
+    step(Input::Unreachable { peer: NodeId(2) });
+    step(reply(5, true));
+    let progress = node.raw.raft.prs().get(2).unwrap();
+    assert_eq!(progress.matched, 5);
     assert!(progress.next_idx > progress.matched, "{progress:?}");
 }
 

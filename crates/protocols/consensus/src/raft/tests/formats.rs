@@ -1,9 +1,11 @@
 //! Compares the encodings of messages and disk records with golden files.
 
-use crate::{
+use super::{
     Message,
     wire::{HardState, LogEntry, SnapshotMeta, decode_record, decode_snapshot_record, encode},
 };
+use crate::codec::decode;
+use base::Engine;
 use testkit::{Format, samples};
 
 const DIRECTORY: &str = env!("CARGO_MANIFEST_DIR");
@@ -13,8 +15,8 @@ fn messages_keep_their_encoding() {
     let format: Format<Message> = Format {
         name: "messages",
         version_at: 0,
-        encode: Message::encode,
-        decode: |bytes| Message::decode(bytes).map_err(|error| error.to_string()),
+        encode: |message| crate::Message::from(message.clone()).encode(),
+        decode: |bytes| decode(Engine::Raft, "a message", bytes).map_err(|error| error.to_string()),
     };
     format.check(DIRECTORY, &samples());
 }

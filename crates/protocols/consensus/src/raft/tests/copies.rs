@@ -16,7 +16,7 @@ fn remaining(seed: u8) -> [u64; 3] {
 /// Cuts and heals links at random, with the original and the copy on different sides of each cut. Then stops one of the
 /// two and lets the other nodes converge.
 fn with_a_copy(seed: u8) -> World {
-    let mut world = World::new(seed, &[1, 2, 3]);
+    let mut world = World::new(Engine::Raft, seed, &[1, 2, 3]);
     world.run(2500);
     let mut rng = base::Rng::from_seed([seed.wrapping_add(50); 32]);
     world.copy(3, COPY);

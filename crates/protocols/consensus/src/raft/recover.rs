@@ -1,18 +1,18 @@
 //! Recovery of the Raft state from disk at start. The data is untrusted, so everything is validated
 //! first.
 
+use super::{
+    memory_log::MemoryLog,
+    wire::{HardState, LogEntry, SnapshotMeta, decode_record, decode_snapshot_record},
+};
 use crate::{
     Error, Members, Settings,
-    memory_log::MemoryLog,
-    wire::{HardState, LogEntry, NUMBER_MAX, SnapshotMeta, decode_record, decode_snapshot_record},
+    codec::NUMBER_MAX,
+    offline::{check_applied, is_blank, log_error},
+    replica::FIRST_SNAPSHOT_INDEX,
 };
 use base::{LogIndex, RecoveredLog};
 use std::collections::VecDeque;
-
-/// Index of the initial snapshot, after which a new log starts. It is not 0, so that a joining node
-/// must receive this snapshot, which contains the initial voters. With 0, the leader would send
-/// only the entries.
-pub(crate) const FIRST_SNAPSHOT_INDEX: u64 = 1;
 
 pub(crate) struct Start {
     pub(crate) log: MemoryLog,
@@ -32,16 +32,7 @@ pub(crate) fn read(settings: &Settings, recovered: RecoveredLog) -> Result<Start
 
 /// State from earlier runs. `None` if the disk is empty.
 pub(crate) fn written(recovered: RecoveredLog) -> Result<Option<Start>, Error> {
-    let is_blank = recovered.hard_state.is_none()
-        && recovered.snapshot.is_none()
-        && recovered.entries.is_empty();
-    if is_blank {
-        if recovered.applied.0 != 0 {
-            return Err(log_error(
-                recovered.applied.0,
-                "the state tables are ahead of an empty log",
-            ));
-        }
+    if is_blank(&recovered)? {
         return Ok(None);
     }
     let durable = match &recovered.hard_state {
@@ -64,7 +55,7 @@ pub(crate) fn written(recovered: RecoveredLog) -> Result<Option<Start>, Error> {
     }
     let entries = read_entries(&start, recovered.entries)?;
     let last = entries.back().map_or((start.index, start.term), |entry| (entry.index, entry.term));
-    let applied = read_applied(&start, recovered.applied.0, last.0)?;
+    let applied = check_applied(start.index, recovered.applied.0, last.0)?;
     let hard_state = raise(durable, &start, applied);
     if hard_state.term < last.1 {
         return Err(log_error(last.0, "its term is newer than the hard state"));
@@ -81,9 +72,7 @@ fn first(settings: &Settings) -> Start {
     let mut start = SnapshotMeta::default();
     let mut hard_state = HardState::default();
     if is_first {
-        let mut voters = settings.voters.clone();
-        voters.sort_unstable();
-        let members = Members { voters, ..Members::default() };
+        let members = Members::of_voters(settings.voters.clone());
         start = SnapshotMeta { index: FIRST_SNAPSHOT_INDEX, term: 1, members, checksum: Some(0) };
         hard_state = HardState { term: 1, vote: 0, commit: FIRST_SNAPSHOT_INDEX };
     }
@@ -115,18 +104,6 @@ fn read_entries(
     Ok(entries)
 }
 
-fn read_applied(start: &SnapshotMeta, applied: u64, last: u64) -> Result<u64, Error> {
-    // The applied index must not be below the snapshot's index. The initial snapshot is an exception, because its empty
-    // tables are never written.
-    if applied < start.index && start.index > FIRST_SNAPSHOT_INDEX {
-        return Err(log_error(applied, "the log was compacted beyond the state tables"));
-    }
-    if applied > last {
-        return Err(log_error(applied, "the state tables are ahead of the log"));
-    }
-    Ok(applied.max(start.index))
-}
-
 /// Raises the commit index and term of the hard state to match the snapshot and the state tables,
 /// which may become durable before the hard state. This is safe, because both contain only
 /// committed entries. If the snapshot has a higher term than the hard state, this node has not
@@ -139,8 +116,4 @@ fn raise(durable: HardState, start: &SnapshotMeta, applied: u64) -> HardState {
         hard_state.vote = 0;
     }
     hard_state
-}
-
-fn log_error(index: u64, why: &'static str) -> Error {
-    Error::Log { index: LogIndex(index), why }
 }

@@ -21,10 +21,9 @@ fn continue_alone(world: &mut World, survivor: u64, commands: &[&str]) {
     world.start(survivor);
 }
 
-#[test]
-fn surviving_follower_keeps_writes_of_lost_leader() {
+fn surviving_follower_keeps_writes_of_lost_leader(engine: Engine) {
     for checkpoints in [false, true] {
-        let mut world = World::new(4, &[1, 2, 3]);
+        let mut world = World::new(engine, 4, &[1, 2, 3]);
         world.run(3000);
         let leader = world.leader().unwrap();
         let follower = 1 + leader % 3;
@@ -69,9 +68,8 @@ fn surviving_follower_keeps_writes_of_lost_leader() {
     }
 }
 
-#[test]
-fn surviving_leader_keeps_unreplicated_entries() {
-    let mut world = World::new(5, &[1, 2, 3]);
+fn surviving_leader_keeps_unreplicated_entries(engine: Engine) {
+    let mut world = World::new(engine, 5, &[1, 2, 3]);
     world.run(3000);
     let leader = world.leader().unwrap();
     let others: Vec<u64> = (1..=3).filter(|id| *id != leader).collect();
@@ -85,9 +83,8 @@ fn surviving_leader_keeps_unreplicated_entries() {
 }
 
 /// Member changes in the log, even an unfinished joint change, do not prevent recovery.
-#[test]
-fn survivor_ignores_member_changes_in_log() {
-    let mut world = World::new(6, &[1, 2, 3]);
+fn survivor_ignores_member_changes_in_log(engine: Engine) {
+    let mut world = World::new(engine, 6, &[1, 2, 3]);
     world.run(3000);
     let leader = world.leader().unwrap();
     for id in [4, 5] {
@@ -120,9 +117,8 @@ fn survivor_ignores_member_changes_in_log() {
     assert_eq!(world.leader(), Some(5));
 }
 
-#[test]
-fn uncommitted_removal_does_not_make_sole_voter() {
-    let mut world = World::new(7, &[1, 2]);
+fn uncommitted_removal_does_not_make_sole_voter(engine: Engine) {
+    let mut world = World::new(engine, 7, &[1, 2]);
     world.run(3000);
     let leader = world.leader().unwrap();
     let other = 3 - leader;
@@ -150,4 +146,11 @@ fn recovery_from_empty_log_is_refused() {
     assert!(
         log_summary(torn.clone()).is_err() && make_sole_voter(NodeId(1), torn, Vec::new()).is_err()
     );
+}
+
+for_each_engine! {
+    surviving_follower_keeps_writes_of_lost_leader
+    surviving_leader_keeps_unreplicated_entries
+    survivor_ignores_member_changes_in_log
+    uncommitted_removal_does_not_make_sole_voter
 }

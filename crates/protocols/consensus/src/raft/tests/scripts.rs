@@ -2,9 +2,10 @@
 //! write is durable.
 
 use super::*;
-use crate::wire::{Blob, Content, HardState, LogEntry, SnapshotMeta, decode};
+use crate::content::{Blob, Content};
 use std::{collections::BTreeMap, fmt::Write as _};
 use testkit::{Subject, Wait};
+use wire::{HardState, LogEntry, SnapshotMeta, decode_record};
 use world::Disk;
 
 /// A message with empty fields.
@@ -114,7 +115,7 @@ impl Subject for Conversation {
             }
             _ => {
                 let (from, message) = parse(words);
-                self.node.step(self.now, Input::Message { from, message });
+                self.node.step(self.now, Input::Message { from, message: message.into() });
             }
         }
         self.output()
@@ -164,7 +165,7 @@ impl Conversation {
                     write!(text, " entries={}", entries.join(",")).unwrap();
                 }
                 if let Some(bytes) = &write.hard_state {
-                    let state: HardState = decode("", bytes).unwrap();
+                    let state: HardState = decode_record("", bytes).unwrap();
                     write!(
                         text,
                         " term={} vote={} commit={}",
@@ -175,7 +176,8 @@ impl Conversation {
                 self.writes.push((id, write));
                 text
             }
-            Output::Send { to, message } => {
+            Output::Send { to, mut message } => {
+                let message = message.as_raft_mut().unwrap();
                 let no = if message.reject { " no" } else { "" };
                 let kind = message.kind;
                 format!("→ {to} {kind:?} term={} index={}{no}", message.term, message.index)

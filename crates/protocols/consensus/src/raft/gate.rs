@@ -2,11 +2,11 @@
 //! the engine panic. The engine accepts other invalid messages as if they were valid. The gate detects both kinds and
 //! chooses the reaction (`Decision`).
 
-use crate::{
-    HaltReason, Message, MessageFault, MessageKind,
+use super::{
+    Message, MessageKind,
     memory_log::{Mark, MemoryLog, chain},
-    wire::NUMBER_MAX,
 };
+use crate::{HaltReason, MessageFault, codec::NUMBER_MAX};
 use base::{LogIndex, NodeId};
 use raft::{RawNode, StateRole};
 

@@ -1,0 +1,129 @@
+//! Messages between nodes, whatever the engine is.
+
+use crate::{
+    Error, InspectedMessage, MessageFault,
+    codec::{ENTRY_BYTES, MESSAGE_BYTES, decode, encode_onto, engine_of},
+    paxos, raft, zab,
+};
+use base::{Engine, Lane, LogIndex};
+
+/// Maximum size of a readable message in bytes, well above the largest valid one.
+pub const MESSAGE_BYTES_MAX: usize = 72 << 20;
+
+pub(crate) const OTHER_ENGINE: MessageFault =
+    MessageFault::Invalid("its sender runs another consensus engine");
+
+/// Message between two nodes. The connection identifies the sender.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Message(pub(crate) Body);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Body {
+    Raft(raft::Message),
+    Paxos(paxos::Message),
+    Zab(zab::Message),
+}
+
+impl Message {
+    /// Lane on which the message must travel. Each lane keeps the order of its messages.
+    #[must_use]
+    pub fn lane(&self) -> Lane {
+        let is_bulk = match &self.0 {
+            Body::Raft(message) => !message.entries.is_empty(),
+            Body::Paxos(message) => message.is_bulk(),
+            Body::Zab(message) => message.is_bulk(),
+        };
+        if is_bulk { Lane::Bulk } else { Lane::Urgent }
+    }
+
+    /// Applied index of the snapshot that the message announces.
+    #[must_use]
+    pub fn snapshot_index(&self) -> Option<LogIndex> {
+        let index = match &self.0 {
+            Body::Raft(message) => message.snapshot.as_ref().map(|snapshot| snapshot.index),
+            Body::Paxos(message) => message.snapshot_index(),
+            Body::Zab(message) => message.snapshot_index(),
+        };
+        index.map(LogIndex)
+    }
+
+    /// Describes the message.
+    #[must_use]
+    pub fn inspect(&self) -> InspectedMessage {
+        match &self.0 {
+            Body::Raft(message) => message.inspect(),
+            Body::Paxos(message) => message.inspect(),
+            Body::Zab(message) => message.inspect(),
+        }
+    }
+
+    /// The content, if this is a message of Raft.
+    pub fn as_raft_mut(&mut self) -> Option<&mut raft::Message> {
+        match &mut self.0 {
+            Body::Raft(message) => Some(message),
+            Body::Paxos(_) | Body::Zab(_) => None,
+        }
+    }
+
+    /// Encodes the message.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        self.encode_onto(Vec::new())
+    }
+
+    /// Appends the encoded message to `bytes`.
+    #[must_use]
+    pub fn encode_onto(&self, mut bytes: Vec<u8>) -> Vec<u8> {
+        // Avoids copying the entries whenever the buffer grows.
+        bytes.reserve(MESSAGE_BYTES + self.entry_bytes());
+        match &self.0 {
+            Body::Raft(message) => encode_onto(Engine::Raft, bytes, message),
+            Body::Paxos(message) => encode_onto(Engine::Paxos, bytes, message),
+            Body::Zab(message) => encode_onto(Engine::Zab, bytes, message),
+        }
+    }
+
+    fn entry_bytes(&self) -> usize {
+        let size = |content: &crate::content::Content| ENTRY_BYTES + content.data_bytes();
+        match &self.0 {
+            Body::Raft(message) => message.entries.iter().map(|it| size(&it.content)).sum(),
+            Body::Paxos(message) => message.entries().iter().map(|it| size(&it.content)).sum(),
+            Body::Zab(message) => message.entries().iter().map(|it| size(&it.content)).sum(),
+        }
+    }
+
+    /// Decodes a message of any engine. Never panics.
+    ///
+    /// # Errors
+    /// [`Error::Version`] or [`Error::Malformed`].
+    pub fn decode(bytes: &[u8]) -> Result<Self, Error> {
+        const WHAT: &str = "a consensus message";
+        if bytes.len() > MESSAGE_BYTES_MAX {
+            return Err(Error::Malformed { what: WHAT, why: "it is too long" });
+        }
+        let engine = engine_of(bytes).unwrap_or_default();
+        Ok(Self(match engine {
+            Engine::Raft => Body::Raft(decode(engine, WHAT, bytes)?),
+            Engine::Paxos => Body::Paxos(decode(engine, WHAT, bytes)?),
+            Engine::Zab => Body::Zab(decode(engine, WHAT, bytes)?),
+        }))
+    }
+}
+
+impl From<raft::Message> for Message {
+    fn from(message: raft::Message) -> Self {
+        Self(Body::Raft(message))
+    }
+}
+
+impl From<paxos::Message> for Message {
+    fn from(message: paxos::Message) -> Self {
+        Self(Body::Paxos(message))
+    }
+}
+
+impl From<zab::Message> for Message {
+    fn from(message: zab::Message) -> Self {
+        Self(Body::Zab(message))
+    }
+}

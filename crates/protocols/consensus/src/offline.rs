@@ -1,0 +1,104 @@
+//! Work on the log of a node that is not running: restoring a backup, and recovery after a majority is lost for good.
+//!
+//! An entry is committed once a majority has it. With only one log left, nobody can tell which of its last entries were
+//! committed: the commit index on disk is only a lower bound. Therefore recovery keeps the whole log and treats it as
+//! committed. Dropping the tail could lose acknowledged writes, for example those of a leader that counted this node's
+//! copy and then died. Keeping the tail can at most apply writes whose outcome was reported as unknown.
+//!
+//! Membership changes in the log are replaced by empty entries, and the snapshot record at the
+//! start of the log is rewritten to name this node as the only voter. The former members must not
+//! replicate this log afterwards, so the driver gives the cluster a new id in the same transaction.
+
+use crate::{
+    Error, codec::engine_of_log, log::records, paxos, raft, replica::FIRST_SNAPSHOT_INDEX, zab,
+};
+use base::{Engine, LogIndex, LogWrite, NodeId, RecoveredLog, Term};
+use std::collections::BTreeSet;
+
+/// Summary of the log of one node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogSummary {
+    /// Engine that has written the log.
+    pub engine: Engine,
+    /// Index of the last entry.
+    pub last: LogIndex,
+    /// Term of the last entry.
+    pub last_term: Term,
+    /// Commit index on disk, which is a lower bound.
+    pub commit: LogIndex,
+    /// Newest term known to this node.
+    pub term: Term,
+    /// Voters as of the last entry, committed or not.
+    pub voters: BTreeSet<NodeId>,
+    /// All nodes that were ever members according to this log.
+    pub named: BTreeSet<NodeId>,
+    /// The only voter, if the cluster had exactly one voter at the commit index and at every later
+    /// entry.
+    pub sole_voter: Option<NodeId>,
+}
+
+/// Summarizes the log on a disk. `None` if the log was never written.
+///
+/// # Errors
+/// As [`crate::Consensus::recover`].
+pub fn log_summary(recovered: RecoveredLog) -> Result<Option<LogSummary>, Error> {
+    match engine_of_log(&recovered).unwrap_or_default() {
+        Engine::Raft => raft::survivor::log_summary(recovered),
+        Engine::Paxos => records::log_summary::<paxos::HardState>(recovered),
+        Engine::Zab => records::log_summary::<zab::HardState>(recovered),
+    }
+}
+
+/// Creates the write that makes this node the only voter of its log. `commands` are appended as the first entries of a
+/// new term, and the whole log counts as committed. The same transaction must change the cluster id.
+///
+/// # Errors
+/// As [`crate::Consensus::recover`], and if the log was never written.
+pub fn make_sole_voter(
+    me: NodeId,
+    recovered: RecoveredLog,
+    commands: Vec<Vec<u8>>,
+) -> Result<LogWrite, Error> {
+    match engine_of_log(&recovered).unwrap_or_default() {
+        Engine::Raft => raft::survivor::make_sole_voter(me, recovered, commands),
+        Engine::Paxos => records::make_sole_voter::<paxos::HardState>(me, recovered, commands),
+        Engine::Zab => records::make_sole_voter::<zab::HardState>(me, recovered, commands),
+    }
+}
+
+/// Creates the first log write of a node whose state was restored from a backup. The log starts
+/// after `index`, with this node as the only voter.
+#[must_use]
+pub fn start_after(engine: Engine, index: LogIndex, me: NodeId) -> LogWrite {
+    match engine {
+        Engine::Raft => raft::survivor::start_after(index, me),
+        Engine::Paxos => records::start_after::<paxos::HardState>(index, me),
+        Engine::Zab => records::start_after::<zab::HardState>(index, me),
+    }
+}
+
+/// Whether a log was never written.
+pub(crate) fn is_blank(recovered: &RecoveredLog) -> Result<bool, Error> {
+    let RecoveredLog { hard_state, snapshot, entries, applied } = recovered;
+    let is_blank = hard_state.is_none() && snapshot.is_none() && entries.is_empty();
+    if is_blank && applied.0 != 0 {
+        return Err(log_error(applied.0, "the state tables are ahead of an empty log"));
+    }
+    Ok(is_blank)
+}
+
+/// Checks the applied index of the tables against a log from `start` to `last`. Returns the index to continue from.
+pub(crate) fn check_applied(start: u64, applied: u64, last: u64) -> Result<u64, Error> {
+    // The initial snapshot is an exception, because its empty tables are never written.
+    if applied < start && start > FIRST_SNAPSHOT_INDEX {
+        return Err(log_error(applied, "the log was compacted beyond the state tables"));
+    }
+    if applied > last {
+        return Err(log_error(applied, "the state tables are ahead of the log"));
+    }
+    Ok(applied.max(start))
+}
+
+pub(crate) fn log_error(index: u64, why: &'static str) -> Error {
+    Error::Log { index: LogIndex(index), why }
+}

@@ -65,6 +65,7 @@ mod tests {
             (&["trine", "config", "get", "app", "--grup", "x"], ErrorKind::UnknownArgument),
             (&["trine", "config", "put", "app", "--if-md5", "abc"], ErrorKind::ValueValidation),
             (&["trine", "lab", "heal", "n1"], ErrorKind::MissingRequiredArgument),
+            (&["trine", "server", "--consensus", "vr"], ErrorKind::InvalidValue),
             (&["trine", "status", "-o", "xml"], ErrorKind::InvalidValue),
             (&["trine", "--server", "ftp://h", "status"], ErrorKind::ValueValidation),
             (&["trine", "--timeout", "10", "status"], ErrorKind::ValueValidation),
@@ -79,6 +80,8 @@ mod tests {
     #[test]
     fn every_command_parses() {
         let lines = [
+            "server --consensus paxos",
+            "dev --consensus zab",
             "status",
             "health",
             "health --live --listen-api 0.0.0.0:9000",

@@ -7,7 +7,7 @@ use crate::{
     links::Links,
     view::{Credentials, ServerFacts, ViewStore},
 };
-use base::{Duration, HybridClock, HybridTime, NodeId, Now, RecoveredLog, Rng, Row};
+use base::{Duration, Engine, HybridClock, HybridTime, NodeId, Now, RecoveredLog, Rng, Row};
 use membership::{Address, Identity, JoinToken, Secret};
 use node::{Input, Node, RESTORED_TABLES, Recovered};
 use std::sync::{Arc, Mutex, atomic::AtomicUsize};
@@ -27,6 +27,8 @@ pub struct Settings {
     pub disk_kept: bool,
     /// Version of the program.
     pub version: &'static str,
+    /// Consensus engine that the operator has chosen, if any.
+    pub engine: Option<Engine>,
     /// Settings for the connection to other nodes.
     pub cluster: ClusterSettings,
     pub naming: naming::Settings,
@@ -244,6 +246,7 @@ fn make_node(
     };
     cluster.check()?;
     let settings = node::Settings {
+        engine: settings.engine.unwrap_or_default(),
         cluster,
         journal_bytes_max: settings.limits.journal_bytes_max,
         log_bytes_max: settings.limits.log_bytes_max,

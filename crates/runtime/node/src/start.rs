@@ -9,7 +9,8 @@ use crate::{
     reads::Reads,
 };
 use base::{
-    ConnectionId, HybridClock, HybridTime, NodeId, Now, RecoveredLog, RequestId, Rng, Row, Term,
+    ConnectionId, Engine, HybridClock, HybridTime, NodeId, Now, RecoveredLog, RequestId, Rng, Row,
+    Term,
 };
 use edge::Counters;
 use journal::{Cause, Journal, Kind, Subject};
@@ -30,6 +31,8 @@ const GENERATIONS_PER_MS: u64 = 1 << 15;
 
 #[derive(Clone, Debug)]
 pub struct Settings {
+    /// Protocol that replicates the log.
+    pub engine: Engine,
     /// Identity of the node, and addresses of other nodes.
     pub cluster: membership::Settings,
     /// Approximate maximum size of the journal, in bytes.
@@ -92,6 +95,7 @@ impl Node {
         let id = settings.cluster.identity.node;
         let applied = recovered.log.applied;
         let consensus = consensus::Settings {
+            engine: settings.engine,
             log_bytes_max: settings.log_bytes_max,
             entry_bytes_max: (settings.log_bytes_max / 4).min(ENTRY_BYTES_MAX),
             ..consensus::Settings::new(id, Vec::new(), rng.next_u64())

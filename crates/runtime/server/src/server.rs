@@ -226,6 +226,7 @@ fn host_settings(
         listen,
         disk_kept: settings.data.is_some(),
         version: env!("CARGO_PKG_VERSION"),
+        engine: settings.cluster.engine,
         cluster,
         naming: settings.limits.for_naming(),
         limits: settings.limits.for_host(),

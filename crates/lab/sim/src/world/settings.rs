@@ -47,6 +47,7 @@ pub fn host_settings() -> Settings {
         admin_password: Some("simulated".to_owned()),
         listen: Vec::new(),
         version: "simulated",
+        engine: None,
         cluster: host::ClusterSettings::alone(),
         naming: naming::Settings {
             checks_at_once_max: naming::CHECKS_AT_ONCE_MAX,

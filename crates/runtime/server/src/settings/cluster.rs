@@ -1,6 +1,7 @@
 //! Settings for the connection to other nodes: their addresses, the credentials, and the advertised address.
 
 use crate::{Flags, PeerCertificates, SettingsError};
+use base::Engine;
 use membership::{Address, JoinToken, Secret};
 use std::{collections::BTreeSet, net::SocketAddr, path::Path, sync::Arc};
 
@@ -20,6 +21,8 @@ pub struct ClusterSettings {
     pub join: Vec<Address>,
     /// Number of nodes that bootstrap the cluster together.
     pub expect: Option<u32>,
+    /// Consensus engine that the operator has chosen, if any.
+    pub engine: Option<Engine>,
     /// Shared secret with which the nodes of the cluster authenticate each other.
     pub secret: Option<Secret>,
     /// Join token for an existing cluster.
@@ -70,6 +73,7 @@ pub(crate) fn resolve(flags: &Flags, restarted: bool) -> Result<ClusterSettings,
         advertise: flags.advertise.as_deref().map(advertise).transpose()?,
         join: flags.join.iter().flatten().map(|text| join(text)).collect::<Result<_, _>>()?,
         expect: flags.expect,
+        engine: flags.consensus,
         secret,
         token: token.transpose().map_err(|problem| invalid(token_setting, problem))?,
         certificates,

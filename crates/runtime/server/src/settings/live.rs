@@ -58,6 +58,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "advertise" cluster.advertise: Restart;
     "join" cluster.join: Restart;
     "expect" cluster.expect: FirstStart;
+    "consensus" cluster.engine: Restart;
     "token, token_file" cluster.token: FirstStart;
     "cluster_secret_file" cluster.secret: Restart;
     "peer_tls_cert, peer_tls_key, peer_tls_ca" cluster.certificates: Restart;
@@ -128,6 +129,7 @@ mod tests {
         other.cluster.advertise = Some(Advertise { host: "a".to_owned(), port: None });
         other.cluster.join = vec![membership::Address::new("a:1").expect("an address")];
         other.cluster.expect = Some(3);
+        other.cluster.engine = Some(base::Engine::Zab);
         other.cluster.secret = Some(placeholder_secret());
         let token = "trine-0000000000000abc-".to_owned() + &"07".repeat(32);
         other.cluster.token = Some(token.parse().expect("a token"));

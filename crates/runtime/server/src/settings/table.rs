@@ -20,7 +20,8 @@ use super::{
     row::settings,
 };
 use crate::{ForwardedHeader, Plaintext};
-use clap::builder::PossibleValuesParser;
+use base::Engine;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use keyspace::EvictionPolicy;
 use std::{net::IpAddr, path::PathBuf};
 
@@ -114,6 +115,9 @@ settings! {
     token_file: PathBuf, flag "FILE";
     /// Form a new cluster of this many nodes
     expect: u32, flag "N";
+    /// Replicate the log with this protocol; it is fixed when the cluster forms
+    #[arg(value_parser = PossibleValuesParser::new(Engine::ALL.map(Engine::name)).try_map(|name| name.parse::<Engine>()))]
+    consensus: Engine, flag "ENGINE", shown "that of the data directory, or raft";
     /// Read the shared cluster secret from this file; it must have at least 32 bytes
     cluster_secret_file: PathBuf, flag "FILE";
     /// Authenticate to other nodes with this certificate, in PEM

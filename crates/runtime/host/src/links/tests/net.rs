@@ -68,6 +68,7 @@ fn settings(machine: usize, count: usize, log_bytes_max: usize) -> Settings {
         admin_password: Some("simulated".to_owned()),
         listen: Vec::new(),
         version: "test",
+        engine: None,
         cluster: ClusterSettings {
             advertise: address(machine),
             seeds: others.map(address).collect(),

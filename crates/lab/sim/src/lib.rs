@@ -123,7 +123,7 @@ pub use history::{
     ClientEvent, ConfigOp, Event, Instance, InstanceEnd, LockEvent, Outcome, PersistentStep,
     ServiceList,
 };
-pub use run::{Report, run, run_cluster, run_drill};
+pub use run::{Report, RunSettings, run, run_cluster, run_drill};
 pub use timeline::timeline;
 pub use world::{
     CLOSED_PORT, Endpoint, EventQueue, HttpReply, NodeStatus, Tapped, TappedMessage, Trace, World,

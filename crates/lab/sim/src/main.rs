@@ -2,47 +2,38 @@
 //! The exit code is 1 if a run fails.
 #![forbid(unsafe_code)]
 
-use sim::{Drill, PlantedBug, run, run_cluster, run_drill};
+use sim::{Drill, PlantedBug, RunSettings};
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: sim [[--seed] SEED] [--seeds COUNT] [--nodes COUNT] [--drill crashes|partitions|lost-fsyncs|bit-flips|locks|no-faults|bootstrap] [--timeline] [--trace] [--planted BUG]";
+const USAGE: &str = "usage: sim [[--seed] SEED] [--seeds COUNT] [--nodes COUNT] [--consensus raft|paxos|zab] [--drill crashes|partitions|lost-fsyncs|bit-flips|locks|reads|no-faults|bootstrap] [--timeline] [--trace] [--planted BUG]
+  a drill needs several nodes";
 
 struct Options {
-    first: u64,
+    first: RunSettings,
     count: u64,
-    nodes: usize,
-    drill: Option<Drill>,
     timeline: bool,
     trace: bool,
-    bug: Option<PlantedBug>,
 }
 
 fn options() -> Option<Options> {
-    let mut options = Options {
-        first: 1,
-        count: 1,
-        nodes: 1,
-        drill: None,
-        timeline: false,
-        trace: false,
-        bug: None,
-    };
+    let mut first = RunSettings::new(1, 1);
+    let (mut count, mut timeline, mut trace) = (1, false, false);
     let mut arguments = std::env::args().skip(1);
     while let Some(argument) = arguments.next() {
         match argument.as_str() {
-            "--seed" => options.first = arguments.next()?.parse().ok()?,
-            "--seeds" => options.count = arguments.next()?.parse().ok()?,
-            "--nodes" => options.nodes = arguments.next()?.parse().ok()?,
-            "--drill" => options.drill = Some(Drill::named(&arguments.next()?)?),
-            "--timeline" => options.timeline = true,
-            "--trace" => options.trace = true,
-            "--planted" => {
-                options.bug = Some(PlantedBug::named(&arguments.next()?)?);
-            }
-            seed => options.first = seed.parse().ok()?,
+            "--seed" => first.seed = arguments.next()?.parse().ok()?,
+            "--seeds" => count = arguments.next()?.parse().ok()?,
+            "--nodes" => first.machines = arguments.next()?.parse().ok()?,
+            "--consensus" => first.engine = arguments.next()?.parse().ok()?,
+            "--drill" => first.drill = Some(Drill::named(&arguments.next()?)?),
+            "--timeline" => timeline = true,
+            "--trace" => trace = true,
+            "--planted" => first.bug = Some(PlantedBug::named(&arguments.next()?)?),
+            seed => first.seed = seed.parse().ok()?,
         }
     }
-    Some(options)
+    let is_valid = first.machines > 1 || first.drill.is_none();
+    is_valid.then_some(Options { first, count, timeline, trace })
 }
 
 fn main() -> ExitCode {
@@ -52,12 +43,8 @@ fn main() -> ExitCode {
         return ExitCode::from(2);
     };
     let mut failed = false;
-    for seed in options.first..options.first + options.count {
-        let report = match (options.nodes, &options.drill) {
-            (0 | 1, _) => run(seed, options.bug, options.trace),
-            (nodes, None) => run_cluster(seed, nodes, options.bug, options.trace),
-            (nodes, Some(drill)) => run_drill(seed, nodes, drill, options.bug, options.trace),
-        };
+    for seed in options.first.seed..options.first.seed + options.count {
+        let report = RunSettings { seed, ..options.first }.run(options.trace);
         for line in report.timeline.iter().filter(|_| options.timeline) {
             println!("{line}");
         }

@@ -6,9 +6,9 @@ use crate::{
     faults::{ClusterProfile, Drill, FAULT_PHASE, PlantedBug, Profile},
     history::{Event, Instance},
     timeline::timeline,
-    world::{Trace, World, seeded},
+    world::{Trace, World, WorldSettings, seeded},
 };
-use base::{Duration, Instant};
+use base::{Duration, Engine, Instant};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
@@ -71,32 +71,86 @@ impl fmt::Display for Report {
     }
 }
 
-/// Command line that repeats a run. `cargo sim` is an alias of this repository.
-fn replay(seed: u64, machines: usize, drill: Option<&Drill>, bug: Option<PlantedBug>) -> String {
-    let mut command = format!("cargo sim --seed {seed} --nodes {machines}");
-    if let Some(drill) = drill {
-        command += &format!(" --drill {}", drill.name);
-    }
-    if let Some((name, _)) = PlantedBug::ALL.iter().find(|(_, known)| Some(*known) == bug) {
-        command += &format!(" --planted {name}");
-    }
-    command + " --timeline"
+/// Everything that determines a run.
+#[derive(Clone, Copy, Debug)]
+pub struct RunSettings {
+    pub seed: u64,
+    pub machines: usize,
+    pub engine: Engine,
+    /// Makes the run of a cluster shorter, with few kinds of faults. A single machine has no drills.
+    pub drill: Option<Drill>,
+    pub bug: Option<PlantedBug>,
 }
 
-/// Runs a seed with a single machine.
+impl RunSettings {
+    /// A run with Raft, random faults and no planted bug.
+    #[must_use]
+    pub fn new(seed: u64, machines: usize) -> Self {
+        Self { seed, machines, engine: Engine::Raft, drill: None, bug: None }
+    }
+
+    /// Plays the run, and checks it.
+    #[must_use]
+    pub fn run(&self, keep_trace: bool) -> Report {
+        let (profile, world) =
+            if self.machines > 1 { self.cluster(keep_trace) } else { self.machine(keep_trace) };
+        let phases = self.drill.map_or((FAULT_PHASE, CALM), |drill| {
+            (drill.phase(), Duration::from_secs(drill.calm_secs))
+        });
+        run_phases((self.seed, self.replay()), profile, world, phases)
+    }
+
+    /// Creates the world of a single machine. Also returns the description of its profile.
+    fn machine(&self, keep_trace: bool) -> (String, World) {
+        assert!(self.drill.is_none(), "a drill needs a cluster");
+        let mut rng = seeded(self.seed);
+        let profile = Profile::random(&mut rng);
+        let disk = SimDisk::new(rng.fork());
+        let mut world = World::with_disk(rng, disk, self.world_settings(&profile), keep_trace);
+        profile.populate(&mut world);
+        (profile.description(), world)
+    }
+
+    /// Creates the world of a cluster. Also returns the description of its profile.
+    fn cluster(&self, keep_trace: bool) -> (String, World) {
+        let mut rng = seeded(self.seed);
+        let profile = match &self.drill {
+            None => ClusterProfile::random(&mut rng, self.machines),
+            Some(drill) => ClusterProfile::drill(&mut rng, self.machines, drill),
+        };
+        let settings = self.world_settings(&profile.base);
+        let mut world = World::unstarted(rng, self.machines, settings, keep_trace);
+        profile.populate(&mut world);
+        (profile.description(), world)
+    }
+
+    fn world_settings(&self, profile: &Profile) -> WorldSettings {
+        WorldSettings { engine: self.engine, planted: self.bug, ..profile.settings.clone() }
+    }
+
+    /// Command line that repeats the run. `cargo sim` is an alias of this repository.
+    fn replay(&self) -> String {
+        let mut command = format!("cargo sim --seed {} --nodes {}", self.seed, self.machines);
+        if self.engine != Engine::Raft {
+            command += &format!(" --consensus {}", self.engine);
+        }
+        if let Some(drill) = self.drill {
+            command += &format!(" --drill {}", drill.name);
+        }
+        if let Some((name, _)) = PlantedBug::ALL.iter().find(|(_, bug)| Some(*bug) == self.bug) {
+            command += &format!(" --planted {name}");
+        }
+        command + " --timeline"
+    }
+}
+
+/// Runs a seed with a single machine and Raft.
 #[must_use]
 pub fn run(seed: u64, bug: Option<PlantedBug>, keep_trace: bool) -> Report {
-    let mut rng = seeded(seed);
-    let mut profile = Profile::random(&mut rng);
-    profile.settings.planted = bug;
-    let disk = SimDisk::new(rng.fork());
-    let mut world = World::with_disk(rng, disk, profile.settings.clone(), keep_trace);
-    profile.populate(&mut world);
-    let replay = replay(seed, 1, None, bug);
-    run_phases((seed, replay), profile.description(), world, (FAULT_PHASE, CALM))
+    RunSettings { bug, ..RunSettings::new(seed, 1) }.run(keep_trace)
 }
 
-/// Runs a seed with a cluster of `machines`.
+/// Runs a seed with a Raft cluster of `machines`.
 ///
 /// # Panics
 /// If there are fewer than two machines.
@@ -108,16 +162,10 @@ pub fn run_cluster(
     keep_trace: bool,
 ) -> Report {
     assert!(machines > 1, "one machine is no cluster");
-    let mut rng = seeded(seed);
-    let mut profile = ClusterProfile::random(&mut rng, machines);
-    profile.base.settings.planted = bug;
-    let mut world = World::unstarted(rng, machines, profile.settings(), keep_trace);
-    profile.populate(&mut world);
-    let replay = replay(seed, machines, None, bug);
-    run_phases((seed, replay), profile.description(), world, (FAULT_PHASE, CALM))
+    RunSettings { bug, ..RunSettings::new(seed, machines) }.run(keep_trace)
 }
 
-/// Runs a seed with a cluster of `machines`, for a shorter time and with few kinds of faults.
+/// Runs a seed with a Raft cluster of `machines`, for a shorter time and with few kinds of faults.
 #[must_use]
 pub fn run_drill(
     seed: u64,
@@ -126,14 +174,7 @@ pub fn run_drill(
     bug: Option<PlantedBug>,
     keep_trace: bool,
 ) -> Report {
-    let mut rng = seeded(seed);
-    let mut profile = ClusterProfile::drill(&mut rng, machines, drill);
-    profile.base.settings.planted = bug;
-    let mut world = World::unstarted(rng, machines, profile.settings(), keep_trace);
-    profile.populate(&mut world);
-    let calm = Duration::from_secs(drill.calm_secs);
-    let replay = replay(seed, machines, Some(drill), bug);
-    run_phases((seed, replay), profile.description(), world, (drill.phase(), calm))
+    RunSettings { drill: Some(*drill), bug, ..RunSettings::new(seed, machines) }.run(keep_trace)
 }
 
 /// Runs the three phases, then the checkers, and creates the report.
@@ -239,5 +280,18 @@ impl World {
                 })
             }),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn replay_names_engine_and_drill() {
+        let drill = Some(Drill::LOCKS);
+        let run = RunSettings { engine: Engine::Zab, drill, ..RunSettings::new(7, 5) };
+        let expected = "cargo sim --seed 7 --nodes 5 --consensus zab --drill locks --timeline";
+        assert_eq!(run.replay(), expected);
     }
 }

@@ -36,7 +36,7 @@ use crate::{
 };
 use base::{Duration, Instant, Rng};
 use bytes::Bytes;
-use host::{Arrival, DiskDone, QueuedJob, Settings, TransportId, Work};
+use host::{Arrival, DiskDone, QueuedJob, TransportId, Work};
 use machine::Machine;
 use network::Network;
 use peer_links::{PeerLink, PeerLinkEvent};
@@ -159,7 +159,7 @@ impl World {
         settings: WorldSettings,
         keep_trace: bool,
     ) -> Self {
-        let host = Settings { auth: settings.login, ..host_settings() };
+        let host = settings.host(host::ClusterSettings::alone());
         let machine = Machine::new(disk, host, rng.fork(), settings.planted);
         let mut world = Self::of(rng, vec![machine], settings, keep_trace);
         world.queue.push(world.now, QueuedEvent::Machine(0, MachineEvent::Start));
@@ -187,8 +187,7 @@ impl World {
     ) -> Self {
         let all = (0..machines)
             .map(|machine| {
-                let cluster = cluster_settings(machine, machines);
-                let host = Settings { cluster, auth: settings.login, ..host_settings() };
+                let host = settings.host(cluster_settings(machine, machines));
                 Machine::new(SimDisk::new(rng.fork()), host, rng.fork(), settings.planted)
             })
             .collect();
@@ -198,8 +197,7 @@ impl World {
     /// Adds a machine that is off. When it starts, it joins the cluster of the first `founders` machines.
     pub fn add_machine(&mut self, founders: usize) {
         let cluster = cluster_settings(self.machines.len(), founders);
-        let cluster = host::ClusterSettings { expect: None, ..cluster };
-        let host = Settings { cluster, auth: self.settings.login, ..host_settings() };
+        let host = self.settings.host(host::ClusterSettings { expect: None, ..cluster });
         let disk = SimDisk::new(self.rng.fork());
         self.machines.push(Machine::new(disk, host, self.rng.fork(), self.settings.planted));
     }

@@ -7,7 +7,7 @@ use crate::{
         Fault, NetworkFault,
         profile::{FAULT_PHASE, Profile, random_bit_flip, random_lost_fsyncs, random_survivors},
     },
-    world::{Endpoint, World, WorldSettings},
+    world::{Endpoint, World},
 };
 use base::{Duration, Instant, Rng};
 
@@ -200,10 +200,6 @@ impl ClusterProfile {
             self.add(Instant::START.after(at), kind, rng);
         }
         self.faults.sort_by_key(|(at, _)| *at);
-    }
-
-    pub(crate) fn settings(&self) -> WorldSettings {
-        self.base.settings.clone()
     }
 
     pub(crate) fn populate(&self, world: &mut World) {

@@ -4,12 +4,14 @@ use crate::{
     faults::PlantedBug,
     world::{host_io::machine_address, peer_links::PEER_PORT},
 };
-use base::{Duration, Rng};
+use base::{Duration, Engine, Rng};
 use host::Settings;
 
-/// Settings of a simulated world: its delays, the planted bug, and whether requests need a login.
+/// Settings of a simulated world: its engine, its delays, the planted bug, and whether requests need a login.
 #[derive(Clone, Debug)]
 pub struct WorldSettings {
+    /// Consensus engine of all machines.
+    pub engine: Engine,
     /// One-way network latency, minimum and maximum.
     pub latency: (Duration, Duration),
     /// Time for one batch of disk jobs, minimum and maximum.
@@ -27,6 +29,7 @@ impl Default for WorldSettings {
     fn default() -> Self {
         let micros = Duration::from_micros;
         Self {
+            engine: Engine::Raft,
             latency: (micros(100), micros(2_000)),
             disk: (micros(100), micros(8_000)),
             work: (micros(10_000), micros(60_000)),
@@ -34,6 +37,13 @@ impl Default for WorldSettings {
             planted: None,
             login: false,
         }
+    }
+}
+
+impl WorldSettings {
+    /// Settings of a host of this world.
+    pub(super) fn host(&self, cluster: host::ClusterSettings) -> Settings {
+        Settings { engine: Some(self.engine), auth: self.login, cluster, ..host_settings() }
     }
 }
 

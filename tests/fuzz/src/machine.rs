@@ -218,6 +218,7 @@ fn settings() -> Settings {
         disk_kept: true,
         counted_limits: &[],
         version: "fuzz",
+        engine: None,
         limits: host::Limits::default(),
         cluster: host::ClusterSettings::alone(),
         naming: naming::Settings::default(),

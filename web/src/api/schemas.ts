@@ -112,6 +112,7 @@ export interface components {
             passed: boolean;
         };
         Cluster: {
+            consensus: string | null;
             formation: "fresh" | "adopted" | "formed" | "joining";
             id: string | null;
             members: components["schemas"]["Member"][];

@@ -236,6 +236,15 @@ fn with_advice(error: &StartError) -> String {
         StartError::Host(host::StartError::Disk(storage::Error::Outdated)) => {
             "keep the old directory until the new cluster serves"
         }
+        StartError::Host(host::StartError::Cluster(membership::Error::Engine {
+            stored,
+            configured,
+        })) => {
+            return format!(
+                "{error}\n  next      start with --consensus {stored}. To change the engine, create a backup, and \
+                 restore it with `trine backup restore --consensus {configured}`"
+            );
+        }
         StartError::Host(_) => "check the data directory, or use another one with --data DIR",
         StartError::System { .. } => "check the limits of this process (`ulimit -a`)",
     };

@@ -19,6 +19,8 @@ pub struct Cluster {
     /// has joined it.
     #[cfg_attr(feature = "schema", schemars(extend("enum" = ["fresh", "adopted", "formed", "joining"])))]
     pub formation: String,
+    /// Consensus engine: `raft`, `paxos` or `zab`. Absent until the node has read its disk.
+    pub consensus: Option<String>,
     /// Members, by node.
     pub members: Vec<Member>,
     /// Valid join tokens, by id.
@@ -141,7 +143,13 @@ impl Cluster {
     pub fn of(view: Option<&View>) -> Self {
         let Some(view) = view else {
             let (id, formation) = (None, "fresh".to_owned());
-            return Self { id, formation, members: Vec::new(), tokens: Vec::new() };
+            return Self {
+                id,
+                formation,
+                consensus: None,
+                members: Vec::new(),
+                tokens: Vec::new(),
+            };
         };
         let formation = match view.formation {
             Formation::Fresh => "fresh",
@@ -162,6 +170,7 @@ impl Cluster {
         Self {
             id: view.formation.cluster().map(|id| id.to_string()),
             formation: formation.to_owned(),
+            consensus: Some(view.me.engine.to_string()),
             members: view.members.iter().map(member).collect(),
             tokens: view.tokens.iter().map(token).collect(),
         }

@@ -20,7 +20,7 @@ pub struct Status {
     pub version: String,
     /// Time since the start, in seconds.
     pub uptime_s: u64,
-    /// Raft state of the node.
+    /// State of consensus on the node. The field has this name with every engine.
     pub raft: Raft,
     /// Cluster and members.
     pub cluster: Cluster,
@@ -34,7 +34,7 @@ pub struct Status {
     pub auth: bool,
 }
 
-/// Raft state of a node.
+/// State of consensus on a node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(JsonSchema))]
 pub struct Raft {
@@ -46,7 +46,7 @@ pub struct Raft {
     pub commit_index: u64,
     /// Last applied log index.
     pub applied_index: u64,
-    /// Voters of the Raft group.
+    /// Voters of the cluster.
     pub voters: Vec<String>,
 }
 

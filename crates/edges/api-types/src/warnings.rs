@@ -5,7 +5,10 @@ use naming::ServiceView;
 #[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 /// A warning is reported if the registries of two nodes have differed for longer than this, in
 /// milliseconds.
@@ -28,7 +31,7 @@ pub struct Warnings {
 #[cfg_attr(feature = "schema", derive(JsonSchema))]
 pub struct Warning {
     /// Kind of the warning: `no-leader`, `node-down`, `link-down`, `other-cluster`, `key-refused`,
-    /// `member-expected`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `two-voters`,
+    /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `two-voters`,
     /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
     /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`.
@@ -148,19 +151,17 @@ impl Warning {
     fn of_formation(this: &str, view: &membership::View) -> Vec<Self> {
         let warn = |kind, text| Self::new(kind, vec![this.to_owned()], text, MEMBERS);
         let mut found = Vec::new();
-        for (stranger, kind) in [
-            (Stranger::OtherCluster, "other-cluster"),
-            (Stranger::RefusesKey, "key-refused"),
-            (Stranger::ExpectsMember, "member-expected"),
-        ] {
+        for &stranger in view.strangers.values().collect::<BTreeSet<_>>() {
+            let kind = match stranger {
+                Stranger::OtherCluster => "other-cluster",
+                Stranger::RefusesKey => "key-refused",
+                Stranger::ExpectsMember => "member-expected",
+                Stranger::OtherEngine { .. } => "other-engine",
+            };
             let matching = view.strangers.iter().filter(|(_, other)| **other == stranger);
             let addresses: Vec<&str> = matching.map(|(address, _)| address.as_str()).collect();
-            if !addresses.is_empty() {
-                let addresses = addresses.join(", ");
-                found.push(
-                    warn(kind, stranger.explain(this, &addresses)).with("addresses", addresses),
-                );
-            }
+            let addresses = addresses.join(", ");
+            found.push(warn(kind, stranger.explain(this, &addresses)).with("addresses", addresses));
         }
         if found.is_empty() && !view.ignored_seeds.is_empty() {
             let seeds: Vec<&str> = view.ignored_seeds.iter().map(Address::as_str).collect();

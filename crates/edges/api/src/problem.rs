@@ -93,7 +93,7 @@ impl Problem {
                 503,
                 "no-leader",
                 "nothing was written",
-                "writes need the Raft leader, and no leader is known",
+                "writes need the leader, and no leader is known",
                 "check `trine status`, or try another node; reads still work with consistency=stale",
             ),
             Unavailable::OutcomeUnknown => (

@@ -101,6 +101,7 @@ impl Cluster {
             cluster: identity.formation.cluster(),
             address: settings.advertise.clone(),
             protocols: settings.protocols,
+            engine: identity.engine,
         };
         let founder = Founder { node: identity.node, address: Some(settings.advertise.clone()) };
         let formation = identity.formation.clone();
@@ -309,6 +310,11 @@ impl Cluster {
             }
             LinkRefusal::UnknownKey => {
                 self.record_stranger(address.as_str(), Stranger::RefusesKey);
+            }
+            LinkRefusal::OtherEngine(one, another) => {
+                let own = self.me.engine;
+                let other = if one == own { another } else { one };
+                self.record_stranger(address.as_str(), Stranger::OtherEngine { own, other });
             }
             LinkRefusal::Outdated { .. } => {
                 self.log_warning(format!("no link to the node at {address}: {why}"));

@@ -1,11 +1,18 @@
 //! Errors of settings and decoders.
 
+use base::Engine;
+
 /// Settings or bytes were refused. Nothing changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// Contradictory settings, with an explanation.
     #[error("{0}")]
     Settings(String),
+    /// The settings name another consensus engine than the identity record.
+    #[error(
+        "the data directory belongs to a cluster with the consensus engine {stored}, but the settings name {configured}"
+    )]
+    Engine { stored: Engine, configured: Engine },
     /// The format version is newer than this build.
     #[error(
         "{what} has version {found}, this build reads {known}: use the same build on all nodes"

@@ -1,11 +1,13 @@
-//! The identity record: node id, cluster and secret, persisted across restarts.
+//! The identity record: node id, cluster, engine and secret, persisted across restarts.
 
 use crate::{Address, ClusterId, Error, Formation, Founder, Secret};
-use base::NodeId;
+use base::{Engine, NodeId};
 use serde::{Deserialize, Serialize};
 
 /// Format version, the first byte of the record.
-const VERSION: u8 = 2;
+const VERSION: u8 = 3;
+/// Version 2 lacks the engine at its start. Raft nodes still write it, so that they can return to an older release.
+const VERSION_RAFT: u8 = 2;
 /// Version 1, written by builds without clustering: a big-endian node id.
 const VERSION_ALONE: u8 = 1;
 /// Maximum size of the record in bytes.
@@ -22,13 +24,34 @@ pub struct Identity {
     pub secret: Option<Secret>,
     /// Last known addresses of the other members, so that a restart needs no seeds.
     pub peers: Vec<Address>,
+    /// Consensus engine of the cluster. It can change only while the formation is `Fresh`.
+    #[serde(skip)]
+    pub engine: Engine,
 }
 
 impl Identity {
     /// A new node that belongs to no cluster.
     #[must_use]
     pub fn fresh(node: NodeId) -> Self {
-        Self { node, formation: Formation::Fresh, secret: None, peers: Vec::new() }
+        let (formation, engine) = (Formation::Fresh, Engine::default());
+        Self { node, formation, secret: None, peers: Vec::new(), engine }
+    }
+
+    /// Applies the engine of the settings, if they name one. A node without a cluster takes this engine or the default.
+    /// Any other node keeps the engine of its cluster.
+    ///
+    /// # Errors
+    /// [`Error::Engine`] if the cluster has another engine.
+    pub fn with_engine(self, configured: Option<Engine>) -> Result<Self, Error> {
+        if self.formation == Formation::Fresh {
+            return Ok(Self { engine: configured.unwrap_or_default(), ..self });
+        }
+        match configured {
+            Some(configured) if configured != self.engine => {
+                Err(Error::Engine { stored: self.engine, configured })
+            }
+            Some(_) | None => Ok(self),
+        }
     }
 
     /// Identity of this node as the only member of a new cluster, for recovery after all other nodes are lost.
@@ -50,8 +73,11 @@ impl Identity {
 
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_extend(self, vec![VERSION])
-            .expect("an identity is plain data and memory does not refuse it")
+        let bytes = match self.engine {
+            Engine::Raft => postcard::to_extend(self, vec![VERSION_RAFT]),
+            engine => postcard::to_extend(&(engine, self), vec![VERSION]),
+        };
+        bytes.expect("an identity is plain data and memory does not refuse it")
     }
 
     /// Decodes a record of this or an older version.
@@ -61,9 +87,14 @@ impl Identity {
     pub fn decode(bytes: &[u8]) -> Result<Self, Error> {
         let what = "the identity record on disk";
         match bytes.split_first() {
-            Some((&VERSION, rest)) if rest.len() <= IDENTITY_BYTES_MAX => {
-                let read: Self =
-                    postcard::from_bytes(rest).map_err(|why| Error::malformed(what, why))?;
+            Some((&version @ (VERSION | VERSION_RAFT), rest))
+                if rest.len() <= IDENTITY_BYTES_MAX =>
+            {
+                let read: postcard::Result<Self> = match version {
+                    VERSION_RAFT => postcard::from_bytes(rest),
+                    _ => postcard::from_bytes(rest).map(|(engine, read)| Self { engine, ..read }),
+                };
+                let read = read.map_err(|why| Error::malformed(what, why))?;
                 match read.formation.fault() {
                     Some(why) => Err(Error::malformed(what, why)),
                     None => Ok(read),
@@ -74,7 +105,7 @@ impl Identity {
                     rest.try_into().map_err(|_| Error::malformed(what, "it is cut off"))?;
                 Ok(Self::alone(NodeId(u64::from_be_bytes(number))))
             }
-            Some((&VERSION, _)) => Err(Error::malformed(what, "it is too long")),
+            Some((&(VERSION | VERSION_RAFT), _)) => Err(Error::malformed(what, "it is too long")),
             Some((&found, _)) => Err(Error::Version { what, found, known: VERSION }),
             None => Err(Error::malformed(what, "it is empty")),
         }
@@ -102,6 +133,21 @@ mod tests {
         let Formation::Formed { founders, .. } = &read.formation else { panic!("{read:?}") };
         assert_eq!(founders.len(), 1);
         assert_eq!(Identity::decode(&read.encode()), Ok(read));
-        assert!(Identity::decode(&[]).is_err() && Identity::decode(&[3]).is_err());
+        assert!(Identity::decode(&[]).is_err() && Identity::decode(&[4]).is_err());
+    }
+
+    #[test]
+    fn engine_is_fixed_once_the_node_has_a_cluster() {
+        let engine = |identity: &Identity, configured| {
+            identity.clone().with_engine(configured).map(|identity| identity.engine)
+        };
+        let fresh = Identity { engine: Engine::Zab, ..Identity::fresh(NodeId(1)) };
+        assert_eq!(engine(&fresh, Some(Engine::Paxos)), Ok(Engine::Paxos));
+        assert_eq!(engine(&fresh, None), Ok(Engine::Raft));
+        let member = fresh.alone_in(ClusterId(2));
+        assert_eq!(engine(&member, None), Ok(Engine::Zab));
+        assert_eq!(engine(&member, Some(Engine::Zab)), Ok(Engine::Zab));
+        let refused = Error::Engine { stored: Engine::Zab, configured: Engine::Raft };
+        assert_eq!(engine(&member, Some(Engine::Raft)), Err(refused));
     }
 }

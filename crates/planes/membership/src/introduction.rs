@@ -1,11 +1,13 @@
 //! The first message in each direction of a new link.
 
 use crate::{Address, ClusterId, Error, Protocols};
-use base::{HybridTime, NodeId};
+use base::{Engine, HybridTime, NodeId};
 use serde::{Deserialize, Serialize};
 
 /// Format version, the first byte.
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
+/// Version 1 lacks the engine at its start. Raft nodes still send it, so that older releases accept them.
+const VERSION_RAFT: u8 = 1;
 /// Maximum size of an encoded introduction in bytes.
 pub const INTRODUCTION_BYTES_MAX: usize = 256;
 
@@ -21,6 +23,9 @@ pub struct Introduction {
     pub address: Address,
     /// Protocol versions that the node reads.
     pub protocols: Protocols,
+    /// Consensus engine that the node runs.
+    #[serde(skip)]
+    pub engine: Engine,
 }
 
 /// Reason to refuse a link. Both nodes log the text.
@@ -54,13 +59,21 @@ pub enum LinkRefusal {
     /// The accepting node does not know the cluster secret, or the join token is not valid any more.
     #[error("the other node does not know this secret or join token")]
     UnknownKey,
+    /// The nodes run these two consensus engines.
+    #[error(
+        "one node runs the consensus engine {0}, the other {1}: all nodes of a cluster need the same --consensus"
+    )]
+    OtherEngine(Engine, Engine),
 }
 
 impl Introduction {
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_extend(self, vec![VERSION])
-            .expect("an introduction is plain data and memory does not refuse it")
+        let bytes = match self.engine {
+            Engine::Raft => postcard::to_extend(self, vec![VERSION_RAFT]),
+            engine => postcard::to_extend(&(engine, self), vec![VERSION]),
+        };
+        bytes.expect("an introduction is plain data and memory does not refuse it")
     }
 
     /// Decodes an introduction.
@@ -73,7 +86,12 @@ impl Introduction {
             return Err(Error::malformed(what, "it is too long"));
         }
         match bytes.split_first() {
-            Some((&VERSION, rest)) => {
+            Some((&version @ (VERSION | VERSION_RAFT), rest)) => {
+                let (engine, rest) = match version {
+                    VERSION_RAFT => (Engine::Raft, rest),
+                    _ => postcard::take_from_bytes(rest)
+                        .map_err(|why| Error::malformed(what, why))?,
+                };
                 let (introduction, left): (Self, &[u8]) =
                     postcard::take_from_bytes(rest).map_err(|why| Error::malformed(what, why))?;
                 if !left.is_empty() {
@@ -82,7 +100,7 @@ impl Introduction {
                 if introduction.node.0 == 0 {
                     return Err(Error::malformed(what, "node id 0 is reserved"));
                 }
-                Ok(introduction)
+                Ok(Self { engine, ..introduction })
             }
             Some((&found, _)) => Err(Error::Version { what, found, known: VERSION }),
             None => Err(Error::malformed(what, "it is empty")),
@@ -102,6 +120,7 @@ mod tests {
             cluster: Some(ClusterId(u64::MAX)),
             address: Address::new(&"a".repeat(gossip::ADDRESS_BYTES_MAX)).expect("an address"),
             protocols: Protocols { min: u16::MAX, max: u16::MAX },
+            engine: Engine::Zab,
         };
         let bytes = introduction.encode();
         assert!(bytes.len() <= INTRODUCTION_BYTES_MAX, "{}", bytes.len());

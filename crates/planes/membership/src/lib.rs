@@ -67,6 +67,7 @@
 //!
 //! ```text
 //! identity:   a formation is durable before other nodes receive it
+//! engine:     linked nodes run the same consensus engine, which is durable with the first formation
 //! removed:    removed(n) in the log ⇒ n never becomes a member again
 //! changes:    one membership change at a time, proposed by the leader only
 //! view:       published before the reply that depends on it

@@ -3,9 +3,11 @@
 //!
 //! Both happen when a node has formed a cluster of its own by mistake: it lost its disk and started without `join`, or
 //! it started once before it had the settings of the cluster. Such a node is ready and serves clients, but has no data.
+//!
+//! A node with another consensus engine is a stranger too, even if it has no cluster yet.
 
 use crate::{Address, Cluster};
-use base::{Duration, Instant};
+use base::{Duration, Engine, Instant};
 use std::collections::BTreeMap;
 
 /// Time after which a contact is forgotten. Nodes repeat refused attempts within 30 s.
@@ -23,6 +25,8 @@ pub enum Stranger {
     RefusesKey,
     /// The other node expects a member of its cluster at the address of this one. Not authenticated.
     ExpectsMember,
+    /// The other node runs another consensus engine.
+    OtherEngine { own: Engine, other: Engine },
 }
 
 /// Last contact with each stranger, by its address.
@@ -84,6 +88,10 @@ impl Stranger {
                 "{addresses} expects a member of its cluster here, but {this} has formed a new one. Anybody can \
                  cause this message. Only if {this} has lost its disk: stop it, empty its data directory, and start \
                  it with `join` and a new join token"
+            ),
+            Self::OtherEngine { own, other } => format!(
+                "{this} runs the consensus engine {own}, but {addresses} runs {other}: start the new node with the \
+                 --consensus of the cluster. If it has formed a cluster of its own, empty its data directory first"
             ),
         }
     }

@@ -143,6 +143,9 @@ impl View {
         {
             return Err(LinkRefusal::DuplicateIdentity);
         }
+        if other.engine != self.me.engine {
+            return Err(LinkRefusal::OtherEngine(self.me.engine, other.engine));
+        }
         self.check_protocols(other)?;
         match (self.me.cluster, other.cluster) {
             (Some(mine), Some(other)) if mine != other => Err(LinkRefusal::OtherCluster),

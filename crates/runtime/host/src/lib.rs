@@ -108,7 +108,7 @@ pub use signal::Signal;
 pub use start::{ClusterSettings, Settings, StartError, StartedHost, password};
 pub use work::{BCRYPT_COST, WORK_LEN_MAX, Work, WorkResult, hash_password};
 
-use base::{ConnectionId, HybridTime, Instant, NodeId, Now, Rng};
+use base::{ConnectionId, Engine, HybridTime, Instant, NodeId, Now, Rng};
 use lanes::Lanes;
 use mutex::lock;
 use node::Node;
@@ -124,6 +124,7 @@ use view::ViewStore;
 /// One node with its sessions, links, views and job queues.
 pub struct Host {
     id: NodeId,
+    engine: Engine,
     boot: HybridTime,
     settings: Settings,
     node: Mutex<NodeCell>,
@@ -247,6 +248,12 @@ impl Host {
     #[must_use]
     pub fn id(&self) -> NodeId {
         self.id
+    }
+
+    /// Consensus engine that this node runs.
+    #[must_use]
+    pub fn engine(&self) -> Engine {
+        self.engine
     }
 
     /// Time at which `wake` must be called, if nothing else happens before.

@@ -118,6 +118,7 @@ mod tests {
                 cluster: None,
                 address,
                 protocols: membership::PROTOCOLS,
+                engine: base::Engine::Raft,
             },
             formation: membership::Formation::Fresh,
             members,

@@ -27,7 +27,7 @@ pub struct Settings {
     pub disk_kept: bool,
     /// Version of the program.
     pub version: &'static str,
-    /// Consensus engine that the operator has chosen, if any.
+    /// Consensus engine that the operator has chosen. With `None`, a member of a cluster uses the one on its disk.
     pub engine: Option<Engine>,
     /// Settings for the connection to other nodes.
     pub cluster: ClusterSettings,
@@ -96,7 +96,7 @@ pub enum StartError {
     /// The disk cannot be used.
     #[error(transparent)]
     Disk(#[from] storage::Error),
-    /// The identity record is corrupt or of another version, or the cluster settings contradict each other.
+    /// The identity record is corrupt or of another version, or the cluster settings contradict it or each other.
     #[error(transparent)]
     Cluster(#[from] membership::Error),
 }
@@ -136,12 +136,10 @@ impl Host {
     ) -> Result<StartedHost, StartError> {
         let OpenedDisk { mut worker, recovered, warm_start, clock_high_water } =
             DiskWorker::open(place)?;
-        let identity = match &recovered.identity {
-            Some(bytes) => Identity::decode(bytes)?,
-            None => new_identity(&mut worker, &mut rng)?,
-        };
+        let identity = load_identity(recovered.identity.as_deref(), &mut worker, &mut rng)?
+            .with_engine(settings.engine)?;
         let (boot, ceiling) = start_clock(&mut worker, now, &warm_start, clock_high_water)?;
-        let id = identity.node;
+        let (id, engine) = (identity.node, identity.engine);
         let secret = settings.cluster.secret.clone().or_else(|| identity.secret.clone());
         let node = make_node(&settings, now, &mut rng, identity, recovered.log, boot)?;
         let connections_open: Arc<AtomicUsize> = Arc::default();
@@ -151,6 +149,7 @@ impl Host {
         let links = Links::new(rng.fork(), &settings.limits, counters.links.clone(), secret);
         let host = Arc::new(Self {
             id,
+            engine,
             boot,
             work: Mutex::new(crate::work::WorkQueue::new(settings.limits.work_len_max)),
             udp: crate::session::Udp::new(&settings.limits),
@@ -246,7 +245,6 @@ fn make_node(
     };
     cluster.check()?;
     let settings = node::Settings {
-        engine: settings.engine.unwrap_or_default(),
         cluster,
         journal_bytes_max: settings.limits.journal_bytes_max,
         log_bytes_max: settings.limits.log_bytes_max,
@@ -323,7 +321,15 @@ pub(crate) fn random_node(rng: &mut Rng) -> NodeId {
     NodeId(1 + rng.below(u64::from(u32::MAX)))
 }
 
-fn new_identity(worker: &mut DiskWorker, rng: &mut Rng) -> Result<Identity, StartError> {
+/// Decodes the stored identity. At the first start, creates and stores a new one.
+fn load_identity(
+    stored: Option<&[u8]>,
+    worker: &mut DiskWorker,
+    rng: &mut Rng,
+) -> Result<Identity, StartError> {
+    if let Some(bytes) = stored {
+        return Ok(Identity::decode(bytes)?);
+    }
     let identity = Identity::fresh(random_node(rng));
     worker.set_identity(&identity.encode())?;
     Ok(identity)

@@ -294,6 +294,11 @@ fn is_key_refused(view: &membership::View) -> bool {
     view.strangers.values().any(|stranger| *stranger == Stranger::RefusesKey)
 }
 
+/// Whether this node has met a node with another consensus engine.
+fn is_engine_refused(view: &membership::View) -> bool {
+    view.strangers.values().any(|stranger| matches!(stranger, Stranger::OtherEngine { .. }))
+}
+
 /// Whether this node is a voter, or the cluster already has the maximum number of voters.
 fn has_vote(view: &membership::View) -> bool {
     let voters = || view.members.iter().filter(|member| member.role == Role::Voter);
@@ -330,6 +335,9 @@ impl Views for ViewStore {
                 "another node does not know the secret or join token of this one: compare the secrets, or create a new \
                  token with `trine cluster join-token`",
             ),
+            Some(Formation::Fresh) if cluster.as_deref().is_some_and(is_engine_refused) => {
+                Some("another node runs another consensus engine: compare --consensus")
+            }
             Some(Formation::Fresh) => Some("waits for other nodes to form a cluster with"),
             Some(Formation::Adopted { .. }) => Some("waits until all founders agree"),
             Some(Formation::Joining { .. }) if !read_status.ready => {

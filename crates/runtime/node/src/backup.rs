@@ -44,7 +44,6 @@ impl Default for BackupCheck {
     fn default() -> Self {
         let address = membership::Address::new("127.0.0.1:7848").expect("plain text");
         let settings = Settings {
-            engine: base::Engine::Raft,
             cluster: membership::Settings::alone(membership::Identity::fresh(NodeId(1)), address),
             journal_bytes_max: 0,
             log_bytes_max: 0,

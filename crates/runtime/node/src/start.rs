@@ -9,8 +9,7 @@ use crate::{
     reads::Reads,
 };
 use base::{
-    ConnectionId, Engine, HybridClock, HybridTime, NodeId, Now, RecoveredLog, RequestId, Rng, Row,
-    Term,
+    ConnectionId, HybridClock, HybridTime, NodeId, Now, RecoveredLog, RequestId, Rng, Row, Term,
 };
 use edge::Counters;
 use journal::{Cause, Journal, Kind, Subject};
@@ -31,9 +30,7 @@ const GENERATIONS_PER_MS: u64 = 1 << 15;
 
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Protocol that replicates the log.
-    pub engine: Engine,
-    /// Identity of the node, and addresses of other nodes.
+    /// Identity of the node with its consensus engine, and addresses of other nodes.
     pub cluster: membership::Settings,
     /// Approximate maximum size of the journal, in bytes.
     pub journal_bytes_max: usize,
@@ -95,7 +92,7 @@ impl Node {
         let id = settings.cluster.identity.node;
         let applied = recovered.log.applied;
         let consensus = consensus::Settings {
-            engine: settings.engine,
+            engine: settings.cluster.identity.engine,
             log_bytes_max: settings.log_bytes_max,
             entry_bytes_max: (settings.log_bytes_max / 4).min(ENTRY_BYTES_MAX),
             ..consensus::Settings::new(id, Vec::new(), rng.next_u64())
@@ -169,7 +166,7 @@ impl Node {
                 self.phase = Phase::Joining;
             }
             Err(error) => {
-                self.halt(Halt::permanent(format!("the Raft log on disk cannot be used: {error}")));
+                self.halt(Halt::permanent(format!("the log on disk cannot be used: {error}")));
             }
         }
     }

@@ -411,6 +411,12 @@ impl RunningServer {
         self.host.names().of(self.host.id())
     }
 
+    /// Consensus engine that the node runs: that of its settings or of its data directory.
+    #[must_use]
+    pub fn engine(&self) -> base::Engine {
+        self.host.engine()
+    }
+
     /// Waits until the cluster has granted a name to this node, but only for a few seconds.
     pub async fn named(&self) {
         let named = async {

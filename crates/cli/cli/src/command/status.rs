@@ -57,6 +57,7 @@ fn rows(status: &Status, fields: &[(&str, String)]) -> Rows {
     row("state", state.clone());
     row("version", version.clone());
     row("uptime", output::duration(*uptime_s));
+    row("consensus", cluster.consensus.clone().unwrap_or_else(|| "unknown".to_owned()));
     row("leader", raft.leader.clone().unwrap_or_else(|| "unknown".to_owned()));
     row("term", raft.term.to_string());
     row("log", format!("committed {}, applied {}", raft.commit_index, raft.applied_index));

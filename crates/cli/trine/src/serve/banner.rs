@@ -1,5 +1,6 @@
 //! Messages on standard output when a node is ready.
 
+use base::Engine;
 use serde_json::json;
 use server::{Auth, RunningServer, Settings};
 use std::{
@@ -42,6 +43,7 @@ pub(super) fn dev(
             print_listeners(settings, node);
         }
     }
+    print_engine(nodes[0].engine());
     print_password(password);
     if first.auth == Auth::Off {
         print_line!("  login     off: every user of this machine has full access");
@@ -64,6 +66,7 @@ pub(super) fn server(settings: &Settings, running: &RunningServer, elapsed: Dura
     let (version, name) = (env!("CARGO_PKG_VERSION"), running.name());
     print_line!("trine {version}  node {name}, {}", data_location(settings.data.as_deref()));
     print_listeners(settings, running);
+    print_engine(running.engine());
     print_password(running.take_generated_password().as_deref());
     match settings.auth {
         Auth::On => {}
@@ -95,6 +98,7 @@ fn print_json(nodes: &[&RunningServer], password: Option<&str>, lab: Option<Sock
     let describe = |node: &&RunningServer| {
         json!({
             "node": node.name(),
+            "consensus": node.engine(),
             "api": node.api,
             "grpc": node.grpc,
             "peer": node.peer,
@@ -147,6 +151,16 @@ fn print_listeners(settings: &Settings, running: &RunningServer) {
     }
     if let Some(metrics) = running.metrics {
         print_line!("  metrics   http://{metrics}/metrics");
+    }
+}
+
+fn print_engine(engine: Engine) {
+    match engine {
+        Engine::Raft => print_line!("  consensus {engine}"),
+        Engine::Paxos | Engine::Zab => print_line!(
+            "  consensus {engine}   ({}; only Raft has a promise about upgrades)",
+            engine.title()
+        ),
     }
 }
 

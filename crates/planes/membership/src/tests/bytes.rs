@@ -4,7 +4,7 @@ use crate::{
     Address, Body, ClusterId, Formation, Forming, Founder, Identity, Introduction, Message,
     PROTOCOLS, Secret, Settings,
 };
-use base::{HybridTime, LogIndex, NodeId};
+use base::{Engine, HybridTime, LogIndex, NodeId};
 use proptest::prelude::*;
 
 fn address(name: &str) -> Address {
@@ -47,6 +47,7 @@ fn samples() -> Vec<Vec<u8>> {
         cluster: Some(ClusterId(3)),
         address: address("a:1"),
         protocols: PROTOCOLS,
+        engine: Engine::Raft,
     };
     let identity = Identity {
         formation: Formation::Formed { cluster: ClusterId(4), founders: founders(&[1, 2]) },
@@ -62,6 +63,8 @@ fn samples() -> Vec<Vec<u8>> {
         message(Body::DuplicateIdentity { copy: HybridTime(7) }),
         introduction.encode(),
         identity.encode(),
+        Introduction { engine: Engine::Paxos, ..introduction }.encode(),
+        Identity { engine: Engine::Zab, ..identity }.encode(),
     ]
 }
 

@@ -2,6 +2,7 @@
 //! `replicated_state` do this for the rows of the state tables.
 
 use crate::{Identity, Introduction, Message, message::Wire};
+use base::Engine;
 use gossip::{Body, State};
 use std::sync::Arc;
 use testkit::{Format, samples};
@@ -52,7 +53,8 @@ fn introduction_keeps_its_encoding() {
         encode: Introduction::encode,
         decode: |bytes| Introduction::decode(bytes).map_err(|error| error.to_string()),
     };
-    format.check(DIRECTORY, &samples());
+    let with = |engine| samples().into_iter().map(move |it| Introduction { engine, ..it });
+    format.check(DIRECTORY, &Engine::ALL.into_iter().flat_map(with).collect::<Vec<_>>());
 }
 
 #[test]
@@ -63,5 +65,6 @@ fn identity_keeps_its_encoding() {
         encode: Identity::encode,
         decode: |bytes| Identity::decode(bytes).map_err(|error| error.to_string()),
     };
-    format.check(DIRECTORY, &samples());
+    let with = |engine| samples().into_iter().map(move |it| Identity { engine, ..it });
+    format.check(DIRECTORY, &Engine::ALL.into_iter().flat_map(with).collect::<Vec<_>>());
 }

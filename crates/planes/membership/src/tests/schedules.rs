@@ -119,6 +119,7 @@ impl Schedule {
             cluster: peer.disk.cluster(),
             address: peer.address.clone(),
             protocols: PROTOCOLS,
+            engine: base::Engine::Raft,
         };
         let (dialed, id) = (peer.address.clone(), peer.id);
         let node = &mut self.nodes[from];
@@ -268,6 +269,7 @@ fn founder_forms_cluster_after_many_lost_ids() {
             cluster: None,
             address: seeds[1].clone(),
             protocols: PROTOCOLS,
+            engine: base::Engine::Raft,
         };
         founder.linked(now, &seeds[1], &introduction);
         founder.received(now, NodeId(id), &seeds[1], forming(&[]));

@@ -147,9 +147,13 @@ impl Dialer {
                 if let Some(address) = self.links.get(&link).cloned() {
                     self.outputs.push_back(Output::Refused { address, why });
                 }
-                // These refusals can end soon: a joining node receives the cluster secret, and a member's name stops resolving
-                // to this node. An address that really is this node's own is no longer wanted.
-                let is_temporary = matches!(why, LinkRefusal::UnknownKey | LinkRefusal::Itself);
+                // These refusals can end soon: a joining node receives the cluster secret, a new node restarts with the
+                // right engine, and a member's name stops resolving to this node. An address that really is this node's
+                // own is no longer wanted.
+                let is_temporary = matches!(
+                    why,
+                    LinkRefusal::UnknownKey | LinkRefusal::OtherEngine(..) | LinkRefusal::Itself
+                );
                 let retry = if is_temporary { Retry::AfterBackoff } else { Retry::Late };
                 self.gone(now, link, format!("refused: {why}"), retry);
             }

@@ -156,7 +156,9 @@ impl Host {
         if accepted.as_ref().is_err_and(|why| *why != AcceptError::Undecided) {
             self.counters.links.not_accepted();
         }
-        if let Err(AcceptError::Refused(why @ LinkRefusal::OtherCluster)) = accepted {
+        if let Err(AcceptError::Refused(why)) = accepted
+            && matches!(why, LinkRefusal::OtherCluster | LinkRefusal::OtherEngine(..))
+        {
             self.push_input(Input::PeerRefused { address: peer.address.clone(), why });
             self.run(now, &[]);
         }

@@ -185,7 +185,6 @@ impl Cluster {
         let disk = &self.disks[&id];
         let identity = disk.identity.clone().expect("it was given one");
         let settings = Settings {
-            engine: base::Engine::Raft,
             cluster: membership::Settings {
                 seeds: disk.seeds.clone(),
                 expect: disk.expect,

@@ -41,7 +41,6 @@ fn node(now: Now, durable: &Durable) -> Node {
         None => membership::Identity::fresh(NodeId(1)),
     };
     let settings = Settings {
-        engine: base::Engine::Raft,
         cluster: membership::Settings::alone(identity, address(1)),
         journal_bytes_max: 1 << 20,
         log_bytes_max: 64 << 20,

@@ -2,6 +2,7 @@
 //! precedes the first frame.
 
 use super::{PeerError, Step};
+use base::Engine;
 use membership::LinkRefusal;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
@@ -31,26 +32,32 @@ pub(crate) struct Refusal {
 }
 
 impl Refusal {
-    fn code(&self) -> u8 {
-        match self.kind {
-            None => 0,
-            Some(LinkRefusal::Itself) => 1,
-            Some(LinkRefusal::OtherCluster) => 2,
-            Some(LinkRefusal::Removed) => 3,
-            Some(LinkRefusal::DuplicateIdentity) => 4,
-            Some(LinkRefusal::Outdated { .. }) => 5,
-            Some(LinkRefusal::UnknownKey) => 6,
-        }
+    /// Encodes the kind, its values and the reason. An older release shows only the reason, because the values are
+    /// control characters.
+    fn encode(&self) -> Vec<u8> {
+        let kind: &[u8] = match self.kind {
+            None => &[0],
+            Some(LinkRefusal::Itself) => &[1],
+            Some(LinkRefusal::OtherCluster) => &[2],
+            Some(LinkRefusal::Removed) => &[3],
+            Some(LinkRefusal::DuplicateIdentity) => &[4],
+            Some(LinkRefusal::Outdated { .. }) => &[5],
+            Some(LinkRefusal::UnknownKey) => &[6],
+            Some(LinkRefusal::OtherEngine(one, other)) => &[7, one as u8, other as u8],
+        };
+        [kind, self.reason.as_bytes()].concat()
     }
 
     fn decode(bytes: &[u8]) -> Self {
         let (code, reason) = bytes.split_first().unwrap_or((&0, &[]));
+        let engine = |at: usize| Engine::ALL.get(usize::from(*reason.get(at)?)).copied();
         let kind = match code {
             1 => Some(LinkRefusal::Itself),
             2 => Some(LinkRefusal::OtherCluster),
             3 => Some(LinkRefusal::Removed),
             4 => Some(LinkRefusal::DuplicateIdentity),
             6 => Some(LinkRefusal::UnknownKey),
+            7 => engine(0).zip(engine(1)).map(|(one, other)| LinkRefusal::OtherEngine(one, other)),
             // Code 5 (`Outdated`) cannot be rebuilt, because its version numbers are only in the
             // text. Unknown codes come from newer releases. In both cases, only the text is kept.
             _ => None,
@@ -65,7 +72,7 @@ impl Reply {
     pub(super) fn encode(&self) -> Vec<u8> {
         let (code, data) = match &self.result {
             Ok(secret) => (ACCEPTED, secret.clone()),
-            Err(refusal) => (REFUSED, [&[refusal.code()], refusal.reason.as_bytes()].concat()),
+            Err(refusal) => (REFUSED, refusal.encode()),
         };
         // The reason is only for humans, so it can be truncated.
         let data = &data[..data.len().min(INTRODUCTION_BYTES_MAX / 2)];

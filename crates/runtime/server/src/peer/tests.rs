@@ -322,6 +322,7 @@ const REFUSALS: &[LinkRefusal] = &[
     LinkRefusal::Removed,
     LinkRefusal::DuplicateIdentity,
     LinkRefusal::UnknownKey,
+    LinkRefusal::OtherEngine(base::Engine::Raft, base::Engine::Zab),
 ];
 
 proptest! {

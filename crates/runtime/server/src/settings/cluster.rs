@@ -21,7 +21,7 @@ pub struct ClusterSettings {
     pub join: Vec<Address>,
     /// Number of nodes that bootstrap the cluster together.
     pub expect: Option<u32>,
-    /// Consensus engine that the operator has chosen, if any.
+    /// Consensus engine that the operator has chosen. With `None`, a member of a cluster uses the one on its disk.
     pub engine: Option<Engine>,
     /// Shared secret with which the nodes of the cluster authenticate each other.
     pub secret: Option<Secret>,

@@ -8,7 +8,7 @@ use crate::{
 };
 use access::{Action, Resource};
 use api_types::{JoinTokenOptions, NewJoinToken, rfc3339};
-use base::Duration;
+use base::{Duration, Engine};
 use edge::{Right, ask};
 use membership::JoinToken;
 
@@ -56,7 +56,11 @@ fn describe(cx: &Context<'_>, token: &JoinToken, ttl: Duration) -> Next {
     // The token is passed in a file, because all users of a machine can see the arguments of its processes.
     let join = view.map(|view| {
         let at = view.me.address.as_str();
-        format!("(umask 077; echo {token} > join-token) && trine server --join {at} --token-file join-token")
+        let engine = match view.me.engine {
+            Engine::Raft => String::new(),
+            engine => format!(" --consensus {engine}"),
+        };
+        format!("(umask 077; echo {token} > join-token) && trine server{engine} --join {at} --token-file join-token")
     });
     json(&NewJoinToken { token, expires_at, join })
 }

@@ -1,5 +1,5 @@
 use super::*;
-use base::{LogIndex, LogWrite, Now};
+use base::{Engine, LogIndex, LogWrite, Now};
 use membership::{Address, Founder};
 use node::consensus::{Consensus, Output, Settings};
 use storage::{SimDisk, Survivors};
@@ -12,30 +12,34 @@ fn rng(seed: u8) -> Rng {
 }
 
 /// First write of a node whose cluster has these voters.
-fn founded(me: u64, voters: &[u64]) -> LogWrite {
+fn founded(engine: Engine, me: u64, voters: &[u64]) -> LogWrite {
     let voters = voters.iter().copied().map(NodeId).collect();
-    let settings = Settings::new(NodeId(me), voters, 7);
-    let mut engine =
+    let settings = Settings { engine, ..Settings::new(NodeId(me), voters, 7) };
+    let mut consensus =
         Consensus::recover(settings, Now::START, RecoveredLog::default()).expect("blank");
     loop {
-        match engine.poll().expect("the beginning of the log is written") {
+        match consensus.poll().expect("the beginning of the log is written") {
             Output::Persist { write, .. } => return write,
             _ => continue,
         }
     }
 }
 
-/// Disk of node 1 in a cluster with these voters.
+/// Disk of node 1 in a Raft cluster with these voters.
 fn disk(voters: &[u64]) -> SimDisk {
+    disk_of(Engine::Raft, voters)
+}
+
+fn disk_of(engine: Engine, voters: &[u64]) -> SimDisk {
     let sim = SimDisk::new(rng(1));
     let (mut disk, _) = Disk::open(Location::Simulated(sim.clone())).expect("empty");
     let founder = |node: &u64| Founder { node: NodeId(*node), address: Address::new("n:1").ok() };
     let founders: Vec<Founder> = voters.iter().map(founder).collect();
     let cluster = ClusterId::of_founders(&founders);
     let formation = membership::Formation::Formed { cluster, founders };
-    let identity = Identity { formation, ..Identity::fresh(NodeId(1)) };
+    let identity = Identity { formation, engine, ..Identity::fresh(NodeId(1)) };
     disk.set_identity(&identity.encode()).expect("room");
-    disk.append(&[founded(1, voters)]).expect("room");
+    disk.append(&[founded(engine, 1, voters)]).expect("room");
     sim
 }
 
@@ -62,6 +66,20 @@ fn survivor_becomes_sole_voter_of_new_cluster() {
 }
 
 #[test]
+fn survivor_keeps_its_engine() {
+    for engine in Engine::ALL {
+        let sim = disk_of(engine, &[1, 2, 3]);
+        open(&sim).expect("one of three").go_alone(&mut rng(2)).expect("room");
+        assert!(matches!(open(&sim), Err(RecoverError::SoleVoter)), "{engine}");
+        let (_disk, recovered) = Disk::open(Location::Simulated(sim)).expect("it is whole");
+        let identity = Identity::decode(&recovered.identity.expect("kept")).expect("whole");
+        assert_eq!(identity.engine, engine);
+        let settings = Settings { engine, ..Settings::new(NodeId(1), Vec::new(), 7) };
+        Consensus::recover(settings, Now::START, recovered.log).expect("a log of this engine");
+    }
+}
+
+#[test]
 fn recovery_is_refused_without_lost_majority() {
     assert!(matches!(open(&disk(&[1])), Err(RecoverError::SoleVoter)));
     let nothing = SimDisk::new(rng(1));
@@ -72,7 +90,7 @@ fn recovery_is_refused_without_lost_majority() {
     drop(disk);
     assert!(matches!(open(&nothing), Err(RecoverError::NeverFormed)));
     let (mut disk, _) = Disk::open(Location::Simulated(nothing.clone())).expect("whole");
-    disk.append(&[founded(2, &[2, 3])]).expect("room");
+    disk.append(&[founded(Engine::Raft, 2, &[2, 3])]).expect("room");
     let joined = membership::Formation::Joining { cluster: ClusterId(7) };
     let identity = Identity { formation: joined, ..Identity::fresh(NodeId(1)) };
     disk.set_identity(&identity.encode()).expect("room");

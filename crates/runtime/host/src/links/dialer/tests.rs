@@ -22,6 +22,7 @@ fn peer(node: &str, generation: &str, at: &str) -> Introduction {
         cluster: None,
         address: address(at),
         protocols: membership::PROTOCOLS,
+        engine: base::Engine::Raft,
     }
 }
 

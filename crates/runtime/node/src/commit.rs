@@ -76,7 +76,7 @@ impl Node {
                 self.disk(DiskJob::Checkpoint);
             }
             consensus::Output::MessageRefused { from, why } => {
-                let why = format!("a Raft message of {from} was rejected: {why:?}");
+                let why = format!("a consensus message of {from} was rejected: {why:?}");
                 self.file(Kind::Refused(why.into()), Subject::Node);
             }
             consensus::Output::LogReplaced { leader, index, applied } => {
@@ -188,9 +188,12 @@ impl Node {
                 ProposalRefusal::NotLeader
             }
             consensus::Refusal::LogFull | consensus::Refusal::Busy => ProposalRefusal::Overloaded,
-            // No client waits for a membership change, so there is nobody to notify. The cluster
+            // No client waits for a membership change, so only the journal reports it. The cluster
             // plane checks the members again and retries.
-            consensus::Refusal::InvalidMembers(_) => return,
+            consensus::Refusal::InvalidMembers(why) => {
+                let why = format!("a change of the members is invalid: {why}");
+                return self.record(Kind::Refused(why.into()), Subject::Node);
+            }
             consensus::Refusal::TooLarge | consensus::Refusal::Empty => {
                 unreachable!("planes bound their commands below the limit of an entry: {why:?}")
             }

@@ -9,7 +9,7 @@ pub(super) const AI_SEARCH: &str =
 pub(super) const CLIENT_METRICS: &str = "the server does not query the caches of clients; the listeners of a config show the md5 of each client";
 pub(super) const COPILOT: &str = "Trine has no assistant, and sends no data to a language model";
 pub(super) const ID_GENERATORS: &str =
-    "ids are indexes of the Raft log, so there are no id generators";
+    "ids are indexes of the replicated log, so there are no id generators";
 pub(super) const JRAFT: &str =
     "Trine does not use JRaft; manage leader and members with `trine cluster`";
 pub(super) const LOCAL_CACHE: &str =
@@ -18,7 +18,7 @@ pub(super) const LOG_LEVEL: &str =
     "Trine has no Java loggers; set `log.level` and reload the settings";
 pub(super) const MCP_HEARTBEATS: &str = "these heartbeats name only a client, and Trine tracks HTTP registrations by service and address; use gRPC, the default of the SDK (`nacosAiMcpTransportMode=grpc`), or register an instance in the `serviceRef` of the MCP server with `/nacos/v3/client/ns/instance`";
 pub(super) const MEMBERS: &str =
-    "members change through the Raft log; add and remove them with `trine cluster`";
+    "members change through the replicated log; add and remove them with `trine cluster`";
 pub(super) const PLUGINS: &str = "Trine has no plugins; its features are turned on by settings";
 pub(super) const PUSH_STATE: &str = "the counters of pushes are in `/metrics`";
 pub(super) const QUOTAS: &str =

@@ -261,3 +261,16 @@ fn events_of_batched_inputs_have_their_own_causes() {
     let causes: Vec<Cause> = missed_beat.iter().map(|event| event.cause).collect();
     assert_eq!(causes, [Cause::Timer]);
 }
+
+#[test]
+fn invalid_change_of_members_is_in_the_journal() {
+    let mut one = OneNode::new();
+    one.run_step(&["ready"]);
+    let (id, changes) = (base::ProposalId(u64::MAX), Vec::new());
+    one.node.step_consensus(consensus::Input::ChangeMembers { id, changes });
+    one.node.step(one.now, Input::Wake);
+    one.output();
+    let is_refusal =
+        |kind: &Kind| matches!(kind, Kind::Refused(why) if why.contains("members is invalid"));
+    assert_eq!(one.node.journal.select(9, |event| is_refusal(&event.kind)).len(), 1);
+}

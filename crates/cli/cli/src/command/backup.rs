@@ -7,8 +7,11 @@ use crate::{
     output::{self, Format, Rows},
     problem::{Exit, Failure},
 };
-use base::{Now, Rng};
-use clap::Subcommand;
+use base::{Engine, Now, Rng};
+use clap::{
+    Subcommand,
+    builder::{PossibleValuesParser, TypedValueParser},
+};
 use files::NewFile;
 use host::{BackupSummary, RestoreError};
 use serde::Serialize;
@@ -54,6 +57,10 @@ pub(crate) struct RestoreArgs {
     /// New data directory; it must be empty or missing
     #[arg(long, env = "TRINE_DATA", default_value = "trine-data", value_name = "DIR")]
     data: PathBuf,
+    /// Consensus engine of the new cluster; it may differ from that of the old one
+    #[arg(long, env = "TRINE_CONSENSUS", default_value_t, value_name = "ENGINE")]
+    #[arg(value_parser = PossibleValuesParser::new(Engine::ALL.map(Engine::name)).try_map(|name| name.parse::<Engine>()))]
+    consensus: Engine,
 }
 
 /// Origin and content of a backup.
@@ -95,6 +102,7 @@ struct Restored {
     cluster: String,
     node: String,
     index: u64,
+    consensus: Engine,
 }
 
 pub(crate) async fn run(global: &GlobalOptions, verb: Verb) -> Result<(), Failure> {
@@ -176,11 +184,11 @@ async fn copy(
 }
 
 fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
-    let RestoreArgs { file, data } = args;
+    let RestoreArgs { file, data, consensus } = args;
     let place = Location::Directory(data.clone());
     let mut rng = Rng::from_seed(random()?);
-    let (summary, node) =
-        host::restore_backup(open(file)?, place, now(), &mut rng).map_err(|why| {
+    let (summary, node) = host::restore_backup(open(file)?, place, *consensus, now(), &mut rng)
+        .map_err(|why| {
             let place = if matches!(why, RestoreError::Disk(_)) { data } else { file };
             failure("the backup was not restored", place, &why)
         })?;
@@ -190,11 +198,12 @@ fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
         cluster: node.cluster.to_string(),
         node: node.node.to_string(),
         index: node.index.0,
+        consensus: *consensus,
     };
     let report = Report { restored: Some(restored), ..Report::new(file, &summary) };
     output::write(format, &report, || report.rows());
     output::message(&format!(
-        "done: {} is the only member of the new cluster {}. Next: start it with `trine server --data {data}`. Then add other nodes with empty data directories, by a join token or with the settings of a cluster",
+        "done: {} is the only member of the new cluster {}, with the consensus engine {consensus}. Next: start it with `trine server --data {data}`. Then add other nodes with empty data directories, by a join token or with the settings of a cluster",
         node.node, node.cluster
     ));
     Ok(())

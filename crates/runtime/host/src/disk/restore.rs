@@ -8,10 +8,12 @@
 //! * The key that signs login tokens stays the same, so existing tokens remain valid.
 //!
 //! The node has a new id and a new cluster, and no cluster secret. So nodes of the old cluster cannot connect.
+//!
+//! A backup contains no log, so the new cluster can have any consensus engine.
 
 use super::CLOCK_VALUE;
 use crate::start::{clock_ceiling, random_node};
-use base::{HybridTime, LogIndex, NodeId, Now, Rng, Row};
+use base::{Engine, HybridTime, LogIndex, NodeId, Now, Rng, Row};
 use membership::{ClusterId, Identity};
 use node::{BackupCheck, BackupCounts, consensus};
 use std::io::{self, Read};
@@ -75,6 +77,7 @@ pub fn verify_backup(source: impl Read) -> Result<BackupSummary, RestoreError> {
 pub fn restore_backup(
     source: impl Read,
     place: Location,
+    engine: Engine,
     now: Now,
     rng: &mut Rng,
 ) -> Result<(BackupSummary, RestoredNode), RestoreError> {
@@ -85,9 +88,9 @@ pub fn restore_backup(
     let cluster = ClusterId::random(rng);
     let index = index_after(&summary.header, now);
     let restored = RestoredNode { node: random_node(rng), cluster, index };
-    let identity = Identity::fresh(restored.node).alone_in(cluster).encode();
+    let identity = Identity { engine, ..Identity::fresh(restored.node) }.alone_in(cluster).encode();
     let clock = clock_after(&summary.header, now).0.to_be_bytes();
-    let write = consensus::start_after(base::Engine::Raft, index, restored.node);
+    let write = consensus::start_after(engine, index, restored.node);
     disk.finish(&identity, (CLOCK_VALUE, &clock), &write)?;
     Ok((summary, restored))
 }

@@ -12,7 +12,13 @@ const FATES: [Survivors; 4] =
     [Survivors::None, Survivors::All, Survivors::TornLast, Survivors::Random];
 
 fn restore(disk: &SimDisk) -> Result<(BackupSummary, RestoredNode), RestoreError> {
-    restore_backup(BACKUP, Location::Simulated(disk.clone()), NOW, &mut Rng::from_seed([2; 32]))
+    restore_backup(
+        BACKUP,
+        Location::Simulated(disk.clone()),
+        Engine::Raft,
+        NOW,
+        &mut Rng::from_seed([2; 32]),
+    )
 }
 
 /// Checks that a node can start with the restored state.
@@ -73,7 +79,8 @@ fn damaged_backup_leaves_no_usable_disk() {
     let disk = SimDisk::new(Rng::from_seed([1; 32]));
     let place = || Location::Simulated(disk.clone());
     let rng = &mut Rng::from_seed([2; 32]);
-    let refused = restore_backup(&damaged[..], place(), NOW, rng).expect_err("it is damaged");
+    let refused =
+        restore_backup(&damaged[..], place(), Engine::Raft, NOW, rng).expect_err("it is damaged");
     assert!(refused.to_string().contains("it is damaged at byte"), "{refused}");
     assert!(matches!(DiskWorker::open(place()), Err(storage::Error::Unfinished)));
     restore(&disk).expect("the incomplete files are replaced");

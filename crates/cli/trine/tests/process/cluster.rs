@@ -5,6 +5,7 @@
 //! `cargo test -p trine --test process netns -- --ignored`.
 
 mod backup;
+mod engines;
 mod floors;
 mod load;
 mod member_states;
@@ -16,6 +17,7 @@ mod status;
 mod timeline;
 mod upgrade;
 
+use base::Engine;
 use load::{Client, History, Load, read_everything};
 use nodes::Cluster;
 use registry::RegistryClients;
@@ -156,9 +158,10 @@ fn leader_paused_for_15_s_acknowledges_no_lost_write() {
 }
 
 /// A node is restarted on an older copy of its data directory. It catches up, and no acknowledged write is lost.
+/// Only Raft protects against copies.
 #[test]
 fn node_on_older_copy_of_its_data_loses_nothing() {
-    let mut cluster = Cluster::on_loopback(3).started();
+    let mut cluster = Cluster::on_loopback(3).with_engine(Engine::Raft).started();
     let history = History::new();
     let load = Load::start(&history, &cluster.apis(), 2);
     load.wait_for(BETWEEN);
@@ -187,10 +190,10 @@ fn copy_directory(from: &Path, to: &Path) {
 }
 
 /// Two processes run with the same node id, one of them on a copy of the other's data directory.
-/// One of the two stops and reports the reason, and no write is lost.
+/// One of the two stops and reports the reason, and no write is lost. Only Raft protects against copies.
 #[test]
 fn duplicate_node_stops_and_reports_reason() {
-    let mut cluster = Cluster::on_loopback(3).started();
+    let mut cluster = Cluster::on_loopback(3).with_engine(Engine::Raft).started();
     let history = History::new();
     let load = Load::start(&history, &cluster.apis(), 2);
     load.wait_for(BETWEEN);

@@ -8,7 +8,7 @@ mod process;
 pub mod redis;
 mod server;
 
-pub use home::{Home, PROGRAM};
+pub use home::{Home, PROGRAM, engine};
 pub use process::{Ended, Process};
 pub use server::Server;
 

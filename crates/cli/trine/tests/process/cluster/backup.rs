@@ -36,13 +36,13 @@ struct Writers {
     threads: Vec<JoinHandle<()>>,
 }
 
-fn publish(to: SocketAddr, data_id: &str, content: &str) -> bool {
+pub fn publish(to: SocketAddr, data_id: &str, content: &str) -> bool {
     let form = format!("dataId={data_id}&group=g&content={content}");
     let answer = exchange(to, "POST", "/nacos/v1/cs/configs", &form);
     answer.is_some_and(|answer| answer.status == 200 && answer.body == "true")
 }
 
-fn read(from: SocketAddr, data_id: &str) -> String {
+pub fn read(from: SocketAddr, data_id: &str) -> String {
     let target = format!("/nacos/v1/cs/configs?dataId={data_id}&group=g");
     exchange(from, "GET", &target, "").expect("the node runs").body
 }
@@ -95,13 +95,13 @@ fn server(cluster: &Cluster, k: usize) -> String {
 }
 
 /// Runs a command that must succeed. Returns its output as JSON.
-fn succeed(cluster: &Cluster, line: &str) -> serde_json::Value {
+pub fn succeed(cluster: &Cluster, line: &str) -> serde_json::Value {
     let (code, output, errors) = cluster.home.run(&format!("{line} -o json"));
     assert_eq!(code, 0, "{line}: {errors}");
     serde_json::from_str(&output).expect("JSON")
 }
 
-fn acquire(node: SocketAddr, lock: &str, owner: &str) -> serde_json::Value {
+pub fn acquire(node: SocketAddr, lock: &str, owner: &str) -> serde_json::Value {
     let body = format!("{{\"owner\": \"{owner}\", \"ttl_ms\": 3600000}}");
     let answer = exchange(node, "PUT", &format!("/v1/locks/{lock}"), &body).expect("a reply");
     serde_json::from_str(&answer.body).expect("JSON")

@@ -1,7 +1,8 @@
 //! Real processes that form a cluster.
 
 use super::status::is_current;
-use crate::harness::{Home, PROGRAM, Server, wait_for};
+use crate::harness::{Home, PROGRAM, Server, engine, wait_for};
+use base::Engine;
 use std::{
     net::{Ipv4Addr, SocketAddr},
     path::{Path, PathBuf},
@@ -25,6 +26,8 @@ pub struct Node {
     pub data: PathBuf,
     /// Binary for the next start of this node. Upgrade tests change it.
     pub program: PathBuf,
+    /// Setting `consensus` for the next start of this node.
+    pub engine: Option<Engine>,
     /// Flags with the join token. Empty if the node has joined without a token.
     token_flags: String,
     server: Option<Server>,
@@ -64,11 +67,18 @@ impl Cluster {
             address,
             data: home.path(&format!("node-{k}")),
             program: PROGRAM.into(),
+            engine: Some(engine()),
             token_flags: String::new(),
             server: None,
         };
         let nodes: Vec<Node> = addresses.into_iter().enumerate().map(node).collect();
         Self { founders: nodes.len(), nodes, home }
+    }
+
+    /// Gives all nodes this engine, whichever one the other tests use.
+    pub fn with_engine(mut self, engine: Engine) -> Self {
+        self.nodes.iter_mut().for_each(|node| node.engine = Some(engine));
+        self
     }
 
     /// Starts all nodes and waits until they are ready.
@@ -96,16 +106,16 @@ impl Cluster {
                 flags += &format!(" --join {}:{PEER_PORT}", node.address.ip);
             }
         }
-        self.spawn(k, data, &flags);
+        self.spawn(k, data, self.nodes[k].engine, &flags);
     }
 
     /// Restarts a node without any cluster settings.
     pub fn start_bare(&mut self, k: usize) {
         let data = self.nodes[k].data.clone();
-        self.spawn(k, &data, "");
+        self.spawn(k, &data, None, "");
     }
 
-    fn spawn(&mut self, k: usize, data: &Path, cluster_flags: &str) {
+    fn spawn(&mut self, k: usize, data: &Path, engine: Option<Engine>, cluster_flags: &str) {
         let node = &mut self.nodes[k];
         assert!(node.server.is_none(), "one process per node at a time");
         let NodeAddress { ip, netns } = &node.address;
@@ -116,6 +126,10 @@ impl Cluster {
             "server --auth off --listen-api {ip}:{API_PORT} --listen-peer {ip}:{PEER_PORT} {cluster_flags}"
         );
         let mut command = self.home.command_through(&program, &line);
+        match engine {
+            Some(engine) => command.env("TRINE_CONSENSUS", engine.name()),
+            None => command.env_remove("TRINE_CONSENSUS"),
+        };
         command.arg("--data").arg(data);
         node.server = Some(Server::spawn(&self.home, &format!("node-{k}"), command));
     }
@@ -153,13 +167,21 @@ impl Cluster {
         k
     }
 
-    /// Adds a node at a new address without starting it.
+    /// Adds a node at a new address without starting it. It has the engine of the last node.
     fn add(&mut self, data: PathBuf) -> usize {
-        let mut address = self.nodes.last().expect("there are nodes").address.clone();
+        let last = self.nodes.last().expect("there are nodes");
+        let (mut address, engine) = (last.address.clone(), last.engine);
         let [a, b, c, d] = address.ip.octets();
         address.ip = Ipv4Addr::new(a, b, c, d + 1);
         let program = PROGRAM.into();
-        self.nodes.push(Node { address, data, program, token_flags: String::new(), server: None });
+        self.nodes.push(Node {
+            address,
+            data,
+            program,
+            engine,
+            token_flags: String::new(),
+            server: None,
+        });
         self.nodes.len() - 1
     }
 
@@ -215,6 +237,10 @@ impl Cluster {
 
     pub fn apis(&self) -> Vec<SocketAddr> {
         (0..self.nodes.len()).map(|k| self.api(k)).collect()
+    }
+
+    pub fn banner(&self, k: usize) -> String {
+        std::fs::read_to_string(self.home.path(&format!("node-{k}.out"))).expect("it was started")
     }
 
     pub fn log(&self, k: usize) -> String {

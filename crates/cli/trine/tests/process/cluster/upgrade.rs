@@ -33,7 +33,7 @@ fn rolling_upgrade_and_return_lose_nothing() {
     let previous =
         std::env::var_os("TRINE_PREVIOUS").expect("tests/upgrade/check sets TRINE_PREVIOUS");
     let (previous, current) = (PathBuf::from(previous), PathBuf::from(PROGRAM));
-    let mut cluster = Cluster::on_loopback(3);
+    let mut cluster = Cluster::on_loopback(3).with_engine(base::Engine::Raft);
     cluster.nodes.iter_mut().for_each(|node| node.program.clone_from(&previous));
     let mut cluster = cluster.started();
     let history = History::new();

@@ -1,6 +1,7 @@
 //! The directory in which the commands of a test run.
 
 use super::{Ended, Process};
+use base::Engine;
 use serde_json::Value;
 use std::{
     env, fs,
@@ -12,6 +13,11 @@ use tempfile::TempDir;
 
 /// Path of the binary under test.
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_trine");
+
+/// Consensus engine of the servers that tests start: the one in the variable `CONSENSUS`, or Raft.
+pub fn engine() -> Engine {
+    env::var("CONSENSUS").map_or(Engine::Raft, |name| name.parse().expect("CONSENSUS"))
+}
 
 /// Temporary working directory, which also holds logs and login tokens. Clones share it.
 #[derive(Clone)]
@@ -45,6 +51,7 @@ impl Home {
                 command.env_remove(name);
             }
         }
+        command.env("TRINE_CONSENSUS", engine().name());
         command.env("XDG_CONFIG_HOME", self.path("config")).current_dir(self.0.path());
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command

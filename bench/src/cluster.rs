@@ -54,7 +54,7 @@ impl Cluster {
             std::fs::write(&secret, SECRET)
                 .map_err(|source| Problem::System { what: "the secret", source })?;
             let settings = match kind {
-                ServerKind::Trine => trine(&members, number, secret.display().to_string()),
+                ServerKind::Trine(_) => trine(&members, number, secret.display().to_string()),
                 ServerKind::RNacos => r_nacos(&members, number),
             };
             let mut node = server::launch(kind, path, data, members[number].api, &settings)?;
@@ -132,18 +132,18 @@ impl Cluster {
     /// Whether this node serves as one of three members.
     async fn is_formed(&self, node: &Server) -> bool {
         match self.kind {
-            ServerKind::Trine => get_page(node, "/readyz").await.is_some(),
+            ServerKind::Trine(_) => get_page(node, "/readyz").await.is_some(),
             ServerKind::RNacos => get_page(node, "/nacos/v1/raft/metrics")
                 .await
                 .is_some_and(|metrics| knows_members(&metrics, NODES)),
         }
     }
 
-    /// Index in `nodes` of the Raft leader.
+    /// Index in `nodes` of the leader.
     pub(crate) async fn leader(&self) -> Option<usize> {
         for (number, node) in self.nodes.iter().enumerate().filter(|(_, node)| node.is_alive()) {
             let (path, mark) = match self.kind {
-                ServerKind::Trine => ("/metrics", "trine_raft_is_leader 1"),
+                ServerKind::Trine(_) => ("/metrics", "trine_raft_is_leader 1"),
                 ServerKind::RNacos => ("/nacos/v1/raft/metrics", "\"state\":\"Leader\""),
             };
             if get_page(node, path).await.is_some_and(|page| page.contains(mark)) {

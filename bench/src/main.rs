@@ -39,6 +39,7 @@ use crate::{
     server::{ServerKind, ServerSource},
     workload::Workload,
 };
+use base::Engine;
 use clap::{Parser, ValueEnum};
 use std::{net::SocketAddr, path::PathBuf, process::ExitCode, time::Duration};
 use tokio::task::LocalSet;
@@ -56,6 +57,9 @@ struct Cli {
     /// Server binary, started for each workload
     #[arg(long, value_name = "PATH", default_value = "target/release/trine")]
     bin: PathBuf,
+    /// Run each workload with each of these consensus engines, such as raft,paxos,zab
+    #[arg(long, value_name = "ENGINES", value_delimiter = ',', conflicts_with = "server")]
+    consensus: Vec<Engine>,
     /// Second server to compare with
     #[arg(long, value_enum, requires = "against_bin")]
     against: Option<Against>,
@@ -65,7 +69,7 @@ struct Cli {
     /// Length of each workload in seconds
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=600))]
     seconds: u64,
-    /// Size of each config in the workload three-publish, in bytes [default: about 500]
+    /// Size of each config in the workloads three-publish and three-commit, in bytes [default: about 500]
     #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u32).range(32..=1_000_000))]
     content: Option<u32>,
     /// Number of subscribers in push and three-push
@@ -90,21 +94,25 @@ enum Against {
 
 impl Cli {
     fn sources(&self) -> Vec<ServerSource> {
-        let first = match (self.server, self.pid) {
-            (Some(api), Some(pid)) => ServerSource::Running { api, pid },
-            (Some(_), None) | (None, _) => ServerSource::Binary {
-                name: "trine",
-                kind: ServerKind::Trine,
-                path: self.bin.clone(),
-            },
+        let trine = |engine: Option<Engine>| ServerSource::Binary {
+            name: engine.map_or("trine", Engine::name),
+            kind: ServerKind::Trine(engine),
+            path: self.bin.clone(),
+        };
+        let first = match self.server.zip(self.pid) {
+            Some((api, pid)) => vec![ServerSource::Running { api, pid }],
+            None if self.consensus.is_empty() => vec![trine(None)],
+            None => self.consensus.iter().copied().map(Some).map(trine).collect(),
         };
         let second = self.against.zip(self.against_bin.clone()).map(|(kind, path)| match kind {
             Against::RNacos => {
                 ServerSource::Binary { name: "r-nacos", kind: ServerKind::RNacos, path }
             }
-            Against::Trine => ServerSource::Binary { name: "other", kind: ServerKind::Trine, path },
+            Against::Trine => {
+                ServerSource::Binary { name: "other", kind: ServerKind::Trine(None), path }
+            }
         });
-        [Some(first), second].into_iter().flatten().collect()
+        first.into_iter().chain(second).collect()
     }
 }
 
@@ -191,6 +199,9 @@ async fn measure(
         Workload::LongPolls => workload::long_polls::run(&source.server().await?, length).await,
         Workload::ThreePublish => {
             workload::three::publish(&source.cluster().await?, length, content).await
+        }
+        Workload::ThreeCommit => {
+            workload::three::commit(&source.cluster().await?, length, content).await
         }
         Workload::ThreeListed => workload::three::listed(&source.cluster().await?, length).await,
         Workload::ThreePush => {

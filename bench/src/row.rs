@@ -109,7 +109,7 @@ fn shown(value: Option<f64>, digits: usize) -> String {
     value.map_or_else(String::new, |value| format!("{value:.digits$}"))
 }
 
-/// Formats all rows as a table. With two servers, the second row of each workload contains its cost
+/// Formats all rows as a table. With several servers, the further rows of each workload contain their cost
 /// relative to the first server.
 pub(crate) fn table(rows: &[Row]) -> Table {
     let mut table = Table::new();

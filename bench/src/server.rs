@@ -2,6 +2,7 @@
 //! afterwards.
 
 use crate::{grpc::Grpc, problem::Problem};
+use base::Engine;
 use std::{
     fs::File,
     net::{Ipv4Addr, SocketAddr, TcpListener},
@@ -21,7 +22,8 @@ const OPEN_RETRY: Duration = Duration::from_micros(200);
 /// Kind of server, which decides how it is started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ServerKind {
-    Trine,
+    /// Trine with this consensus engine, or with its default.
+    Trine(Option<Engine>),
     RNacos,
 }
 
@@ -107,9 +109,10 @@ pub(crate) fn launch(
         .map_err(|source| Problem::System { what: "the log file", source })?;
     let mut command = Command::new(path);
     match kind {
-        ServerKind::Trine => {
+        ServerKind::Trine(engine) => {
             command.args(["server", "--auth", "off", "--listen-api"]).arg(api.to_string());
             command.arg("--data").arg(data.path().join("data"));
+            command.args(engine.iter().flat_map(|engine| ["--consensus", engine.name()]));
             for (flag, value) in settings {
                 command.arg(flag).arg(value);
             }

@@ -63,6 +63,8 @@ pub(crate) enum Workload {
     /// Three nodes: config publish over gRPC at the leader and at a follower, 32 clients;
     /// acknowledged when durable
     ThreePublish,
+    /// Three nodes: config publish over gRPC at the leader, 1 client for the latency and 32 for the throughput
+    ThreeCommit,
     /// Three nodes: time from a registration at one node until the others list it
     ThreeListed,
     /// Three nodes: time from a changed instance at one node until all subscribers of the others
@@ -81,6 +83,7 @@ impl Workload {
     pub(crate) fn nodes(self) -> u8 {
         match self {
             Self::ThreePublish
+            | Self::ThreeCommit
             | Self::ThreeListed
             | Self::ThreePush
             | Self::ThreeIdle

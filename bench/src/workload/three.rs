@@ -8,6 +8,10 @@ mod publish;
 mod push;
 
 pub(crate) use self::{
-    idle::run as idle, leader_lost::run as leader_lost, listed::run as listed,
-    node_lost::run as node_lost, publish::run as publish, push::run as push,
+    idle::run as idle,
+    leader_lost::run as leader_lost,
+    listed::run as listed,
+    node_lost::run as node_lost,
+    publish::{commit, run as publish},
+    push::run as push,
 };

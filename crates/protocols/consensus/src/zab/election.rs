@@ -125,7 +125,8 @@ impl Zab {
             self.look();
         }
         let State::Looking(election) = &mut self.state else { return self.invite(from) };
-        if round > self.round {
+        // A node without a vote cannot announce its round, so it joins the sender's.
+        if round > self.round || election.vote.is_none() {
             self.round = round;
             *election = Election { is_successor: election.is_successor, ..Election::default() };
         }

@@ -9,12 +9,14 @@
 #![forbid(unsafe_code)]
 
 mod disk;
+mod engines;
 mod kept;
 mod lone_node;
 mod machine;
 mod replies;
 
 pub use disk::ModelDisk;
+pub use engines::play_engine;
 pub use kept::{with_machine, with_stoppable_machine};
 pub use lone_node::LoneNode;
 pub use machine::{ADMINISTRATOR, Machine, check_http, check_unary, payload};

@@ -116,7 +116,7 @@ impl Paxos {
             Message::Chosen { ballot, through } => self.on_chosen(from, ballot, through),
             Message::Snapshot { ballot, snapshot } => return self.on_snapshot(ballot, *snapshot),
             Message::PreVote { first } => self.on_pre_vote(from, first),
-            Message::PreVoteOk { promised } => self.on_pre_vote_ok(from, promised),
+            Message::PreVoteOk { promised, chosen } => self.on_pre_vote_ok(from, promised, chosen),
             Message::TakeOver { ballot } => self.on_take_over(from, ballot),
             Message::Heartbeat(heartbeat) => self.on_heartbeat(from, heartbeat),
             Message::HeartbeatReply { ballot, number, contiguous } => {

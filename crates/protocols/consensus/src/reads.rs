@@ -96,7 +96,7 @@ impl Reads {
 
     /// Abandons all rounds after a change of leader or term. Their reads move to the front of the
     /// waiting queue.
-    fn give_up_rounds(&mut self) {
+    pub(crate) fn give_up_rounds(&mut self) {
         while let Some(mut round) = self.rounds.pop_back() {
             round.reads.append(&mut self.waiting);
             self.waiting = round.reads;

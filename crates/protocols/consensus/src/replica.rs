@@ -162,6 +162,7 @@ impl Replica {
             let retry = self.settings.heartbeat_interval;
             return self.reads.start(self.now.instant, leadership, retry);
         }
+        self.reads.give_up_rounds();
         if !self.is_sole_voter() {
             let failed = self.reads.drain_all().into_iter();
             self.outputs.extend(failed.map(|id| Output::ReadFailed { id }));

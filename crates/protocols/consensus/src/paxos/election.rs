@@ -101,23 +101,30 @@ impl Paxos {
         }
     }
 
+    /// A node without a vote asks, too, but only to find voters that need its help.
     fn ask_for_pre_votes(&mut self) {
-        let members = self.replica.members();
-        if members.is_voter(self.replica.id()) {
-            self.election.pre_votes = Some(BTreeSet::new());
-            for voter in members.voters.clone() {
-                self.replica.send(voter, Message::PreVote { first: self.log.commit() + 1 });
-            }
+        self.election.pre_votes = Some(BTreeSet::new());
+        for voter in self.replica.members().voters.clone() {
+            self.replica.send(voter, Message::PreVote { first: self.log.commit() + 1 });
         }
     }
 
     pub(super) fn on_pre_vote(&mut self, from: NodeId, first: Slot) {
         if self.commander.is_none() && !self.election.has_lease && self.can_report(from, first) {
-            self.replica.send(from, Message::PreVoteOk { promised: self.promised });
+            let (promised, chosen) = (self.promised, self.log.commit());
+            self.replica.send(from, Message::PreVoteOk { promised, chosen });
         }
     }
 
-    pub(super) fn on_pre_vote_ok(&mut self, from: NodeId, promised: Ballot) {
+    pub(super) fn on_pre_vote_ok(&mut self, from: NodeId, promised: Ballot, chosen: Slot) {
+        let members = self.replica.members();
+        if !members.is_voter(self.replica.id()) {
+            // If only former voters know of a change of the members, nobody would campaign.
+            if chosen < self.log.applied() && self.replica.members_at(chosen) != Some(members) {
+                self.log.request_snapshot(&mut self.replica, from);
+            }
+            return;
+        }
         let Some(mut granted) = self.election.pre_votes.take() else { return };
         self.raise_promise(promised);
         granted.insert(from);

@@ -7,16 +7,19 @@ use base::{LogIndex, Term};
 impl Paxos {
     pub(super) fn inspection(&self, from: LogIndex) -> Inspection {
         let replica = &self.replica;
+        let is_voter = replica.members().is_voter(replica.id());
         let (role, phase) = match (&self.commander, &self.scout) {
             (Some(commander), _) if commander.can_read(self.log.commit()) => (Role::Leader, None),
             (Some(_), _) => (Role::Leader, Some("recovery")),
             (None, Some(scout)) => {
                 (Role::Candidate { votes: scout.promises.len() }, Some("phase 1"))
             }
-            (None, None) if self.election.pre_votes.is_some() => (Role::PreCandidate, None),
+            (None, None) if is_voter && self.election.pre_votes.is_some() => {
+                (Role::PreCandidate, None)
+            }
             (None, None) => (Role::Follower, None),
         };
-        let campaigns = role != Role::Leader && replica.members().is_voter(replica.id());
+        let campaigns = role != Role::Leader && is_voter;
         let ticks = self.election.ticks_left().saturating_sub(1) as u32;
         let (entries, durable) = self.log.inspect(replica, from.0);
         Inspection {

@@ -39,8 +39,10 @@ pub(crate) enum Message {
     PreVote {
         first: Slot,
     },
+    /// `chosen` is the end of the sender's chosen prefix.
     PreVoteOk {
         promised: Ballot,
+        chosen: Slot,
     },
     /// The leader of `ballot` tells the receiver to start phase 1 at once.
     TakeOver {
@@ -139,9 +141,8 @@ impl Message {
             | Self::Snapshot { ballot, .. }
             | Self::TakeOver { ballot } => (ballot, 1, 0),
             Self::PreVote { first } => (1, first, 0),
-            Self::PreVoteOk { promised: number } | Self::ReadIndexReply { index: number, .. } => {
-                (1, 1, number)
-            }
+            Self::PreVoteOk { promised, chosen } => (1, 1, promised.max(chosen)),
+            Self::ReadIndexReply { index, .. } => (1, 1, index),
             Self::ReadIndex { .. } => (1, 1, 0),
         };
         if ballot.min(first) == 0 || ballot.max(first).max(others) > NUMBER_MAX {

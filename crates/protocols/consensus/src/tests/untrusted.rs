@@ -118,6 +118,35 @@ fn message_of_another_engine_changes_nothing() {
     }
 }
 
+/// The fuzz targets of these engines start from the messages that the first node of a busy group receives.
+/// `UPDATE_SEEDS=1` writes them anew.
+#[test]
+fn fuzz_seeds_are_current() {
+    let record =
+        |kind: u8, bytes: &[u8]| [&[kind], &(bytes.len() as u16).to_le_bytes()[..], bytes].concat();
+    for engine in [Engine::Paxos, Engine::Zab] {
+        let mut seed = Vec::new();
+        for (from, output) in busy_group(engine).outputs {
+            match output {
+                Output::Send { to: NodeId(1), message } if from <= 3 => {
+                    seed.extend(record(from as u8, &message.encode()[1..]));
+                }
+                Output::Leader { is_self: true, .. } if from == 1 => {
+                    seed.extend([record(1, b"a"), record(0, b"..")].concat());
+                }
+                _ => {}
+            }
+        }
+        seed.extend(record(4, b""));
+        let folder = format!("{}/../../../tests/fuzz/corpus/{engine}", env!("CARGO_MANIFEST_DIR"));
+        if std::env::var_os("UPDATE_SEEDS").is_some() {
+            std::fs::create_dir_all(&folder).unwrap();
+            std::fs::write(format!("{folder}/group"), &seed).unwrap();
+        }
+        assert!(std::fs::read(format!("{folder}/group")).unwrap() == seed, "set UPDATE_SEEDS=1");
+    }
+}
+
 proptest! {
     #[test]
     fn random_bytes_never_panic_message_decoder(mut bytes: Vec<u8>, engine in 0..3_usize) {

@@ -290,11 +290,15 @@ fn sole_voter_sends_nothing_before_term_is_durable(engine: Engine) {
     world.start(1);
     world.propose(1, 2, "unpersisted");
     world.run(2000);
-    // ZAB invites the learner earlier, with a message that names no epoch.
+    // These messages claim no term.
+    let names_term = |message: &Message| match engine {
+        Engine::Raft => true,
+        Engine::Paxos => message.inspect().name != "PreVoteOk",
+        Engine::Zab => !["LEADING", "Heartbeat", "Close"].contains(&message.inspect().name),
+    };
     let has_sent = |world: &World| {
-        world.outputs.iter().any(|(id, output)| {
-            *id == 1 && matches!(output, Output::Send { message, .. } if message.inspect().name != "LEADING")
-        })
+        let mut outputs = world.outputs.iter();
+        outputs.any(|it| matches!(it, (1, Output::Send { message, .. }) if names_term(message)))
     };
     assert!(!has_sent(&world));
     while world.fsync(1) {}

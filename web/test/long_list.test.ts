@@ -5,7 +5,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch, logIn, openTab, type Tab } from './browser'
 import { Cluster } from './cluster'
 
-const COUNT = process.env.CI_FULL ? 100_000 : 10_000
+/** In a full run, the quota of one namespace. */
+const COUNT = process.env.CI_FULL ? 50_000 : 10_000
 /** Requests at a time. */
 const WRITERS = 64
 const ROWS_MAX = 100

@@ -60,7 +60,7 @@ const TABLE: &[Row] = &[
     row("testkit", 7),
     row("xtask", 7),
     row("bench", 7),
-    row("fuzz", 7),
+    row("fuzz", 8),
 ];
 
 /// Helper crate for tests. Any crate may use it, but only as a dev-dependency.

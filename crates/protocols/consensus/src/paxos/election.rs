@@ -133,7 +133,9 @@ impl Paxos {
     }
 
     pub(super) fn on_take_over(&mut self, from: NodeId, ballot: Ballot) {
-        self.election.is_due |= ballot == self.promised && self.election.leader == Some(from);
+        let is_from_leader = ballot == self.promised && self.election.leader == Some(from);
+        self.election.is_due |=
+            is_from_leader && self.replica.members().is_voter(self.replica.id());
     }
 
     pub(super) fn campaign_if_due(&mut self) {

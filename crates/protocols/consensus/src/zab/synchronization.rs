@@ -42,6 +42,9 @@ impl Zab {
                     if last == theirs { Packet::Diff { last } } else { Packet::Trunc { last } };
                 self.replica.send(*to, peer.session.wrap(packet));
                 (peer.phase, peer.window) = (PeerPhase::Diff, Window::after(last.index));
+                // `ACKEPOCH` has waited for the disk. The `ACK`s of these entries may be lost with an earlier session.
+                let acknowledged = leader.acknowledged.entry(*to).or_default();
+                *acknowledged = last.index.max(*acknowledged);
             } else if !self.log.is_transferring(*to) {
                 self.log.request_snapshot(&mut self.replica, *to);
                 peer.phase = PeerPhase::SnapshotWanted;

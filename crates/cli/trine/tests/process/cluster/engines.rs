@@ -36,7 +36,8 @@ fn data_directory_keeps_its_engine() {
     let (_, code, log) = cluster.wait_exit(&[0]);
     assert!(code == 1 && log.contains("engine paxos, but the settings name raft"), "{log}");
     assert!(log.contains("start with --consensus paxos"), "{log}");
-    cluster.start_bare(0);
+    cluster.nodes[0].engine = None;
+    cluster.start(0);
     cluster.wait_ready(0);
     assert_runs(&cluster, 0, Engine::Paxos);
     assert_eq!(read(cluster.api(0), "key"), "kept");
@@ -99,6 +100,7 @@ fn backup_and_restore_change_the_engine() {
             format!("backup restore backup --consensus {engine} --data {}", data.display());
         assert_eq!(succeed(&cluster, &restore)["restored"]["consensus"], engine.name());
         cluster.nodes[0].data = data;
+        cluster.nodes[0].engine = None;
         cluster.start_bare(0);
         cluster.wait_ready(0);
         assert_runs(&cluster, 0, engine);

@@ -106,16 +106,16 @@ impl Cluster {
                 flags += &format!(" --join {}:{PEER_PORT}", node.address.ip);
             }
         }
-        self.spawn(k, data, self.nodes[k].engine, &flags);
+        self.spawn(k, data, &flags);
     }
 
-    /// Restarts a node without any cluster settings.
+    /// Restarts a node without any cluster settings but its engine.
     pub fn start_bare(&mut self, k: usize) {
         let data = self.nodes[k].data.clone();
-        self.spawn(k, &data, None, "");
+        self.spawn(k, &data, "");
     }
 
-    fn spawn(&mut self, k: usize, data: &Path, engine: Option<Engine>, cluster_flags: &str) {
+    fn spawn(&mut self, k: usize, data: &Path, cluster_flags: &str) {
         let node = &mut self.nodes[k];
         assert!(node.server.is_none(), "one process per node at a time");
         let NodeAddress { ip, netns } = &node.address;
@@ -126,7 +126,7 @@ impl Cluster {
             "server --auth off --listen-api {ip}:{API_PORT} --listen-peer {ip}:{PEER_PORT} {cluster_flags}"
         );
         let mut command = self.home.command_through(&program, &line);
-        match engine {
+        match node.engine {
             Some(engine) => command.env("TRINE_CONSENSUS", engine.name()),
             None => command.env_remove("TRINE_CONSENSUS"),
         };

@@ -11,7 +11,7 @@ use crate::{
     play::{Run, TIME_MAX},
     trace::{Protocol, Text, Trace},
 };
-use base::Duration;
+use base::{Duration, Engine};
 use faults::Scenario;
 use serde::Serialize;
 use std::sync::Mutex;
@@ -35,14 +35,20 @@ struct Contender {
     key: &'static str,
 }
 
+impl Contender {
+    const fn consensus(engine: Engine) -> Self {
+        Self {
+            id: Protocol::Consensus(engine),
+            word: engine.name(),
+            name: engine.title(),
+            holds: ["a config", "一项配置"],
+            key: "value",
+        }
+    }
+}
+
 const CONTENDERS: [Contender; 3] = [
-    Contender {
-        id: Protocol::Raft,
-        word: "raft",
-        name: "Raft",
-        holds: ["a config", "一项配置"],
-        key: "value",
-    },
+    Contender::consensus(Engine::Raft),
     Contender {
         id: Protocol::Distro,
         word: "distro",

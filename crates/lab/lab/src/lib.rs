@@ -1,4 +1,4 @@
-//! The lab: plays stories about Raft, Distro and gossip on the code that ships, in the simulator.
+//! The lab: plays stories about Raft, Multi-Paxos, ZAB, Distro and gossip on the code that ships, in the simulator.
 //!
 //! A *story* is a text file: steps, their recorded outputs, and captions. Playing it gives a *trace*: the events of the run in
 //! virtual time, which the page of the lab draws. The same text, seed and build always give the same trace.

@@ -166,7 +166,7 @@ impl Story {
         events.retain(|event| played.last().is_some_and(|last| event.at <= last.end));
         events.sort_by_key(|event| event.at);
         let (panel, write) = match setup.protocol {
-            Protocol::Raft => ("logs", "write {node}"),
+            Protocol::Consensus(_) => ("logs", "write {node}"),
             Protocol::Distro => ("records", "register {node}"),
             Protocol::Gossip => ("spread", "announce {node}"),
             Protocol::Slots => ("slots", "write {node}"),
@@ -258,7 +258,7 @@ impl<'a> Player<'a> {
                 self.cancel(|planned| matches!(planned, Planned::Repeat(..)));
             }
             Step::Wait(time) => self.wait(*time)?,
-            Step::Until(goal) => return self.reach(goal),
+            Step::Until(goal, patience) => return self.reach(goal, *patience),
             Step::Show => return Ok(self.show()),
             Step::Measure => return Ok(vec![self.measure()]),
             Step::Count => return Ok(self.count()),
@@ -306,28 +306,33 @@ impl<'a> Player<'a> {
         Ok(())
     }
 
-    /// Runs until `outputs` returns some.
+    /// Runs until `outputs` returns some. Waiting in vain is a failure, unless the step has named its `patience`.
     fn wait_for(
         &mut self,
+        patience: Option<Duration>,
         mut outputs: impl FnMut(&mut Self) -> Option<Vec<String>>,
     ) -> Result<Vec<String>, String> {
-        let until = self.now().after(WAIT_MAX);
+        let until = self.now().after(patience.unwrap_or(WAIT_MAX));
         loop {
             if let Some(outputs) = outputs(self) {
                 return Ok(outputs);
             }
             if !self.advance(until)? {
-                return Err(format!("this has not happened within {WAIT_MAX:?}"));
+                return patience
+                    .map(|time| vec![format!("not within {time:?}")])
+                    .ok_or_else(|| format!("this has not happened within {WAIT_MAX:?}"));
             }
         }
     }
 
-    fn reach(&mut self, goal: &Goal) -> Result<Vec<String>, String> {
+    fn reach(&mut self, goal: &Goal, patience: Option<Duration>) -> Result<Vec<String>, String> {
         let now = self.now();
         match goal {
             Goal::Time(time) => self.wait(self.start.after(*time).since(now)).map(|()| Vec::new()),
-            Goal::Answer(client) => self.wait_for(|this| this.answers(client.as_deref())),
-            Goal::Agreement => self.wait_for(|this| this.has_agreement().then(|| this.show())),
+            Goal::Answer(client) => self.wait_for(patience, |this| this.answers(client.as_deref())),
+            Goal::Agreement => {
+                self.wait_for(patience, |this| this.has_agreement().then(|| this.show()))
+            }
             Goal::Round => {
                 let since = self.announced.ok_or("there are no rounds before an `announce`")?;
                 let interval = scene::gossip_settings(self.setup, 0, now).gossip_interval;
@@ -335,7 +340,7 @@ impl<'a> Player<'a> {
                 self.wait(since.after(interval * round).since(now))?;
                 Ok(self.show())
             }
-            Goal::Milestone { word, subject, node } => self.wait_for(|this| {
+            Goal::Milestone { word, subject, node } => self.wait_for(patience, |this| {
                 let wanted = milestones::Wanted { word, subject: subject.as_deref(), node: *node };
                 wanted.find(this.scene.recorder(), this.setup).map(|output| vec![output])
             }),

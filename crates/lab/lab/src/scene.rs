@@ -55,7 +55,7 @@ pub(crate) trait Scene {
 pub(crate) fn start(setup: &Setup) -> Result<Box<dyn Scene>, String> {
     Ok(match setup.protocol {
         Protocol::Gossip => Box::new(swarm::Swarm::new(setup)),
-        Protocol::Raft | Protocol::Distro | Protocol::Slots => {
+        Protocol::Consensus(_) | Protocol::Distro | Protocol::Slots => {
             Box::new(cluster::Cluster::new(setup)?)
         }
     })

@@ -3,7 +3,10 @@
 use crate::trace::{
     EventKind, Health, Listing, LogEntry, Node, Process, Protocol, Record, Role, Time,
 };
-use std::{collections::BTreeMap, mem::replace};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem::replace,
+};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NodeState {
@@ -13,6 +16,8 @@ pub(crate) struct NodeState {
     timer: Option<Time>,
     pub(crate) log: BTreeMap<u64, LogEntry>,
     pub(crate) commit: u64,
+    /// Indexes of the committed entries that have no effect.
+    skipped: BTreeSet<u64>,
     pub(crate) records: BTreeMap<String, Record>,
     pub(crate) digests: BTreeMap<Node, String>,
     /// Round in which the node has learned the news.
@@ -44,6 +49,8 @@ impl NodeState {
             EventKind::Timer { until, .. } => replace(&mut self.timer, *until) != *until,
             EventKind::Append(entry) => put(&mut self.log, &entry.index, Some(entry)),
             EventKind::Truncate { index, .. } => !self.log.split_off(index).is_empty(),
+            EventKind::Overwrite { index, .. } => self.log.remove(index).is_some(),
+            EventKind::Skip { index, .. } => self.skipped.insert(*index),
             EventKind::Commit { index, .. } => replace(&mut self.commit, *index) != *index,
             EventKind::Record(record) => {
                 let kept = Some(record).filter(|record| record.state != Listing::Gone);
@@ -71,10 +78,20 @@ impl NodeState {
         self.role.as_ref().is_some_and(|role| role.role == name)
     }
 
-    /// The values of the log entries in a range of indexes, as words.
+    /// The values of the log entries in a range of indexes, as words, without the skipped ones.
     pub(crate) fn values(&self, indexes: impl std::ops::RangeBounds<u64>) -> String {
-        let values = self.log.range(indexes).filter_map(|(_, entry)| entry.value.as_deref());
-        values.collect::<Vec<_>>().join(" ")
+        let entries = self.log.range(indexes).filter(|(index, _)| !self.skipped.contains(index));
+        entries.filter_map(|(_, entry)| entry.value.as_deref()).collect::<Vec<_>>().join(" ")
+    }
+
+    /// The values that are not committed, with `_` for each gap between them.
+    fn open_values(&self) -> String {
+        let (Some(first), Some(last)) = (self.log.keys().next(), self.log.keys().next_back())
+        else {
+            return String::new();
+        };
+        let word = |index| self.log.get(&index).map_or(Some("_"), |entry| entry.value.as_deref());
+        ((self.commit + 1).max(*first)..=*last).filter_map(word).collect::<Vec<_>>().join(" ")
     }
 
     fn listed(&self) -> impl Iterator<Item = &Record> {
@@ -92,8 +109,8 @@ impl NodeState {
         };
         let mut words = Vec::new();
         match protocol {
-            Protocol::Raft => {
-                let open = self.values(self.commit + 1..);
+            Protocol::Consensus(_) => {
+                let open = self.open_values();
                 let open = if open.is_empty() { open } else { format!("({open})") };
                 words.extend([describe_role(role, protocol), self.values(..=self.commit), open]);
             }
@@ -127,10 +144,11 @@ impl NodeState {
 }
 
 pub(crate) fn describe_role(role: &Role, protocol: Protocol) -> String {
-    let unit = if protocol == Protocol::Slots { "epoch" } else { "term" };
+    let [unit, _] = protocol.term_words();
     let of = role.of.map(|primary| format!(" of {primary}"));
     let term = role.term.map(|term| format!(" {unit}={term}"));
-    format!("{}{}{}", role.role, of.unwrap_or_default(), term.unwrap_or_default())
+    let phase = role.phase.map(|phase| format!(" [{phase}]"));
+    [Some(role.role.to_owned()), of, term, phase].into_iter().flatten().collect()
 }
 
 /// `A=blue@n1` is the instance `A` with the value `blue`, which `n1` owns.
@@ -146,10 +164,11 @@ pub(crate) fn agree(states: &BTreeMap<Node, NodeState>, protocol: Protocol, now:
     let term = |state: &NodeState| state.role.as_ref().map(|role| role.term);
     let lists_agree = running().all(|state| state.listed().eq(first.listed()));
     match protocol {
-        Protocol::Raft => {
+        Protocol::Consensus(_) => {
             let is_current = |state: &NodeState| {
                 let is_committed = state.log.keys().all(|index| *index <= state.commit);
-                is_committed && state.commit == first.commit && term(state) == term(first)
+                let serves = state.role.as_ref().is_some_and(|role| role.phase.is_none());
+                is_committed && serves && state.commit == first.commit && term(state) == term(first)
             };
             lists_agree && running().all(is_current) && running().any(|it| it.has_role("leader"))
         }

@@ -19,10 +19,16 @@ pub(crate) use setup::Setup;
 pub(crate) use step::{Fault, Goal, Operation, ProcessChange, Request, Resilience, Step};
 pub(crate) use words::nearest;
 
-use crate::trace::Text;
+use crate::trace::{Protocol, Text};
+use base::{Duration, Engine};
 
 /// Maximum size of a story file.
 pub const TEXT_BYTES_MAX: usize = 64 << 10;
+
+/// Time for which a replay waits for an event, which another engine may never have. It covers two elections.
+const EVENT_PATIENCE: Duration = Duration::from_secs(5);
+/// Time for which a replay waits for answers or for agreement.
+const OUTCOME_PATIENCE: Duration = Duration::from_secs(30);
 
 /// A story without mistakes.
 #[derive(Clone, Debug)]
@@ -118,6 +124,39 @@ impl Story {
             }
         }
         self
+    }
+
+    /// The consensus engine; `None` in a story about another protocol.
+    #[must_use]
+    pub fn engine(&self) -> Option<Engine> {
+        if let Protocol::Consensus(engine) = self.setup.protocol { Some(engine) } else { None }
+    }
+
+    /// The same steps with this engine. Captions and recorded outputs are dropped, and each `until` may give up, because they
+    /// describe one run of one engine. So only the checkers judge the replay.
+    ///
+    /// # Errors
+    /// If the story is not about consensus.
+    pub fn replayed_with(&self, engine: Engine) -> Result<Self, StoryError> {
+        let mut text = format!("#en {0}: {1}\n#zh {0}：{1}\n", engine.title(), self.name);
+        for line in &self.lines {
+            let words: Vec<&str> = line.text[1..].split_whitespace().collect();
+            text += &match (&words[..], &line.step) {
+                (["cluster", protocol, _], _) if self.engine().is_none() => {
+                    let why = format!("`cluster {protocol}` is not about consensus");
+                    return Err(StoryError { line: line.number, why });
+                }
+                (["cluster", _, size], _) => format!("> cluster {engine} {size}\n"),
+                (_, Step::Until(Goal::Milestone { .. }, None)) => {
+                    format!("{} or {EVENT_PATIENCE:?}\n", line.text)
+                }
+                (_, Step::Until(Goal::Answer(_) | Goal::Agreement, None)) => {
+                    format!("{} or {OUTCOME_PATIENCE:?}\n", line.text)
+                }
+                _ => format!("{}\n", line.text),
+            };
+        }
+        Self::parse(&self.name, &text)
     }
 
     /// Drops the recorded outputs, so that a run compares nothing.

@@ -1,6 +1,6 @@
 //! The result of a run. Its JSON form is all that the page of the lab knows.
 
-use base::Duration;
+use base::{Duration, Engine};
 use serde::{Serialize, Serializer};
 use std::fmt;
 
@@ -98,12 +98,33 @@ impl Text {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Protocol {
-    Raft,
     Distro,
     /// SWIM, by which nodes know each other.
     Gossip,
     /// Redis Cluster: hash slots, and the gossip of its bus.
     Slots,
+    /// The replicated log. In JSON: the name of the engine.
+    #[serde(untagged)]
+    Consensus(Engine),
+}
+
+impl Protocol {
+    pub const RAFT: Self = Self::Consensus(Engine::Raft);
+    pub const PAXOS: Self = Self::Consensus(Engine::Paxos);
+    pub const ZAB: Self = Self::Consensus(Engine::Zab);
+
+    pub(crate) const fn is_consensus(self) -> bool {
+        matches!(self, Self::Consensus(_))
+    }
+
+    /// The protocol's word for the reign of a leader, in English and in Chinese.
+    pub(crate) const fn term_words(self) -> [&'static str; 2] {
+        match self {
+            Self::PAXOS => ["ballot", "提案编号"],
+            Self::ZAB | Self::Slots => ["epoch", "纪元"],
+            Self::RAFT | Self::Distro | Self::Gossip => ["term", "任期"],
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -204,10 +225,20 @@ pub enum EventKind {
         until: Option<Time>,
         full: Time,
     },
-    /// An entry has become durable.
+    /// An entry has become durable, or Multi-Paxos has accepted it again in a higher ballot.
     Append(LogEntry),
     /// The entries from `index` on are removed. `value` lists their values.
     Truncate {
+        index: u64,
+        value: String,
+    },
+    /// Multi-Paxos: the entry at `index` gives way to another one. Later entries remain.
+    Overwrite {
+        index: u64,
+        value: String,
+    },
+    /// Multi-Paxos: the entry at `index` is chosen, but has no effect, because an entry of a later origin precedes it.
+    Skip {
         index: u64,
         value: String,
     },
@@ -314,7 +345,10 @@ pub enum Process {
 pub struct Role {
     /// `leader`, `follower`, `pre-candidate`, `candidate`, `peer`, `primary` or `replica`.
     pub role: &'static str,
-    /// Term of Raft, or epoch of the slots.
+    /// Phase of Multi-Paxos or ZAB that the node must finish before it serves.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub phase: Option<&'static str>,
+    /// Term of Raft, ballot of Multi-Paxos, or epoch of ZAB and of the slots.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub term: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -328,14 +362,26 @@ pub struct Role {
 
 impl Role {
     pub(crate) const fn new(role: &'static str, term: Option<u64>) -> Self {
-        Self { role, term, votes: None, needs: None, of: None }
+        Self { role, phase: None, term, votes: None, needs: None, of: None }
+    }
+
+    /// Whether the node leads, and has finished its recovery.
+    pub(crate) fn is_serving_leader(&self) -> bool {
+        self.role == "leader" && self.phase.is_none()
     }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct LogEntry {
     pub index: u64,
+    /// Term, ballot or epoch in which the entry was first proposed.
     pub term: u64,
+    /// Multi-Paxos: the ballot in which this node has accepted it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ballot: Option<u64>,
+    /// ZAB: the second half of its zxid.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub counter: Option<u64>,
     /// What a client has written; none in a no-op, and in Trine's own entries.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,

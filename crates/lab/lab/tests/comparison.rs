@@ -144,19 +144,19 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
     assert_eq!(comparison.failures, [""; 0]);
     let [never, late, always] = [0.0..0.3, 0.4..0.95, 0.99..1.01];
     for (fault, protocol, sides, loses) in [
-        ("none", Protocol::Raft, [&always, &always].as_slice(), false),
+        ("none", Protocol::RAFT, [&always, &always].as_slice(), false),
         ("none", Protocol::Distro, &[&always, &always], false),
         ("none", Protocol::Slots, &[&always, &always], false),
-        ("dies", Protocol::Raft, &[&late], false),
+        ("dies", Protocol::RAFT, &[&late], false),
         ("dies", Protocol::Distro, &[&always], false),
         ("dies", Protocol::Slots, &[&late], false),
-        ("split", Protocol::Raft, &[&late, &never], false),
+        ("split", Protocol::RAFT, &[&late, &never], false),
         ("split", Protocol::Distro, &[&always, &always], true),
         ("split", Protocol::Slots, &[&never, &never], true),
-        ("link", Protocol::Raft, &[&always, &late], false),
+        ("link", Protocol::RAFT, &[&always, &late], false),
         ("link", Protocol::Slots, &[&always, &never], false),
-        ("star", Protocol::Raft, &[&late, &late], false),
-        ("old-hub", Protocol::Raft, &[&never, &never], false),
+        ("star", Protocol::RAFT, &[&late, &late], false),
+        ("old-hub", Protocol::RAFT, &[&never, &never], false),
         ("slow-disk", Protocol::Distro, &[&always, &always], false),
     ] {
         let (writes, lost) = outcome(&comparison, fault, protocol);
@@ -167,6 +167,6 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
     assert_eq!(comparison.protocols[0].messages.median, 16.0);
     check_page("docs/protocols/comparison.md", &tables(&comparison, |text| &text.en, ENGLISH));
     check_page("docs/zh/protocols/comparison.md", &tables(&comparison, |text| &text.zh, CHINESE));
-    let cell = &comparison.faults[1].runs[&Protocol::Raft];
+    let cell = &comparison.faults[1].runs[&Protocol::RAFT];
     assert_eq!(Story::parse(&cell.story, &cell.text).expect("a story").play(), cell.trace);
 }

@@ -2,6 +2,7 @@
 //! captions, which may have become false. If chance now takes a story another way, give it a new seed:
 //! `trine lab run stories/NAME.txt --find-seed --record`.
 
+use base::Engine;
 use lab::{STORIES, find_story};
 use std::path::Path;
 
@@ -26,6 +27,45 @@ fn check(test: &str) {
         trace.text.matches("#zh ").count(),
         "each caption has both languages"
     );
+}
+
+/// The steps of each story about consensus satisfy the checkers with another engine, and all their requests end.
+fn replay_all(engine: Engine) {
+    let stories = STORIES.iter().map(|file| find_story(file.name).expect("a story"));
+    for story in stories.filter(|story| story.engine().is_some_and(|own| own != engine)) {
+        let trace = story.replayed_with(engine).expect("it is about consensus").play();
+        assert_eq!(trace.protocol, lab::trace::Protocol::Consensus(engine));
+        assert_eq!(trace.failures, [""; 0], "{}", trace.text);
+        assert!(!trace.text.contains("not within 30s"), "{}", trace.text);
+    }
+}
+
+#[test]
+fn replays_with_raft() {
+    replay_all(Engine::Raft);
+}
+
+#[test]
+fn replays_with_paxos() {
+    replay_all(Engine::Paxos);
+}
+
+#[test]
+fn replays_with_zab() {
+    replay_all(Engine::Zab);
+}
+
+#[test]
+fn replay_claims_nothing_and_its_text_reproduces_it() {
+    let text = "> cluster raft 3\n> write n2 a\n> until arrived Append\nwrong\n#en A claim\n";
+    let story = lab::Story::parse("test", text).expect("no mistakes");
+    let trace = story.replayed_with(Engine::Zab).expect("it is about consensus").play();
+    let steps = "> cluster zab 3\n> write n2 a\n> until arrived Append or 5s\nnot within 5s\n";
+    assert_eq!(trace.text, format!("#en ZAB: test\n#zh ZAB：test\n{steps}"));
+    assert_eq!(trace.failures, [""; 0]);
+    assert_eq!(lab::Story::parse("test", &trace.text).expect("no mistakes").play(), trace);
+    let refusal = find_story("rumour").expect("a story").replayed_with(Engine::Zab);
+    assert_eq!(refusal.expect_err("no engine").why, "`cluster gossip` is not about consensus");
 }
 
 macro_rules! stories {

@@ -6,7 +6,11 @@ use crate::{
     output::{self, Format, Rows},
     problem::{Exit, Failure},
 };
-use clap::{Args, Subcommand, ValueEnum};
+use base::Engine;
+use clap::{
+    Args, Subcommand, ValueEnum,
+    builder::{PossibleValuesParser, TypedValueParser},
+};
 use lab::{Comparison, Network, STORIES, Story, TEXT_BYTES_MAX, Trace, trace::Text};
 use std::{
     fs,
@@ -44,6 +48,10 @@ pub struct RunArgs {
     /// Use this seed instead of the story's own. Recorded outcomes may then differ
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
+    /// Replay the steps with this consensus engine, without captions and recorded outcomes. Only the checkers judge the run
+    #[arg(long, value_name = "ENGINE", conflicts_with = "record")]
+    #[arg(value_parser = PossibleValuesParser::new(Engine::ALL.map(Engine::name)).try_map(|name| name.parse::<Engine>()))]
+    consensus: Option<Engine>,
     /// Try up to 300 further seeds, until the story succeeds with one
     #[arg(long)]
     find_seed: bool,
@@ -115,6 +123,11 @@ pub(crate) fn run(format: Format, verb: StoryVerb) -> Result<(), Failure> {
 
 fn play(format: Format, args: &RunArgs) -> Result<(), Failure> {
     let (mut story, file) = load(&args.story)?;
+    if let Some(engine) = args.consensus {
+        story = story.replayed_with(engine).map_err(|error| {
+            Failure::usage("nothing was played", error.to_string(), "remove --consensus")
+        })?;
+    }
     if let Some(seed) = args.seed {
         story = story.with_seed(seed);
     }
@@ -140,7 +153,10 @@ fn play(format: Format, args: &RunArgs) -> Result<(), Failure> {
         Format::Table => print_trace(&trace, args.view.lang),
     }
     write_page(args.view.html.as_deref(), &[&trace], None)?;
-    let next = "correct the story; if the new outcomes are right, run it with --record";
+    let next = match args.consensus {
+        Some(_) => "if a checker has failed, report this as a bug, with the output of -o json",
+        None => "correct the story; if the new outcomes are right, run it with --record",
+    };
     require_success("the story has failed", &trace.failures, next)?;
     file.filter(|_| args.record).map_or(Ok(()), |file| write_file(file, &trace.text))
 }

@@ -128,7 +128,7 @@ impl Player<'_> {
         }
         self.scene.change_process(machine, change);
         if change == ProcessChange::Stop {
-            self.wait_for(|this| (process(this) == Process::Stopped).then(Vec::new))?;
+            self.wait_for(None, |this| (process(this) == Process::Stopped).then(Vec::new))?;
         }
         Ok(())
     }

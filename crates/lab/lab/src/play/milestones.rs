@@ -6,23 +6,28 @@ use crate::{
     story::Setup,
     trace::{
         Event, EventKind, Health, Listing, Message, Node, Process,
-        Protocol::{self, Distro, Gossip, Raft, Slots},
+        Protocol::{self, Distro, Gossip, Slots},
     },
 };
 
-const ALL: &[Protocol] = &[Raft, Distro, Gossip, Slots];
+// All engines accept the same words, so that each can replay the stories of the others.
+const LOGS: &[Protocol] = &[Protocol::RAFT, Protocol::PAXOS, Protocol::ZAB];
+const LOGS_AND_DISTRO: &[Protocol] = &[Protocol::RAFT, Protocol::PAXOS, Protocol::ZAB, Distro];
+const LOGS_AND_SLOTS: &[Protocol] = &[Protocol::RAFT, Protocol::PAXOS, Protocol::ZAB, Slots];
+const ALL: &[Protocol] = &[Protocol::RAFT, Protocol::PAXOS, Protocol::ZAB, Distro, Gossip, Slots];
 
 /// The words after `until` that name an event, and the clusters that have it.
-pub(crate) const MILESTONES: [(&str, &[Protocol]); 16] = [
+pub(crate) const MILESTONES: [(&str, &[Protocol]); 17] = [
     ("sent", ALL),
     ("arrived", ALL),
     ("stopped", ALL),
-    ("leader", &[Raft]),
-    ("follower", &[Raft]),
-    ("candidate", &[Raft, Slots]),
-    ("stored", &[Raft, Distro]),
-    ("committed", &[Raft]),
-    ("removed", &[Raft, Distro]),
+    ("leader", LOGS),
+    ("follower", LOGS),
+    ("candidate", LOGS_AND_SLOTS),
+    ("stored", LOGS_AND_DISTRO),
+    ("committed", LOGS),
+    ("removed", LOGS_AND_DISTRO),
+    ("skipped", LOGS),
     ("hidden", &[Distro]),
     ("learned", &[Gossip]),
     ("primary", &[Slots]),
@@ -99,6 +104,8 @@ fn milestone(event: &Event, has_arrived: bool, protocol: Protocol) -> Option<Mil
     }
     let node = event.node?;
     let (word, subjects, output) = match &event.kind {
+        // A leader or follower counts once it serves.
+        EventKind::Role(role) if role.phase.is_some() && role.role != "candidate" => return None,
         EventKind::Role(role) => (role.role, node.to_string(), describe_role(role, protocol)),
         EventKind::Process { state: Process::Stopped } => {
             ("stopped", node.to_string(), "stopped".to_owned())
@@ -110,7 +117,12 @@ fn milestone(event: &Event, has_arrived: bool, protocol: Protocol) -> Option<Mil
         EventKind::Commit { value, .. } if !value.is_empty() => {
             ("committed", value.clone(), format!("commits {value}"))
         }
-        EventKind::Truncate { value, .. } if !value.is_empty() => {
+        EventKind::Skip { value, .. } if !value.is_empty() => {
+            ("skipped", value.clone(), format!("skips {value}"))
+        }
+        EventKind::Truncate { value, .. } | EventKind::Overwrite { value, .. }
+            if !value.is_empty() =>
+        {
             ("removed", value.clone(), format!("removes {value}"))
         }
         EventKind::Record(record) => {

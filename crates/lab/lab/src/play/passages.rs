@@ -4,7 +4,9 @@
 use super::Played;
 use crate::{
     story::{Step, Story},
-    trace::{Event, EventKind, Health, Listing, Node, Outcome, Passage, Process, Text, Time},
+    trace::{
+        Event, EventKind, Health, Listing, Node, Outcome, Passage, Process, Protocol, Text, Time,
+    },
 };
 use base::Duration;
 
@@ -42,7 +44,8 @@ pub(super) fn cut(story: &Story, played: &[Played], events: &[Event]) -> Vec<Pas
         last.lines.extend(open.into_iter().map(|(_, line)| line));
         return passages;
     }
-    let mut stock = stock_sentences(events, passages.last().map(|passage| passage.at));
+    let mut stock =
+        stock_sentences(story.setup.protocol, events, passages.last().map(|passage| passage.at));
     if stock.last().is_none_or(|(at, _)| *at < begin) {
         stock.push((begin, last_sentence(story, played)));
     }
@@ -73,10 +76,10 @@ fn last_sentence(story: &Story, played: &[Played]) -> Text {
     }
 }
 
-fn stock_sentences(events: &[Event], after: Option<Time>) -> Vec<(Time, Text)> {
+fn stock_sentences(protocol: Protocol, events: &[Event], after: Option<Time>) -> Vec<(Time, Text)> {
     let mut sentences: Vec<(Time, Text)> = Vec::new();
     for event in events.iter().filter(|event| !event.routine && Some(event.at) > after) {
-        let Some(say) = sentence(event, events) else { continue };
+        let Some(say) = sentence(protocol, event, events) else { continue };
         sentences.pop_if(|(at, _)| event.at.0 <= at.0 + SAME_MOMENT);
         if sentences.last().is_none_or(|(_, last)| *last != say) && sentences.len() < STOCK_MAX {
             sentences.push((event.at, say));
@@ -85,7 +88,7 @@ fn stock_sentences(events: &[Event], after: Option<Time>) -> Vec<(Time, Text)> {
     sentences
 }
 
-fn sentence(event: &Event, events: &[Event]) -> Option<Text> {
+fn sentence(protocol: Protocol, event: &Event, events: &[Event]) -> Option<Text> {
     let (en, zh) = match (&event.kind, event.node) {
         (EventKind::Network { cut, .. }, _) if cut.is_empty() => {
             ("All links work again.".to_owned(), "所有链路已恢复。".to_owned())
@@ -123,13 +126,13 @@ fn sentence(event: &Event, events: &[Event]) -> Option<Text> {
         (EventKind::Crash { key }, _) => {
             (format!("The instance {key} dies."), format!("实例 {key} 宕机。"))
         }
-        (kind, Some(node)) => node_sentence(kind, node)?,
+        (kind, Some(node)) => node_sentence(protocol, kind, node)?,
         (_, None) => return None,
     };
     Some(Text::new(en, zh))
 }
 
-fn node_sentence(kind: &EventKind, node: Node) -> Option<(String, String)> {
+fn node_sentence(protocol: Protocol, kind: &EventKind, node: Node) -> Option<(String, String)> {
     let (en, zh) = match kind {
         EventKind::Process { state: Process::Up } => ("runs".to_owned(), "开始运行".to_owned()),
         EventKind::Process { state: Process::Paused } => {
@@ -145,15 +148,17 @@ fn node_sentence(kind: &EventKind, node: Node) -> Option<(String, String)> {
             ("has a fast disk again".to_owned(), "的磁盘恢复正常".to_owned())
         }
         EventKind::Role(role) => match (role.role, role.term?) {
-            ("leader", term) => {
-                (format!("leads term {term}"), format!("成为任期 {term} 的 Leader"))
+            ("leader", term) if role.is_serving_leader() => {
+                let [en, zh] = protocol.term_words();
+                (format!("leads {en} {term}"), format!("成为{zh} {term} 的 Leader"))
             }
             ("primary", epoch) => {
                 (format!("is a primary in epoch {epoch}"), format!("成为主节点，纪元 {epoch}"))
             }
             _ => return None,
         },
-        EventKind::Truncate { value, .. } => {
+        EventKind::Skip { value, .. } => (format!("skips `{value}`"), format!("跳过 `{value}`")),
+        EventKind::Truncate { value, .. } | EventKind::Overwrite { value, .. } => {
             (format!("removes `{value}` from its log"), format!("从日志中删除 `{value}`"))
         }
         EventKind::Record(record) if record.state == Listing::Hidden => {

@@ -163,7 +163,7 @@ impl Cluster {
     fn forget_memory(&mut self, node: Node) {
         match self.setup.protocol {
             Protocol::Slots => self.observe_lease(node, None),
-            Protocol::Raft => self.forget_role(node),
+            Protocol::Consensus(_) => self.forget_role(node),
             Protocol::Distro | Protocol::Gossip => {}
         }
         self.observe_records(node, &naming::Inspection::default());
@@ -174,7 +174,7 @@ impl Cluster {
         let host = self.world.host(self.machines[machine]);
         let Some(host) = host.filter(|_| self.setup.protocol != Protocol::Slots) else { return };
         self.names.insert(host.id(), node);
-        let shows_log = self.setup.protocol == Protocol::Raft;
+        let shows_log = self.setup.protocol.is_consensus();
         let inspection =
             host.inspect(if shows_log { self.first_open(node) } else { LogIndex(u64::MAX) });
         if let Some(consensus) = inspection.consensus.filter(|_| shows_log) {
@@ -192,7 +192,7 @@ impl Cluster {
                 let ends = (Node::new(self.story_machine(from)), Node::new(self.story_machine(to)));
                 let label = match host::message_in_frame(&bytes)?.payload {
                     PeerPayload::Naming(message) => self.label_registry(&message.inspect()?),
-                    _ if self.setup.protocol != Protocol::Raft => None,
+                    _ if !self.setup.protocol.is_consensus() => None,
                     PeerPayload::Consensus(message) => {
                         let is_reading = self
                             .recorder
@@ -260,7 +260,11 @@ fn form(setup: &Setup) -> Option<World> {
     let mut world = if setup.protocol == Protocol::Slots {
         World::with_cache(setup.seed, setup.cache_layout(), false)
     } else {
-        World::cluster(sim::seeded(setup.seed), setup.founders, WorldSettings::default(), false)
+        let mut settings = WorldSettings::default();
+        if let Protocol::Consensus(engine) = setup.protocol {
+            settings.engine = engine;
+        }
+        World::cluster(sim::seeded(setup.seed), setup.founders, settings, false)
     };
     world.settings_mut().disk = DISK_TIME;
     let has_formed = |world: &World| {
@@ -334,8 +338,10 @@ impl Scene for Cluster {
     fn send(&mut self, Request { client, operation }: &Request, routine: bool) {
         match (operation, self.setup.protocol) {
             (_, Protocol::Slots) => self.send_to_store(client, operation, routine),
-            (Operation::Write(changes), Protocol::Raft) => self.publish(client, changes, routine),
-            (Operation::Read { key, consistency }, Protocol::Raft) => {
+            (Operation::Write(changes), Protocol::Consensus(_)) => {
+                self.publish(client, changes, routine)
+            }
+            (Operation::Read { key, consistency }, Protocol::Consensus(_)) => {
                 self.read_config(client, key, consistency.as_deref(), routine);
             }
             _ => self.send_to_registry(client, operation, routine),

@@ -1,9 +1,9 @@
-//! Raft: clients that write and read configs, and the roles, timers, logs and messages of the nodes.
+//! Consensus: clients that write and read configs, and the roles, timers, logs and messages of the nodes.
 
 use super::cluster::{Cluster, LOOPBACK_TIME, escaped, http_request, json};
 use crate::{
     recorder::{Answer, Label, Weight},
-    trace::{Client, EventKind, LogEntry, Node, Outcome, Role, Time},
+    trace::{Client, EventKind, LogEntry, Node, Outcome, Protocol, Role, Time},
 };
 use base::LogIndex;
 use bytes::Bytes;
@@ -63,7 +63,8 @@ impl Logs {
     fn entry(&self, entry: &InspectedEntry) -> LogEntry {
         let value = entry.data.as_deref().and_then(|data| self.value(data));
         let internal = value.is_none() && entry.data.as_ref().is_none_or(|data| !data.is_empty());
-        LogEntry { index: entry.index.0, term: entry.term.0, value, internal }
+        let (ballot, counter) = (entry.ballot.map(|ballot| ballot.0), entry.counter);
+        LogEntry { index: entry.index.0, term: entry.term.0, ballot, counter, value, internal }
     }
 
     /// What the data of an entry writes, as one word.
@@ -110,7 +111,7 @@ impl Cluster {
             },
             consensus::Role::Leader => Role::new("leader", term),
         };
-        self.recorder.update(node, EventKind::Role(role), false);
+        self.recorder.update(node, EventKind::Role(Role { phase: state.phase, ..role }), false);
         let until = state.election_at.map(|at| self.story_time(node, at));
         self.recorder.update(
             node,
@@ -120,18 +121,45 @@ impl Cluster {
         self.observe_entries(node, state);
         let (shown, index) = (&self.recorder.states[&node], state.commit.min(state.durable).0);
         if index > shown.commit.max(self.logs.before) {
-            let value = shown.values(shown.commit + 1..=index);
-            let routine = value.is_empty() || self.recorder.is_loaded;
-            self.recorder.update(node, EventKind::Commit { index, value }, routine);
+            self.observe_commit(node, index);
         }
     }
 
     fn observe_entries(&mut self, node: Node, state: &consensus::Inspection) {
+        let mut entries = self.compacted_entries(node, state);
+        entries.extend(state.entries.iter().map(|entry| self.logs.entry(entry)));
+        if self.setup.protocol != Protocol::PAXOS {
+            self.observe_truncation(node, &entries, state.durable);
+        }
+        for entry in entries {
+            let (shown, index) = (&self.recorder.states[&node], entry.index);
+            if shown.log.get(&index).is_some_and(|old| old.term != entry.term) {
+                let value = shown.values(index..=index);
+                let routine = value.is_empty();
+                self.recorder.update(node, EventKind::Overwrite { index, value }, routine);
+            }
+            let routine = entry.value.is_none() || self.recorder.is_loaded;
+            self.recorder.update(node, EventKind::Append(entry), routine);
+        }
+    }
+
+    /// The entries that a node has received as a snapshot, taken from the nodes that have committed them.
+    fn compacted_entries(&self, node: Node, state: &consensus::Inspection) -> Vec<LogEntry> {
+        let first_held = state.entries.first().map_or(u64::MAX, |entry| entry.index.0);
+        let end = first_held.min(state.commit.min(state.durable).0 + 1);
+        let committed = |index| {
+            let mut states = self.recorder.states.values().filter(|it| it.commit >= index);
+            states.find_map(|it| it.log.get(&index)).cloned()
+        };
+        (self.first_open(node).0..end).filter_map(committed).collect()
+    }
+
+    /// Raft and ZAB remove all entries from the first one that differs.
+    fn observe_truncation(&mut self, node: Node, entries: &[LogEntry], durable: LogIndex) {
         let shown = &self.recorder.states[&node];
         let is_kept = |entry: &LogEntry| {
-            let replaces =
-                |new: &InspectedEntry| new.index.0 == entry.index && new.term.0 != entry.term;
-            entry.index <= state.durable.0 && !state.entries.iter().any(replaces)
+            let replaces = |new: &LogEntry| new.index == entry.index && new.term != entry.term;
+            entry.index <= durable.0 && !entries.iter().any(replaces)
         };
         if let Some((&index, _)) = shown.log.range(shown.commit + 1..).find(|(_, it)| !is_kept(it))
         {
@@ -139,13 +167,23 @@ impl Cluster {
             let routine = value.is_empty();
             self.recorder.update(node, EventKind::Truncate { index, value }, routine);
         }
-        for entry in &state.entries {
-            if !self.recorder.states[&node].log.contains_key(&entry.index.0) {
-                let entry = self.logs.entry(entry);
-                let routine = entry.value.is_none() || self.recorder.is_loaded;
-                self.recorder.update(node, EventKind::Append(entry), routine);
-            }
+    }
+
+    fn observe_commit(&mut self, node: Node, index: u64) {
+        // The origin rule of Multi-Paxos. In the other engines, the terms of a log never decrease.
+        let (mut latest, mut skipped) = (0, Vec::new());
+        for (_, entry) in self.recorder.states[&node].log.range(..=index) {
+            latest = entry.term.max(latest);
+            skipped.extend((entry.term < latest).then(|| (entry.index, entry.value.clone())));
         }
+        for (index, value) in skipped {
+            let (routine, value) = (value.is_none(), value.unwrap_or_default());
+            self.recorder.update(node, EventKind::Skip { index, value }, routine);
+        }
+        let shown = &self.recorder.states[&node];
+        let value = shown.values(shown.commit + 1..=index);
+        let routine = value.is_empty() || self.recorder.is_loaded;
+        self.recorder.update(node, EventKind::Commit { index, value }, routine);
     }
 
     /// A node keeps its term and its log on disk, but not its role.

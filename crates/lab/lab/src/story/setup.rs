@@ -3,7 +3,7 @@
 use super::Operation;
 use super::words::{self, Words};
 use crate::trace::{Client, Node, Protocol};
-use base::Duration;
+use base::{Duration, Engine};
 use sim::CacheLayout;
 use std::{collections::BTreeSet, ops::RangeInclusive};
 
@@ -52,7 +52,7 @@ pub(crate) struct Setup {
 impl Default for Setup {
     fn default() -> Self {
         Self {
-            protocol: Protocol::Raft,
+            protocol: Protocol::RAFT,
             nodes: Vec::new(),
             machines: 0,
             founders: 0,
@@ -75,11 +75,12 @@ impl Setup {
         if !self.nodes.is_empty() {
             return Err("a story has only one cluster: remove this line".to_owned());
         }
-        self.protocol = match words.one_of("a protocol", &["raft", "distro", "gossip", "slots"])? {
-            "raft" => Protocol::Raft,
+        let protocols = [Engine::ALL.map(Engine::name), ["distro", "gossip", "slots"]].concat();
+        self.protocol = match words.one_of("a protocol", &protocols)? {
             "distro" => Protocol::Distro,
             "gossip" => Protocol::Gossip,
-            _ => Protocol::Slots,
+            "slots" => Protocol::Slots,
+            engine => Protocol::Consensus(engine.parse()?),
         };
         let size = words.next("the number of nodes")?;
         let count = |word, range| {
@@ -167,7 +168,7 @@ impl Setup {
 
     pub(crate) fn key(&self) -> &str {
         self.key.as_deref().unwrap_or(match self.protocol {
-            Protocol::Raft | Protocol::Gossip => "value",
+            Protocol::Consensus(_) | Protocol::Gossip => "value",
             Protocol::Distro => "X",
             Protocol::Slots => "order:9",
         })

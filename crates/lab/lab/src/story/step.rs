@@ -38,7 +38,8 @@ pub(crate) enum Step {
     Every(Duration, Request),
     EveryOff,
     Wait(Duration),
-    Until(Goal),
+    /// With a time, the step gives up after it, and the story goes on.
+    Until(Goal, Option<Duration>),
     /// Prints the state of each node.
     Show,
     /// Prints the time, messages and fsyncs since the last `Measure`.
@@ -160,7 +161,7 @@ impl Step {
             "set" => Self::Setup,
             _ if setup.nodes.is_empty() => return Err(NO_CLUSTER.to_owned()),
             "client" => setup.read_client(words).map(|()| Self::Setup)?,
-            "until" => Self::Until(Goal::read(words, setup)?),
+            "until" => Self::read_until(words, setup)?,
             "show" => Self::Show,
             "measure" => Self::Measure,
             "count" => Self::Count,
@@ -177,6 +178,16 @@ impl Step {
             _ if OF_REGISTRY.contains(&verb) => Self::Request(Request::read(verb, words, setup)?),
             _ => Self::Fault(Fault::read(verb, words, &setup.nodes)?),
         })
+    }
+
+    fn read_until(words: &mut Words<'_>, setup: &Setup) -> Result<Self, String> {
+        let patience = words.take_suffix("or").map(|time| words::duration(time, ANY_TIME));
+        match (Goal::read(words, setup)?, patience.transpose()?) {
+            (Goal::Time(_) | Goal::Round, Some(_)) => {
+                Err("this time always comes: remove `or` and the time after it".to_owned())
+            }
+            (goal, patience) => Ok(Self::Until(goal, patience)),
+        }
     }
 
     fn read_sweep(words: &mut Words<'_>, setup: &mut Setup) -> Result<Self, String> {
@@ -200,13 +211,15 @@ impl Step {
     }
 
     pub(crate) fn has_output(&self) -> bool {
-        matches!(self, Self::Until(_) | Self::Show | Self::Measure | Self::Count | Self::Sweep(_))
+        matches!(self, Self::Until(..) | Self::Show | Self::Measure | Self::Count | Self::Sweep(_))
     }
 }
 
 fn verbs(protocol: Protocol) -> Vec<&'static str> {
     match protocol {
-        Protocol::Raft | Protocol::Distro => [&COMMON[..], &OF_CLIENTS, &OF_REGISTRY].concat(),
+        Protocol::Consensus(_) | Protocol::Distro => {
+            [&COMMON[..], &OF_CLIENTS, &OF_REGISTRY].concat()
+        }
         Protocol::Slots => [&COMMON[..], &OF_CLIENTS].concat(),
         Protocol::Gossip => [&COMMON[..], &OF_GOSSIP].concat(),
     }
@@ -296,7 +309,7 @@ fn read_write(words: &mut Words<'_>, setup: &Setup) -> Result<Operation, String>
         return Ok(Operation::Write(vec![(setup.key().to_owned(), value)]));
     }
     // Only the log can change several keys at once.
-    let len_max = if setup.protocol == Protocol::Raft { WRITES_MAX } else { 1 };
+    let len_max = if setup.protocol.is_consensus() { WRITES_MAX } else { 1 };
     let pairs = (0..words.len().div_ceil(2).min(len_max))
         .map(|_| Ok((words.name("a key")?, Some(words.name("a value")?))));
     pairs.collect::<Result<_, String>>().map(Operation::Write)
@@ -312,8 +325,10 @@ fn read_read(words: &mut Words<'_>, setup: &Setup) -> Result<Operation, String> 
         let Some(level) = word.strip_prefix(LEVEL) else {
             return Err(format!("`{word}` is not an option of `read`: did you mean `{LEVEL}`?"));
         };
-        if setup.protocol != Protocol::Raft {
-            return Err("only `cluster raft` has levels of consistency".to_owned());
+        if !setup.protocol.is_consensus() {
+            return Err(
+                "only `cluster raft`, `paxos` and `zab` have levels of consistency".to_owned()
+            );
         }
         let name = level.split('(').next().unwrap_or_default();
         Words::new(name)

@@ -33,6 +33,12 @@ impl<'a> Words<'a> {
         self.peek() == Some(word) && self.0.next().is_some()
     }
 
+    /// Takes the last two words if the first of them is this one. Returns the second.
+    pub(super) fn take_suffix(&mut self, word: &str) -> Option<&'a str> {
+        let [.., before, last] = *self.0.as_slice() else { return None };
+        (before == word && self.0.nth_back(1).is_some()).then_some(last)
+    }
+
     /// Reads a part that may be missing at the end of the step.
     pub(super) fn optional<T>(
         &mut self,

@@ -37,6 +37,16 @@ fn story_of_a_user_is_a_test() {
 }
 
 #[test]
+fn story_is_replayed_with_another_engine() {
+    let home = Home::new();
+    let (code, printed, _) = home.run("lab run bob-and-tom --consensus zab");
+    assert!(code == 0 && printed.contains("n1 leader epoch="), "{printed}");
+    assert!(!printed.contains("term"), "{printed}");
+    let (code, _, errors) = home.run("lab run rumour --consensus zab");
+    assert!(code == 2 && errors.contains("is not about consensus"), "{errors}");
+}
+
+#[test]
 fn route_and_command_give_the_same_trace() {
     let home = Home::new();
     let lab = Server::start(&home, "lab serve --listen 127.0.0.1:0");

@@ -32,6 +32,8 @@ export function collisions(page: Page): Promise<string[]> {
       if (!text || parent.closest('.unseen, .skip') || !parent.checkVisibility({ visibilityProperty: true })) continue
       const range = document.createRange()
       range.selectNode(node)
+      // A text that ends in an ellipsis has two boxes on one line: the whole, and the part that is shown.
+      const others = texts.slice()
       for (const { x, y, width, height } of range.getClientRects()) {
         // The box of a line is higher than its letters.
         let box = new DOMRect(x, y + height / 6, width, (height * 2) / 3)
@@ -40,7 +42,7 @@ export function collisions(page: Page): Promise<string[]> {
         for (let outer: Element | null = parent; outer; outer = outer.parentElement) {
           if (getComputedStyle(outer).overflowX !== 'visible') box = shared(box, outer.getBoundingClientRect())
         }
-        for (const other of texts) if (shared(box, other.box).width > 1 && shared(box, other.box).height > 1) found.push(`overlap: ${other.text} | ${text}`)
+        for (const other of others) if (shared(box, other.box).width > 1 && shared(box, other.box).height > 1) found.push(`overlap: ${other.text} | ${text}`)
         texts.push({ text, box })
       }
     }

@@ -17,6 +17,8 @@ export interface NodeState {
   timer?: TraceEvent<'timer'>
   log: Map<number, Entry>
   removed: Entry[]
+  /** Indexes of the committed entries that have no effect. */
+  skipped: number[]
   commit: number
   /** Commit index without the commits that this step is about. */
   earlierCommit: number
@@ -46,6 +48,8 @@ export interface State extends Cluster {
   calls: Call[]
 }
 
+export const removes = (event: TraceEvent<'truncate' | 'overwrite'>, { index }: Entry) => (event.kind === 'truncate' ? index >= event.index : index === event.index)
+
 /** Events of other kinds change no node. */
 function apply(node: NodeState, event: TraceEvent) {
   switch (event.kind) {
@@ -65,8 +69,10 @@ function apply(node: NodeState, event: TraceEvent) {
       if (event.routine && node.earlierCommit === node.commit) node.earlierCommit = event.index
       node.commit = event.index
       break
+    case 'skip': node.skipped = [...node.skipped, event.index]; break
+    case 'overwrite':
     case 'truncate': {
-      const removed = [...node.log.values()].filter(({ index }) => index >= event.index)
+      const removed = [...node.log.values()].filter((entry) => removes(event, entry))
       for (const { index } of removed) node.log.delete(index)
       node.removed = [...node.removed, ...removed]
     }
@@ -89,7 +95,7 @@ function fold(before: Cluster, events: TraceEvent[]): Cluster {
 }
 
 const newNode = ({ id }: { id: string }): NodeState => ({
-  id, process: 'up', log: new Map(), removed: [], commit: 0, earlierCommit: 0, records: new Map(), digests: new Map(), ranges: [], opinions: new Map(),
+  id, process: 'up', log: new Map(), removed: [], skipped: [], commit: 0, earlierCommit: 0, records: new Map(), digests: new Map(), ranges: [], opinions: new Map(),
 })
 
 export const isCut = ({ cut }: { cut: Link[] }, a: string, b: string) => cut.some(([from, to]) => (from === a && to === b) || (from === b && to === a))
@@ -144,6 +150,12 @@ export class Recording {
     const messages = this.events('message').filter(({ at, end }) => at <= now && end > since)
     const calls = this.calls.filter(({ at }) => at <= now).map((call) => (call.answer && call.answer.at > now ? { ...call, answer: undefined } : call))
     return { ...fold(before, events.filter(({ at }) => at <= now)), step, now, since, messages, calls }
+  }
+
+  /** The protocol's word for the reign of a leader. */
+  get unit() {
+    const { protocol, panel } = this.trace
+    return protocol === 'paxos' ? 'ballot' : protocol === 'zab' || panel === 'slots' ? 'epoch' : 'term'
   }
 
   /** Class with the colour of a node. Clients, and the nodes of large clusters, are ink. */

@@ -4,7 +4,7 @@ import { clientName } from './cards'
 import { between, clamp, distance, line, range } from './geometry'
 import type { Layout } from './layout'
 import { shorten, textWidth } from './measure'
-import { isCut, type Recording, type State } from './recording'
+import { isCut, type Recording, removes, type State } from './recording'
 import { type Arrow, messageLook, messageName, Room } from './shapes'
 import { answerText, seconds, t } from './text'
 import type { Message, TraceEvent } from './trace'
@@ -74,14 +74,15 @@ function callsOf({ calls }: State, axes: Axes, withRoutine: boolean) {
   }).filter(({ at }) => at >= axes.first).reverse()
 }
 
-function noteOf(event: TraceEvent, state: State): string | undefined {
-  if (event.kind === 'role' && (event.role === 'leader' || event.role === 'primary') && event.at > 0) return t(`time.${event.role}`, { term: event.term ?? '' })
+function noteOf({ unit }: Recording, event: TraceEvent, state: State): string | undefined {
+  if (event.kind === 'role' && (event.role === 'leader' || event.role === 'primary') && !event.phase && event.at > 0) return t(`time.${event.role}`, { term: t(`stage.${unit}`, { term: event.term ?? '' }) })
   if (event.kind === 'process' && event.state !== 'up' && event.at > 0) return t(`process.${event.state}`)
   if (event.kind === 'disk' && event.slow) return t('stage.slow_disk')
   if (event.kind === 'record' && event.state === 'hidden') return t('time.hidden', { key: event.key })
   if (event.kind === 'opinion' && event.state === 'fail') return `${event.about} FAIL`
-  if (event.kind !== 'truncate') return undefined
-  const removed = state.nodes.find(({ id }) => id === event.node)!.removed.filter(({ at, index }) => at <= event.at && index >= event.index)
+  if (event.kind === 'skip' && event.value) return t('time.skipped', { values: event.value })
+  if (event.kind !== 'truncate' && event.kind !== 'overwrite') return undefined
+  const removed = state.nodes.find(({ id }) => id === event.node)!.removed.filter((entry) => entry.at <= event.at && removes(event, entry))
   return t('time.removed', { values: removed.map(({ value, index }) => value ?? `#${index}`).join(' ') })
 }
 
@@ -134,7 +135,7 @@ export function spacetimeOf(recording: Recording, state: State, layout: Layout, 
   }
   for (const { text, look, at, client, sides, shifts } of calls) label(text, look, at, client, sides, shifts)
   for (const event of seen) {
-    const note = noteOf(event, state)
+    const note = noteOf(recording, event, state)
     if (note && 'node' in event) label(note, recording.hue(event.node), event.at, event.node, [-12, 12], [0, 1, -1, 1.5, 2])
   }
   if (!layout.isCrowd) nameFlights(flights, room)

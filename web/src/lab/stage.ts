@@ -87,28 +87,29 @@ function ownedText({ id, records }: NodeState): string[] {
   return keys.length === 0 ? [] : [keys.length > 1 && textWidth(text) > LABEL_WIDTH_MAX ? t('stage.owns_many', { n: keys.length }) : text]
 }
 
-function roleLines(node: NodeState, now: number): string[] {
+function roleLines({ unit }: Recording, node: NodeState, now: number): string[] {
   if (node.process !== 'up') return [t(`process.${node.process}`)]
   if (!node.role) return []
-  const { role, term, votes, needs, of } = node.role
+  const { role, phase, term, votes, needs, of } = node.role
   if (role === 'peer') return ownedText(node)
   const name = t(`role.${role}`)
   if (role === 'primary' && timeLeft(node, now) === 0) return [name, t('stage.no_lease')]
   if (role === 'candidate' && needs) return [name, t('stage.votes', { votes: votes ?? 0, needs })]
+  if (phase) return [name, t(`phase.${phase}`)]
   if (of) return [name, t('stage.of', { of })]
-  return term === undefined ? [name] : [name, t(role === 'primary' || role === 'replica' ? 'stage.epoch' : 'stage.term', { term })]
+  return term === undefined ? [name] : [name, t(`stage.${unit}`, { term })]
 }
 
 /** At most two lines. */
-function nodeLines(node: NodeState, now: number): string[] {
-  const lines = roleLines(node, now)
+function nodeLines(recording: Recording, node: NodeState, now: number): string[] {
+  const lines = roleLines(recording, node, now)
   return node.hasSlowDisk ? [...lines.slice(0, 1), t('stage.slow_disk')] : lines
 }
 
 /** Labels stand outside of the ring, where no link runs. */
-function labelsOf(node: NodeState, now: number, { places, width, margin }: Layout, room: Room) {
+function labelsOf(recording: Recording, node: NodeState, now: number, { places, width, margin }: Layout, room: Room) {
   const { x, y, dx, dy } = places[node.id]
-  const lines = nodeLines(node, now).map((text) => shorten(text, LABEL_WIDTH_MAX))
+  const lines = nodeLines(recording, node, now).map((text) => shorten(text, LABEL_WIDTH_MAX))
   if (lines.length === 0) return []
   const half = Math.max(...lines.map((text) => textWidth(text))) / 2
   const isLevel = Math.abs(dy) < 0.2
@@ -135,7 +136,7 @@ export function stageOf(recording: Recording, state: State, layout: Layout, with
   for (const place of Object.values(places)) room.take(place, 2 * radius + 16, 2 * radius + 16)
   for (const x of [0, width]) room.take({ x, y: ring / 2 }, 2 * margin, ring)
   const wall = wallOf(state, layout)
-  const labels = isCrowd ? [] : state.nodes.flatMap((node) => labelsOf(node, state.now, layout, room))
+  const labels = isCrowd ? [] : state.nodes.flatMap((node) => labelsOf(recording, node, state.now, layout, room))
   const flights = shownMessages(state, withRoutine).map((message) => flightOf(message, recording.hue(message.from), state.now, layout, wall))
   for (const { arrow } of flights) room.take(arrow.to, 14, 14)
   if (!isCrowd) nameFlights(flights, room)
@@ -159,7 +160,7 @@ export function stageInWords(recording: Recording, { sides, cut, nodes, calls, n
   const newest = new Map(calls.map((call) => [call.client, call]))
   return [
     network,
-    ...nodes.map((node) => `${node.id}: ${nodeLines(node, now).join(', ') || plain(node)}.`),
+    ...nodes.map((node) => `${node.id}: ${nodeLines(recording, node, now).join(', ') || plain(node)}.`),
     ...[...newest.values()].map(({ client, node, text, answer }) => `${clientName(recording, client)} ${t('stage.via', { node })}: ${text}, ${answerText(answer)}.`),
   ].join(' ')
 }

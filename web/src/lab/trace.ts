@@ -5,7 +5,7 @@ export interface Pair {
   zh: string
 }
 
-export type Group = 'raft' | 'distro' | 'gossip' | 'choosing'
+export type Group = 'raft' | 'paxos' | 'zab' | 'distro' | 'gossip' | 'choosing'
 
 export interface StorySummary {
   story: string
@@ -15,6 +15,7 @@ export interface StorySummary {
 }
 
 export type Role = 'leader' | 'follower' | 'candidate' | 'pre-candidate' | 'peer' | 'primary' | 'replica'
+export type Phase = 'phase 1' | 'recovery' | 'election' | 'discovery' | 'synchronization'
 export type Outcome = 'ok' | 'stale' | 'refused' | 'unknown'
 export type Link = [from: string, to: string]
 export type SlotRange = [first: number, last: number]
@@ -36,12 +37,16 @@ interface Fields {
   answer: { id: number; outcome: Outcome; text?: string }
   process: { node: string; state: 'up' | 'paused' | 'stopped' }
   disk: { node: string; slow: boolean }
-  role: { node: string; role: Role; term?: number; votes?: number; needs?: number; of?: string }
+  role: { node: string; role: Role; phase?: Phase; term?: number; votes?: number; needs?: number; of?: string }
   /** An election timer or a lease. Without `until`, the node has none. */
   timer: { node: string; until?: number; full?: number }
-  /** Without `value`, a no-op, or an `internal` entry of Trine. */
-  append: { node: string; index: number; term: number; value?: string; internal?: boolean }
+  /** Without `value`, a no-op, or an `internal` entry of Trine. Multi-Paxos has accepted it in `ballot`; ZAB's zxid is `term` and `counter`. */
+  append: { node: string; index: number; term: number; ballot?: number; counter?: number; value?: string; internal?: boolean }
   truncate: { node: string; index: number }
+  /** Removes only this entry. */
+  overwrite: { node: string; index: number }
+  /** The entry is committed, but has no effect. */
+  skip: { node: string; index: number; value: string }
   commit: { node: string; index: number }
   record: { node: string; key: string; owner: string; version: number; state: 'listed' | 'hidden' | 'gone'; value?: string }
   digest: { node: string; owner: string; sum?: string }
@@ -79,6 +84,7 @@ export interface Sweep {
 
 export interface Trace extends StorySummary {
   seed: number
+  protocol?: string
   panel: 'logs' | 'records' | 'spread' | 'slots'
   /** Usual duration of a message. */
   hop: number

@@ -5,7 +5,7 @@ use crate::{Story, story::nearest, trace::Text};
 #[derive(Clone, Copy, Debug)]
 pub struct StoryFile {
     pub name: &'static str,
-    /// `raft`, `distro`, `gossip` or `choosing`.
+    /// `raft`, `paxos`, `zab`, `distro`, `gossip` or `choosing`.
     pub group: &'static str,
     pub text: &'static str,
 }
@@ -18,7 +18,9 @@ macro_rules! stories {
 
 /// In the order in which to watch them.
 pub const STORIES: &[StoryFile] = stories! {
-    "raft": "election" "sally" "bob-and-tom" "old-log-cannot-lead" "batching" "transfer";
+    "raft": "election" "sally" "bob-and-tom" "old-log-cannot-lead" "batching" "transfer" "star";
+    "paxos": "paxos-two-phases" "paxos-duel" "paxos-recovery" "paxos-star";
+    "zab": "zab-broadcast" "zab-recovery" "zab-star";
     "distro": "responsible-node" "new-node" "verify-and-repair" "node-dies" "two-plus-one";
     "gossip": "rumour" "moved" "failover" "three-plus-three";
     "choosing": "strong-or-eventual" "stale-list" "adaptive-reads";

@@ -83,7 +83,9 @@ macro_rules! stories {
 }
 
 stories! {
-    election sally bob_and_tom old_log_cannot_lead batching transfer
+    election sally bob_and_tom old_log_cannot_lead batching transfer star
+    paxos_two_phases paxos_duel paxos_recovery paxos_star
+    zab_broadcast zab_recovery zab_star
     responsible_node new_node verify_and_repair node_dies two_plus_one
     rumour moved failover three_plus_three
     strong_or_eventual stale_list adaptive_reads

@@ -3,7 +3,7 @@
   import { textWidth } from '../measure'
   import type { Recording, State } from '../recording'
   import { t } from '../text'
-  import { appliedEntry, copiesOf, entryLook, entryText, indexesOf, removedAt, termHue } from './logs'
+  import { appliedEntry, copiesOf, entryLook, entryText, indexesOf, isGap, removedAt, stampText, termHue } from './logs'
   import NodeTable from './NodeTable.svelte'
   import Panel from './Panel.svelte'
 
@@ -17,7 +17,8 @@
   const values = $derived(distinct(recording.events('append').flatMap(({ value }) => value ?? [])))
   const longest = $derived(Math.max(20, ...values.map((value) => textWidth(value, 'code'))))
   const resultWidth = $derived(isNarrow ? clamp(longest + 18, 50, 110) : clamp(longest + 80, 110, 220))
-  const columnMin = $derived(Math.max(longest + (isNarrow ? 34 : 54), isNarrow ? 70 : 112, recording.events('truncate').length > 0 ? (isNarrow ? 86 : 140) : 0))
+  const hasRemovals = $derived(recording.events('truncate').length + recording.events('overwrite').length > 0)
+  const columnMin = $derived(Math.max(longest + (isNarrow ? 34 : 54), isNarrow ? 70 : 112, hasRemovals ? (isNarrow ? 86 : 140) : 0))
   const indexes = $derived(indexesOf(recording, moment, Math.max(2, Math.floor((width - resultWidth - 26) / columnMin))))
   const isRoomy = $derived((width - resultWidth) / indexes.length >= ROOMY_COLUMN)
   const newest = $derived(appliedEntry(moment.nodes.reduce((best, node) => (node.commit > best.commit ? node : best))))
@@ -46,11 +47,11 @@
             {#if removed}<del>{entryText(removed)}<span class="unseen">{t('logs.removed')}</span></del>{/if}
             {#if entry}
               <span class="cell {termHue(recording, entry.term)} {entryLook(node, entry)}" title={entryText(entry)}>
-                {#if entry.value}<span class="value">{entry.value}</span>{:else}<em class={isNarrow || (removed && !isRoomy) ? 'unseen' : 'value'}>{entryText(entry)}</em>{/if}
-                <small>{isRoomy ? t('stage.term', { term: entry.term }) : `t${entry.term}`}</small>
-                <span class="unseen">{t(index > node.commit ? 'logs.uncommitted' : 'logs.committed')}</span>
+                {#if node.skipped.includes(index)}<s class="value" title={t('logs.skipped')}>{entryText(entry)}</s>{:else if entry.value}<span class="value">{entry.value}</span>{:else}<em class={isNarrow || (removed && !isRoomy) ? 'unseen' : 'value'}>{entryText(entry)}</em>{/if}
+                <small>{stampText(entry, isRoomy)}</small>
+                <span class="unseen">{t(index > node.commit ? 'logs.uncommitted' : node.skipped.includes(index) ? 'logs.skipped' : 'logs.committed')}</span>
               </span>
-            {:else}<span class="cell vacant"></span>{/if}
+            {:else}<span class="cell vacant">{#if isGap(node, index)}<em>{t('logs.gap')}</em>{/if}</span>{/if}
           </div>
         </td>
       {/each}

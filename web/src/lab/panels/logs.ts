@@ -21,16 +21,26 @@ export const termHue = (recording: Recording, term: number) => recording.hue(rec
 
 export const entryText = ({ value, internal }: Entry) => value ?? t(internal ? 'logs.internal' : 'logs.empty')
 
-export function entryLook({ commit, earlierCommit }: NodeState, { index, value }: Entry) {
-  return index > commit ? 'dashed' : value && index > earlierCommit ? 'solid' : 'tinted'
+/** The numbers that the protocol stores with an entry. */
+export function stampText({ term, ballot, counter }: Entry, isRoomy: boolean) {
+  if (counter !== undefined) return `${isRoomy ? 'zxid ' : ''}${term}:${counter}`
+  if (ballot !== undefined) return isRoomy ? t('stage.ballot', { term: ballot }) : `b${ballot}`
+  return isRoomy ? t('stage.term', { term }) : `t${term}`
+}
+
+/** Whether a node that lacks this entry has a later one. */
+export const isGap = ({ log }: NodeState, index: number) => [...log.keys()].some((later) => later > index)
+
+export function entryLook({ commit, earlierCommit, skipped }: NodeState, { index, value }: Entry) {
+  return index > commit ? 'dashed' : value && index > earlierCommit && !skipped.includes(index) ? 'solid' : 'tinted'
 }
 
 /** The entry that a node has removed at an index, unless it has the same one again. */
 export const removedAt = ({ removed, log }: NodeState, index: number) => removed.findLast((entry) => entry.index === index && entry.term !== log.get(index)?.term)
 
-/** The newest committed entry with a value. */
-export function appliedEntry({ log, commit }: NodeState): Entry | undefined {
-  return [...log.values()].filter(({ index, value }) => value && index <= commit).sort((a, b) => a.index - b.index).at(-1)
+/** The newest committed entry with a value that has taken effect. */
+export function appliedEntry({ log, commit, skipped }: NodeState): Entry | undefined {
+  return [...log.values()].filter(({ index, value }) => value && index <= commit && !skipped.includes(index)).sort((a, b) => a.index - b.index).at(-1)
 }
 
 /** Number of nodes that have each term's entry at an index. */

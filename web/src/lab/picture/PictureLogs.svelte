@@ -5,7 +5,7 @@
 
 <script lang="ts">
   import { shorten } from '../measure'
-  import { entryLook, entryText, indexesOf, removedAt, termHue } from '../panels/logs'
+  import { entryLook, entryText, indexesOf, removedAt, stampText, termHue } from '../panels/logs'
   import { isCut, type Recording, type State } from '../recording'
   import { t } from '../text'
 
@@ -35,7 +35,7 @@
         <rect x={left} width={right - left} height="20" rx="4" />
         {#if entry}
           <text class={{ first: entry.value }} x={left + 7} y="14">{shorten(entryText(entry), right - left - 32)}</text>
-          <text class="end" x={right - 6} y="14">{right - left > 120 ? t('stage.term', { term: entry.term }) : `t${entry.term}`}</text>
+          <text class="end" x={right - 6} y="14">{stampText(entry, right - left > 120)}</text>
         {/if}
       </g>
     {/each}

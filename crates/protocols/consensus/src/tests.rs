@@ -5,5 +5,6 @@ use base::{Duration, Engine, LogIndex, MemberChange, NodeId, ProposalId, Recover
 use world::World;
 
 mod contract;
+mod search;
 mod untrusted;
 pub(crate) mod world;

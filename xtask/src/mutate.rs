@@ -1,12 +1,11 @@
-//! Tests the checkers: `cargo xtask mutate [NAME…]` plants each bug of [`MUTATIONS`] in a scratch checkout of the shipped
+//! Tests the checkers: `cargo xtask mutate [NAME…]` plants each bug of [`mutations`] in a scratch checkout of the shipped
 //! code, and runs the test that must find it.
 //!
 //! A mutation counts as found only if its test passes without it, the changed code compiles, and the test then fails with the
 //! expected text. So a typing error or an unrelated failure is never taken for a proof.
 
+mod consensus;
 mod list;
-
-pub use list::MUTATIONS;
 
 use crate::command::{output, target_directory};
 use std::{
@@ -19,45 +18,88 @@ use std::{
 /// A bug that can be planted.
 pub struct Mutation {
     pub name: &'static str,
-    /// Path from the workspace root.
-    pub file: &'static str,
-    /// Occurs exactly once in the file.
-    pub text: &'static str,
-    pub replacement: &'static str,
+    /// The first edit plants the bug. Further ones remove checks that would stop it, which the faulty system did not have.
+    pub edits: &'static [Edit],
     pub test: Test,
     /// Part of the output of the failed test.
     pub finding: &'static str,
 }
 
-/// A test of `sim`: its file in `tests/`, and its name.
-pub type Test = (&'static str, &'static str);
+pub struct Edit {
+    /// Path from the workspace root.
+    pub file: &'static str,
+    /// Occurs exactly once in the file. `cargo tidy` checks that.
+    pub text: &'static str,
+    pub replacement: &'static str,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Test {
+    /// A test of `sim`: its file in `tests/`, and its name.
+    Sim(&'static str, &'static str),
+    /// An exhaustive search of `consensus`: its engine, and its name.
+    Search(&'static str, &'static str),
+}
+
+impl Test {
+    /// The file that defines the test, and the name of its function.
+    pub fn source(self) -> (String, &'static str) {
+        match self {
+            Self::Sim(file, name) => (format!("crates/lab/sim/tests/{file}.rs"), name),
+            Self::Search(engine, name) => {
+                (format!("crates/protocols/consensus/src/tests/search/{engine}.rs"), name)
+            }
+        }
+    }
+
+    /// The name by which cargo knows the test.
+    fn name(self) -> String {
+        match self {
+            Self::Sim(_, name) => name.to_owned(),
+            Self::Search(engine, name) => format!("tests::search::{engine}::{name}"),
+        }
+    }
+
+    fn cargo_target(self) -> Vec<&'static str> {
+        match self {
+            Self::Sim(file, _) => vec!["-p", "sim", "--test", file],
+            Self::Search(..) => vec!["-p", "consensus", "--lib"],
+        }
+    }
+}
+
+/// All bugs that can be planted.
+pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
+    [list::MUTATIONS, consensus::PAXOS, consensus::ZAB].into_iter().flatten()
+}
 
 /// Plants the bugs with these names, or all.
 ///
 /// # Errors
 /// If a name is unknown, or a bug was not found.
 pub fn run(root: &Path, names: &[&str]) -> Result<(), String> {
-    if let Some(name) = names.iter().find(|name| MUTATIONS.iter().all(|it| it.name != **name)) {
-        return Err(format!("there is no mutation `{name}`: see xtask/src/mutate/list.rs"));
+    if let Some(name) = names.iter().find(|name| mutations().all(|it| it.name != **name)) {
+        return Err(format!("there is no mutation `{name}`: see xtask/src/mutate/"));
     }
     let is_chosen = |mutation: &&Mutation| names.is_empty() || names.contains(&mutation.name);
-    let chosen: Vec<&Mutation> = MUTATIONS.iter().filter(is_chosen).collect();
+    let chosen: Vec<&Mutation> = mutations().filter(is_chosen).collect();
     let checkout = Checkout::of(root)?;
     for test in chosen.iter().map(|mutation| mutation.test).collect::<BTreeSet<_>>() {
         if let Some(failure) = checkout.failure_of(test)? {
-            return Err(format!("{} fails without a mutation:\n{failure}", test.1));
+            return Err(format!("{} fails without a mutation:\n{failure}", test.name()));
         }
     }
     let mut missed = 0;
     for mutation in &chosen {
-        let Mutation { name, file, test, finding, .. } = mutation;
+        let Mutation { name, edits, test, finding } = mutation;
+        let file = edits[0].file;
         let failure = checkout.failure_with(mutation)?;
         let lines = || failure.iter().flat_map(|text| text.lines());
         match lines().find(|line| line.contains(finding)) {
-            Some(line) => println!("found  {name} in {file}\n       {}: {line:.160}", test.1),
+            Some(line) => println!("found  {name} in {file}\n       {}: {line:.160}", test.name()),
             None => {
                 missed += 1;
-                println!("MISSED {name} in {file}: {} did not report `{finding}`", test.1);
+                println!("MISSED {name} in {file}: {} did not report `{finding}`", test.name());
                 lines().take(20).for_each(|line| println!("       {line:.160}"));
             }
         }
@@ -91,21 +133,28 @@ impl Checkout {
     }
 
     fn failure_with(&self, mutation: &Mutation) -> Result<Option<String>, String> {
-        let Mutation { name, file, text, replacement, test, .. } = *mutation;
-        let original = fs::read_to_string(self.0.join(file));
-        let original = original.map_err(|error| format!("{file}: {error}"))?;
-        self.write(file, original.replacen(text, replacement, 1).as_bytes())?;
-        let failure = self.failure_of(test);
-        self.write(file, original.as_bytes())?;
-        failure.map_err(|error| format!("with {name}: {error}"))
+        let mut originals = Vec::new();
+        for Edit { file, text, replacement } in mutation.edits {
+            let original = fs::read_to_string(self.0.join(file));
+            let original = original.map_err(|error| format!("{file}: {error}"))?;
+            self.write(file, original.replacen(text, replacement, 1).as_bytes())?;
+            originals.push((file, original));
+        }
+        let failure = self.failure_of(mutation.test);
+        // Backwards, because several edits can change one file.
+        for (file, original) in originals.iter().rev() {
+            self.write(file, original.as_bytes())?;
+        }
+        failure.map_err(|error| format!("with {}: {error}", mutation.name))
     }
 
     /// Runs a test. Returns its output if it fails.
-    fn failure_of(&self, (file, name): Test) -> Result<Option<String>, String> {
+    fn failure_of(&self, test: Test) -> Result<Option<String>, String> {
+        let name = test.name();
         let mut cargo = Command::new(env!("CARGO"));
         cargo.current_dir(&self.0).env("CARGO_TARGET_DIR", self.0.join("target"));
         cargo.env("CARGO_INCREMENTAL", "1").env("RUSTFLAGS", "--cap-lints=allow");
-        cargo.args(["test", "--quiet", "-p", "sim", "--test", file, "--", "--exact", name]);
+        cargo.args(["test", "--quiet"]).args(test.cargo_target()).args(["--", "--exact", &name]);
         let run = cargo.output().map_err(|error| format!("cargo did not start: {error}"))?;
         let text = String::from_utf8_lossy(&run.stdout).into_owned();
         if !text.contains("running 1 test") {

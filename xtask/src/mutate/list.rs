@@ -1,114 +1,142 @@
-//! The planted bugs. `cargo tidy` checks that each text still exists.
+//! The planted bugs of the cache.
 
-use super::{Mutation, Test};
+use super::{Edit, Mutation, Test};
 
-const FAILOVER: Test = ("cache_cluster", "planned_failover_loses_nothing");
-const SUSPENSION: Test = ("cache_cluster", "suspended_primary_acknowledges_nothing");
-const POWER_LOSS: Test = ("cache_cluster", "power_loss_costs_at_most_what_the_policy_allows");
-const FULL_SYNC: Test = ("cache_cluster", "replica_restarts_with_the_keys_of_its_full_sync");
+const FAILOVER: Test = Test::Sim("cache_cluster", "planned_failover_loses_nothing");
+const SUSPENSION: Test = Test::Sim("cache_cluster", "suspended_primary_acknowledges_nothing");
+const POWER_LOSS: Test =
+    Test::Sim("cache_cluster", "power_loss_costs_at_most_what_the_policy_allows");
+const FULL_SYNC: Test =
+    Test::Sim("cache_cluster", "replica_restarts_with_the_keys_of_its_full_sync");
 
 pub const MUTATIONS: &[Mutation] = &[
     Mutation {
         name: "vote-not-durable",
-        file: "crates/cache/store/src/cluster/bus_host.rs",
-        text: "self.is_saving = true;",
-        replacement: "",
+        edits: &[Edit {
+            file: "crates/cache/store/src/cluster/bus_host.rs",
+            text: "self.is_saving = true;",
+            replacement: "",
+        }],
         test: FAILOVER,
         finding: "vote: not durable",
     },
     Mutation {
         name: "lease-from-start-of-turn",
-        file: "crates/cache/store/src/host/replies.rs",
-        text: "store.has_write_lease(now)",
-        replacement: "store.has_write_lease(store.state.now.instant)",
+        edits: &[Edit {
+            file: "crates/cache/store/src/host/replies.rs",
+            text: "store.has_write_lease(now)",
+            replacement: "store.has_write_lease(store.state.now.instant)",
+        }],
         test: SUSPENSION,
         finding: "one writer:",
     },
     Mutation {
         name: "held-reply-needs-no-lease",
-        file: "crates/cache/store/src/host/replies.rs",
-        text: " || reply.confirms_write && !has_lease",
-        replacement: "",
+        edits: &[Edit {
+            file: "crates/cache/store/src/host/replies.rs",
+            text: " || reply.confirms_write && !has_lease",
+            replacement: "",
+        }],
         test: SUSPENSION,
         finding: "one writer:",
     },
     Mutation {
         name: "replica-keeps-slot-map",
-        file: "crates/cache/store/src/cluster/orders.rs",
-        text: "view.number > it.view.number",
-        replacement: "view.number > it.view.number && it.view.map.primary.is_none()",
+        edits: &[Edit {
+            file: "crates/cache/store/src/cluster/orders.rs",
+            text: "view.number > it.view.number",
+            replacement: "view.number > it.view.number && it.view.map.primary.is_none()",
+        }],
         test: FAILOVER,
         finding: "not within",
     },
     Mutation {
         name: "claim-with-old-epoch",
-        file: "crates/protocols/slots/src/bus/election.rs",
-        text: "me.config_epoch = me.config_epoch.max(epoch);",
-        replacement: "",
+        edits: &[Edit {
+            file: "crates/protocols/slots/src/bus/election.rs",
+            text: "me.config_epoch = me.config_epoch.max(epoch);",
+            replacement: "",
+        }],
         test: SUSPENSION,
         finding: "not within",
     },
     Mutation {
         name: "promotion-lost",
-        file: "crates/cache/store/src/cluster/orders.rs",
-        text: "Order::Lead => self.take_role(None),",
-        replacement: "Order::Lead => {}",
+        edits: &[Edit {
+            file: "crates/cache/store/src/cluster/orders.rs",
+            text: "Order::Lead => self.take_role(None),",
+            replacement: "Order::Lead => {}",
+        }],
         test: FAILOVER,
         finding: "not within",
     },
     Mutation {
         name: "demotion-lost",
-        file: "crates/cache/store/src/cluster/orders.rs",
-        text: "self.take_role(address);",
-        replacement: "if self.state.keyspace.len() == 0 { self.take_role(address); }",
+        edits: &[Edit {
+            file: "crates/cache/store/src/cluster/orders.rs",
+            text: "self.take_role(address);",
+            replacement: "if self.state.keyspace.len() == 0 { self.take_role(address); }",
+        }],
         test: FAILOVER,
         finding: "not within",
     },
     Mutation {
         name: "stream-part-lost",
-        file: "crates/cache/store/src/replication/replicas.rs",
-        text: "self.broadcast(&online, &stream);",
-        replacement: "if replication.backlog.end % 16 > 0 { self.broadcast(&online, &stream); }",
+        edits: &[Edit {
+            file: "crates/cache/store/src/replication/replicas.rs",
+            text: "self.broadcast(&online, &stream);",
+            replacement: "if replication.backlog.end % 16 > 0 { self.broadcast(&online, &stream); }",
+        }],
         test: FULL_SYNC,
         finding: "position:",
     },
     Mutation {
         name: "full-sync-misses-writes",
-        file: "crates/cache/store/src/replication/replicas.rs",
-        text: "replica.pending.extend_from_slice(&stream);",
-        replacement: "",
+        edits: &[Edit {
+            file: "crates/cache/store/src/replication/replicas.rs",
+            text: "replica.pending.extend_from_slice(&stream);",
+            replacement: "",
+        }],
         test: FULL_SYNC,
         finding: "the replicas have caught up",
     },
     Mutation {
         name: "full-sync-repeats-writes",
-        file: "crates/cache/store/src/replication/replicas.rs",
-        text: "replica.pending.extend_from_slice(&stream);",
-        replacement: "replica.pending.extend_from_slice(&stream.repeat(2));",
+        edits: &[Edit {
+            file: "crates/cache/store/src/replication/replicas.rs",
+            text: "replica.pending.extend_from_slice(&stream);",
+            replacement: "replica.pending.extend_from_slice(&stream.repeat(2));",
+        }],
         test: FULL_SYNC,
         finding: "the replicas have caught up",
     },
     Mutation {
         name: "files-not-replaced",
-        file: "crates/cache/store/src/replication/link.rs",
-        text: "replication.replaces_files = true;",
-        replacement: "",
+        edits: &[Edit {
+            file: "crates/cache/store/src/replication/link.rs",
+            text: "replication.replaces_files = true;",
+            replacement: "",
+        }],
         test: FULL_SYNC,
         finding: "position:",
     },
     Mutation {
         name: "reply-before-fsync",
-        file: "crates/cache/store/src/host/files.rs",
-        text: "if holds_replies { log.end } else { 0 }",
-        replacement: "0",
+        edits: &[Edit {
+            file: "crates/cache/store/src/host/files.rs",
+            text: "if holds_replies { log.end } else { 0 }",
+            replacement: "0",
+        }],
         test: POWER_LOSS,
         finding: "restart:",
     },
     Mutation {
         name: "everysec-never-waits",
-        file: "crates/cache/store/src/host/files.rs",
-        text: "(is_old || self.end",
-        replacement: "(self.end",
+        edits: &[Edit {
+            file: "crates/cache/store/src/host/files.rs",
+            text: "(is_old || self.end",
+            replacement: "(self.end",
+        }],
         test: POWER_LOSS,
         finding: "restart:",
     },

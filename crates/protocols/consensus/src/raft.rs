@@ -42,7 +42,7 @@ mod recover;
 mod snapshots;
 pub(crate) mod survivor;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod wire;
 
 pub use wire::{Message, MessageKind};

@@ -5,6 +5,7 @@ use base::{Duration, Engine, LogIndex, MemberChange, NodeId, ProposalId, Recover
 use world::World;
 
 mod contract;
+mod scripts;
 mod search;
 mod untrusted;
 pub(crate) mod world;

@@ -13,4 +13,4 @@ use base::{
 mod bytes;
 mod copies;
 mod formats;
-mod scripts;
+pub(crate) mod scripts;

@@ -14,7 +14,7 @@
 #![expect(clippy::disallowed_types, reason = "hash tables are only looked up, never iterated")]
 
 mod laws;
-mod node;
+pub mod node;
 mod paxos;
 mod zab;
 

@@ -1,4 +1,4 @@
-//! Runs the scripts in `tests/scripts` on a single node. They show which messages the node sends only after a disk
+//! Runs Raft's scripts in `tests/scripts` on a single node. They show which messages the node sends only after a disk
 //! write is durable.
 
 use super::*;
@@ -27,7 +27,7 @@ pub fn blank(kind: MessageKind, term: u64) -> Message {
     }
 }
 
-struct Conversation {
+pub struct Conversation {
     node: Consensus,
     settings: Settings,
     disk: Disk,
@@ -131,7 +131,7 @@ impl Subject for Conversation {
 }
 
 impl Conversation {
-    fn new(voters: &[&str]) -> Self {
+    pub fn new(voters: &[&str]) -> Self {
         let voters = voters.iter().map(|id| NodeId(id.parse().unwrap())).collect();
         let settings = Settings::new(NodeId(1), voters, 1);
         let node =
@@ -196,20 +196,5 @@ impl Conversation {
             Output::Restore { index } => format!("restore {index}"),
             other => format!("{other:?}"),
         })
-    }
-}
-
-testkit::scripts! {
-    Conversation::new(&["1"]) => {
-        vote_is_sent_after_it_is_durable
-        vote_lost_in_crash_was_never_sent
-        proposals_during_write_share_next_write
-        follower_acknowledges_and_applies_only_durable_entries
-        heartbeat_reply_waits_only_for_durable_term
-        overwritten_entry_is_truncated_on_disk
-        writes_during_write_are_merged
-        snapshot_is_acknowledged_after_install
-        isolated_leader_steps_down
-        node_with_unpersisted_log_does_not_campaign
     }
 }

@@ -101,6 +101,19 @@ fn two_winners_of_one_election() {
     .search::<Zab>();
 }
 
+/// n2 has x, but its `ACK` is lost with the session. The next session must commit x without a further proposal.
+#[test]
+fn new_session_in_the_same_epoch() {
+    Scenario {
+        start: first_leader([Do(1, X), Deliver("PROPOSAL", 2), LoseMessages]),
+        moves: vec![Moves(1, &[2], vec![Follow(1)]), Moves(1, &[1], vec![Wait])],
+        lost: ELECTION,
+        reaches: &["DIFF", "UPTODATE", "value committed"],
+        ..Scenario::default()
+    }
+    .search::<Zab>();
+}
+
 /// The old leader reads, too, while the new one writes.
 #[test]
 fn read_during_a_change_of_leader() {
@@ -109,6 +122,34 @@ fn read_during_a_change_of_leader() {
         moves: vec![Moves(1, &[2], vec![Y]), Moves(1, &[1, 2], vec![Read { applied: 0 }])],
         lost: ELECTION,
         reaches: &["second leader", "read after write"],
+        ..Scenario::default()
+    }
+    .search::<Zab>();
+}
+
+/// n1 has led twice, and n2 has replaced it. A repeated `FOLLOWERINFO` and a heartbeat's reply of n3, both from the first
+/// time, are still under way. They must not confirm a read.
+#[test]
+fn late_messages_of_an_ended_session() {
+    Scenario {
+        start: vec![
+            Do(3, Follow(1)),
+            Do(3, Wait),
+            Deliver("FOLLOWERINFO", 1),
+            Do(1, Wait),
+            Deliver("Heartbeat", 3),
+            Do(1, TimeOut),
+            Do(2, Follow(1)),
+            Settle(&[1, 2]),
+            Do(2, TimeOut),
+            Do(3, Follow(2)),
+            Settle(&[2, 3]),
+            Do(2, Y),
+            Settle(&[2, 3]),
+        ],
+        moves: vec![Moves(1, &[1, 2], vec![Read { applied: 0 }])],
+        lost: ELECTION,
+        reaches: &["FOLLOWERINFO", "HeartbeatAck", "read after write"],
         ..Scenario::default()
     }
     .search::<Zab>();

@@ -92,8 +92,12 @@ impl Zab {
         let State::Leading(leader) = &mut self.state else { return };
         let number = leader.heartbeats.next_number();
         for (to, peer) in &leader.peers {
-            let heartbeat =
-                Heartbeat { session: peer.session.id, number, received: peer.session.received };
+            let heartbeat = Heartbeat {
+                session: peer.session.id,
+                epoch: self.accepted_epoch,
+                number,
+                received: peer.session.received,
+            };
             self.replica.send(*to, Message::Heartbeat(heartbeat));
         }
     }
@@ -105,7 +109,9 @@ impl Zab {
                 leader.peers.get_mut(&from).filter(|it| it.session.id == reply.session)
         {
             peer.session.delivered = reply.received;
-            leader.heartbeats.answer(from, reply.number);
+            // A late `FOLLOWERINFO` can open an old session again, whose late replies must confirm nothing.
+            let number = if reply.epoch == self.accepted_epoch { reply.number } else { 0 };
+            leader.heartbeats.answer(from, number);
         }
     }
 

@@ -60,6 +60,8 @@ pub(crate) struct Vote {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Heartbeat {
     pub(crate) session: u64,
+    /// The leader's accepted epoch. The numbers of its heartbeats start anew whenever it begins to lead.
+    pub(crate) epoch: Epoch,
     pub(crate) number: u64,
     /// Number of packets of the session that the sender has received.
     pub(crate) received: u64,

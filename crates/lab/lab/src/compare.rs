@@ -47,8 +47,10 @@ impl Contender {
     }
 }
 
-const CONTENDERS: [Contender; 3] = [
+const CONTENDERS: [Contender; 5] = [
     Contender::consensus(Engine::Raft),
+    Contender::consensus(Engine::Paxos),
+    Contender::consensus(Engine::Zab),
     Contender {
         id: Protocol::Distro,
         word: "distro",

@@ -1,5 +1,6 @@
 //! The simulator against theory and against measurements with real processes. `docs/protocols/comparison.md` has the sources.
 
+use base::Engine;
 use lab::{
     Column, Comparison, Network, Side, Story, compare,
     trace::{Event, EventKind, Outcome, Protocol, Text},
@@ -69,6 +70,32 @@ fn raft_write_takes_one_round_trip_and_two_at_a_follower() {
             1,
         );
         assert!((time / 0.1 - trips).abs() < 0.2, "{node}: {time}");
+    }
+}
+
+#[test]
+fn each_engine_writes_with_three_of_five_nodes_but_not_with_two() {
+    for engine in Engine::ALL {
+        let text = format!(
+            "> cluster {engine} 5\n> kill n1 n2\n> until leader\n> write n5 a\n> until answer\nn5 ok\n\
+             > kill n3\n> +3s\n> write n5 b\n> until answer\nn5 refused no-leader\n"
+        );
+        duration(&text, 1);
+    }
+}
+
+/// Prints the rows of the manual. Only ZAB acts on a closed connection; otherwise, each engine waits for its timeout.
+#[test]
+#[ignore = "many seeds"]
+fn time_without_a_leader() {
+    for (engine, fault) in Engine::ALL.into_iter().flat_map(|it| [(it, "kill"), (it, "split")]) {
+        let text =
+            format!("> cluster {engine} 5\n> set latency 0.5ms\n> {fault} n1\n> until leader\n");
+        let mut times: Vec<f64> = (1..=9).map(|seed| duration(&text, seed)).collect();
+        times.sort_by(f64::total_cmp);
+        println!("{engine}, {fault}: {:.2} s ({:.2} to {:.2})", times[4], times[0], times[8]);
+        let expected = if (engine, fault) == (Engine::Zab, "kill") { 0.1..0.3 } else { 0.9..1.5 };
+        assert!(expected.contains(&times[4]), "{engine}, {fault}: {times:?}");
     }
 }
 
@@ -157,14 +184,23 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
         ("link", Protocol::Slots, &[&always, &never], false),
         ("star", Protocol::RAFT, &[&late, &late], false),
         ("old-hub", Protocol::RAFT, &[&never, &never], false),
+        ("dies", Protocol::PAXOS, &[&late], false),
+        ("dies", Protocol::ZAB, &[&always], false),
+        ("split", Protocol::PAXOS, &[&late, &never], false),
+        ("split", Protocol::ZAB, &[&late, &never], false),
+        ("star", Protocol::PAXOS, &[&late, &late], false),
+        ("star", Protocol::ZAB, &[&never, &never], false),
+        ("old-hub", Protocol::PAXOS, &[&late, &late], false),
+        ("old-hub", Protocol::ZAB, &[&never, &never], false),
         ("slow-disk", Protocol::Distro, &[&always, &always], false),
     ] {
         let (writes, lost) = outcome(&comparison, fault, protocol);
         let fits = writes.iter().zip(sides).all(|(share, range)| range.contains(share));
         assert!(fits && (lost > 0.0) == loses, "{fault}, {protocol:?}: {writes:?}, {lost} undone");
     }
-    // Each follower gets the entry and the notice of its commit, and acknowledges both.
-    assert_eq!(comparison.protocols[0].messages.median, 16.0);
+    // Each follower gets the entry and the notice of its commit, and acknowledges the entry; in Raft, also the notice.
+    let messages = comparison.protocols[..3].iter().map(|column| column.messages.median);
+    assert_eq!(messages.collect::<Vec<_>>(), [16.0, 12.0, 12.0]);
     check_page("docs/protocols/comparison.md", &tables(&comparison, |text| &text.en, ENGLISH));
     check_page("docs/zh/protocols/comparison.md", &tables(&comparison, |text| &text.zh, CHINESE));
     let cell = &comparison.faults[1].runs[&Protocol::RAFT];

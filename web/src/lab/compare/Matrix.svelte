@@ -67,7 +67,7 @@
 </table>
 
 <style>
-  .faults { width: 340px; }
+  .faults { width: 300px; }
   thead th { padding: var(--s1) var(--s2); font-weight: 600; }
   small { display: block; line-height: 15px; font-weight: 400; }
   tbody tr { border-top: 1px solid var(--line); }

@@ -66,7 +66,7 @@
 </section>
 
 <style>
-  .names { width: 40%; }
+  .names { width: 32%; }
   td, th { padding: 2px var(--s2); text-align: end; vertical-align: baseline; }
   thead th { font: var(--t-small); color: var(--ink-2); }
   tbody th { padding-left: 0; text-align: start; color: var(--ink-2); }
@@ -76,7 +76,7 @@
   small:not(:empty) { display: block; font-size: 11px; line-height: 14px; }
   p { margin-top: var(--s1); font: var(--t-small); color: var(--ink-3); }
   @media (max-width: 760px) {
-    .names { width: 43%; }
+    .names { width: 28%; }
     td, th { padding-inline: 2px; font-size: 12px; }
   }
 </style>

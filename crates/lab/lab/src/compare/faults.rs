@@ -115,16 +115,16 @@ const NONE: [[&str; 2]; 3] = [
     ["No fault", "无故障"],
     ["n1 leads or owns", "n1 是 Leader 或责任节点"],
     [
-        "Only Raft waits for other nodes before it acknowledges a write.",
-        "只有 Raft 在确认写入之前等待其他节点。",
+        "Only the three consensus engines wait for other nodes before they acknowledge a write.",
+        "只有三种共识引擎在确认写入之前等待其他节点。",
     ],
 ];
 const DIES: [[&str; 2]; 3] = [
     ["The leader dies", "Leader 宕机"],
     ["or the owner", "或责任节点"],
     [
-        "Raft and slots elect a successor first. In Distro, any node can take the record.",
-        "Raft 和槽位要先选出继任者；Distro 的任何节点都可以接管记录。",
+        "The consensus engines and slots elect a successor first. In Distro, any node can take the record.",
+        "共识引擎和槽位要先选出继任者；Distro 的任何节点都可以接管记录。",
     ],
 ];
 const SPLIT: [[&str; 2]; 3] = [
@@ -139,32 +139,32 @@ const LINK: [[&str; 2]; 3] = [
     ["One link is cut", "一条链路中断"],
     ["from n1 to n2", "n1 与 n2 之间"],
     [
-        "Trine moves the leader to a node that reaches all. That is no part of Raft. A client of the cache must reach the primary itself.",
-        "Trine 会把 Leader 转移到能连通所有节点的节点上，这不属于 Raft 本身。缓存的客户端必须自己连得上主节点。",
+        "Trine moves the leader to a node that reaches all. That is no part of any consensus protocol. A client of the cache must reach the primary itself.",
+        "Trine 会把 Leader 转移到能连通所有节点的节点上，这不属于共识协议本身。缓存的客户端必须自己连得上主节点。",
     ],
 ];
 const STAR: [[&str; 2]; 3] = [
     ["A star", "星形网络"],
     ["only the hub reaches all", "只有中心节点连通所有节点"],
     [
-        "Only the hub reaches a majority, so only it can lead.",
-        "只有中心节点能连通多数派，所以只有它能当 Leader。",
+        "Only the hub reaches a majority, so only it can lead. ZAB votes by history and id, not by reach.",
+        "只有中心节点能连通多数派，所以只有它能当 Leader。ZAB 按历史和节点 ID 投票，不看连通性。",
     ],
 ];
 const OLD_HUB: [[&str; 2]; 3] = [
     ["A star, and n1 dies", "星形网络，且 n1 宕机"],
     ["hub with an old log", "中心节点的日志落后"],
     [
-        "Raft lets no node with an old log lead. From five nodes on, no other node reaches a majority.",
-        "Raft 不允许日志落后的节点当选。节点数不少于五个时，其他节点都连不上多数派。",
+        "Raft and ZAB let no node with an old log lead; Multi-Paxos does. From five nodes on, no other node reaches a majority.",
+        "Raft 和 ZAB 不允许日志落后的节点当选，Multi-Paxos 允许。节点数不少于五个时，其他节点都连不上多数派。",
     ],
 ];
 const SLOW: [[&str; 2]; 3] = [
     ["A slow disk", "磁盘变慢"],
     ["400 ms for a write on n1", "n1 每次写盘 400 毫秒"],
     [
-        "Raft needs the disks of a majority, not that of the leader. Distro needs none.",
-        "Raft 需要多数派的磁盘，不一定包括 Leader 的；Distro 不需要磁盘。",
+        "Consensus needs the disks of a majority, not that of the leader. Distro needs none.",
+        "共识需要多数派的磁盘，不一定包括 Leader 的；Distro 不需要磁盘。",
     ],
 ];
 

@@ -23,6 +23,8 @@ const english: Locale = {
         items: [
           { text: "Which one for my data?", link: "/protocols/" },
           { text: "Raft", link: "/protocols/raft" },
+          { text: "Multi-Paxos", link: "/protocols/paxos" },
+          { text: "ZAB", link: "/protocols/zab" },
           { text: "Distro", link: "/protocols/distro" },
           { text: "Gossip and hash slots", link: "/protocols/gossip" },
           { text: "Comparison", link: "/protocols/comparison" },
@@ -103,6 +105,8 @@ const chinese: Locale = {
         items: [
           { text: "我的数据该用哪一种？", link: "/zh/protocols/" },
           { text: "Raft", link: "/zh/protocols/raft" },
+          { text: "Multi-Paxos", link: "/zh/protocols/paxos" },
+          { text: "ZAB", link: "/zh/protocols/zab" },
           { text: "Distro", link: "/zh/protocols/distro" },
           { text: "Gossip 与哈希槽", link: "/zh/protocols/gossip" },
           { text: "协议对比", link: "/zh/protocols/comparison" },

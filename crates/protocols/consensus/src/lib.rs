@@ -35,6 +35,7 @@
 //! 6. Any list of [`base::MemberChange`]s takes effect as a whole, or is refused.
 //! 7. A node halts when its leader knows that its disk has lost acknowledged entries.
 //! 8. While a majority is connected, it elects a leader. That leader commits an entry of its term without any proposal.
+//!    ZAB also needs the node with the greatest vote to reach a majority, if it reaches any node.
 //! 9. The same seed, inputs and times produce the same outputs.
 //!
 //! Messages may be lost, duplicated, delayed and reordered without harm to rules 1 to 7. ZAB makes progress only while each

@@ -17,7 +17,7 @@
 //! # Invariants
 //!
 //! 1. An acceptor's promise never decreases. It accepts nothing in a lower ballot, and it gives the promise of a ballot to
-//!    one node only. So a ballot is a plain number, and has at most one leader.
+//!    one candidate only. So a ballot is a plain number, and has at most one leader.
 //! 2. A promise or an acceptance is durable before it is sent.
 //! 3. A leader proposes one value for each slot. If a majority's promises report any value for the slot, it is the value
 //!    that was accepted in the highest ballot.
@@ -81,6 +81,8 @@ pub(crate) struct Paxos {
     contiguous: Slot,
     /// The leader of the promised ballot has announced that all slots up to this one are chosen.
     announced: Slot,
+    /// Newest ballot in which this node has seen a serving leader, or its promise at start.
+    served: Ballot,
     election: Election,
     scout: Option<Scout>,
     /// After a change of the members, the commander stays while a scout repeats phase 1.
@@ -95,6 +97,7 @@ impl Paxos {
             promised_to: state.promised_to,
             contiguous: 0,
             announced: 0,
+            served: state.promised,
             election: Election::new(&replica, state.promised),
             scout: None,
             commander: None,

@@ -120,6 +120,8 @@ struct Leader {
     /// Last index that each node has acknowledged in this epoch, in any session.
     acknowledged: BTreeMap<NodeId, u64>,
     heartbeats: Heartbeats,
+    /// Number of snapshots in a row that each node has not received in time.
+    lost_snapshots: BTreeMap<NodeId, u32>,
     /// Designated next leader, and the tick at which the transfer is given up.
     transfer: Option<(NodeId, usize)>,
 }
@@ -143,6 +145,8 @@ struct Peer {
     window: Window,
     /// Commit index in the newest packet to the follower.
     commit: u64,
+    /// Ticks for which `SNAP` is sent, but not received.
+    snap_ticks: usize,
 }
 
 /// Named after the packet that begins the phase.
@@ -291,6 +295,10 @@ impl Protocol for Zab {
 
     fn snapshot_sent(&mut self, to: NodeId, ok: bool) {
         self.log.snapshot_sent(&self.replica, to, ok);
+        let State::Leading(leader) = &self.state else { return };
+        if !ok && leader.peers.get(&to).is_some_and(|peer| peer.phase == PeerPhase::Snap) {
+            self.end_session(to);
+        }
     }
 
     fn pump(&mut self) -> bool {

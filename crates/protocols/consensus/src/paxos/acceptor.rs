@@ -89,7 +89,8 @@ impl Paxos {
         if !self.can_report(from, first) || !self.admit(from, ballot) {
             return;
         }
-        if self.promised_to != Some(from) {
+        // The serving leader has won this ballot, so the promise to a loser no longer protects anything.
+        if self.promised_to != Some(from) && self.election.leader != Some(from) {
             return;
         }
         self.election.restart_timer();

@@ -10,6 +10,10 @@ use crate::{
 use base::{LogIndex, NodeId};
 use std::collections::BTreeSet;
 
+/// Number of ballots without a leader that get the normal timeout. A split vote needs no longer one.
+const BALLOTS_BEFORE_DOUBLING: u64 = 2;
+const DOUBLINGS_MAX: u64 = 5;
+
 #[derive(Clone, Debug)]
 pub(super) struct Election {
     /// The serving leader of the promised ballot, if it is another node.
@@ -49,13 +53,17 @@ impl Election {
     pub(super) fn restart_timer(&mut self) {
         self.elapsed = 0;
     }
-
-    pub(super) fn ticks_left(&self) -> usize {
-        self.timeout.saturating_sub(self.elapsed)
-    }
 }
 
 impl Paxos {
+    /// Ticks until the election timeout. It doubles while ballots fail, because a slow disk or a long promise can take
+    /// longer than the timeout, and then no phase 1 would ever end.
+    pub(super) fn ticks_left(&self) -> usize {
+        let doublings = (self.promised - self.served).saturating_sub(BALLOTS_BEFORE_DOUBLING);
+        let timeout = self.election.timeout << doublings.min(DOUBLINGS_MAX);
+        timeout.saturating_sub(self.election.elapsed)
+    }
+
     /// Ends every role except that of the acceptor, and draws a new timeout.
     pub(super) fn step_down(&mut self) {
         (self.scout, self.commander) = (None, None);
@@ -82,11 +90,21 @@ impl Paxos {
             {
                 return self.step_down();
             }
+            let is_serving = commander.is_serving();
+            let is_prepare_due =
+                commander.heartbeats.ticks().is_multiple_of(self.replica.settings.election_ticks());
             if is_heartbeat_due {
                 self.send_heartbeats();
                 self.probe();
             }
-            if self.scout.is_none() {
+            // A serving leader does not give up a repeated phase 1 while a majority answers its heartbeats.
+            if is_serving {
+                self.served = self.promised;
+                if is_prepare_due {
+                    self.repeat_prepare();
+                }
+            }
+            if is_serving || self.scout.is_none() {
                 return;
             }
         }
@@ -95,7 +113,7 @@ impl Paxos {
             self.election.elapsed += 1;
         }
         self.election.has_lease &= self.election.elapsed < self.replica.settings.election_ticks();
-        if self.election.ticks_left() == 0 {
+        if self.ticks_left() == 0 {
             self.step_down();
             self.ask_for_pre_votes();
         }
@@ -176,7 +194,7 @@ impl Paxos {
             return self.replica.halt(HaltReason::LogLost { leader: from, commit, last });
         }
         if is_serving {
-            self.election.leader = Some(from);
+            (self.election.leader, self.served) = (Some(from), ballot);
         }
         self.learn(chosen);
         let contiguous = self.contiguous;

@@ -20,7 +20,7 @@ impl Paxos {
             (None, None) => (Role::Follower, None),
         };
         let campaigns = role != Role::Leader && is_voter;
-        let ticks = self.election.ticks_left().saturating_sub(1) as u32;
+        let ticks = self.ticks_left().saturating_sub(1) as u32;
         let (entries, durable) = self.log.inspect(replica, from.0);
         Inspection {
             role,

@@ -49,6 +49,10 @@ impl Paxos {
             return Ok(());
         }
         self.raise_promise(ballot);
+        // A disk with a snapshot but without a hard state would be refused at the next start.
+        if self.replica.writes.durable().term == 0 {
+            return Err(MessageFault::Busy);
+        }
         if self.scout.is_some() || self.commander.is_some() {
             self.step_down();
         }

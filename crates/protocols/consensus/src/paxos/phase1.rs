@@ -57,6 +57,12 @@ impl Paxos {
         }
     }
 
+    pub(super) fn repeat_prepare(&mut self) {
+        for (to, first) in self.scout.iter().flat_map(|scout| &scout.awaited) {
+            self.replica.send(*to, Message::Prepare { ballot: self.promised, first: *first });
+        }
+    }
+
     pub(super) fn on_promise(&mut self, from: NodeId, promise: Promise) {
         let Promise { ballot, chosen, first, accepted, is_last } = promise;
         let Some(scout) = &mut self.scout else { return };

@@ -18,6 +18,8 @@ use std::{
     ops::Range,
 };
 
+const PAUSE_DOUBLINGS_MAX: u32 = 5;
+
 /// State of a leader. It is never durable: a slot that is chosen out of order counts only within this ballot.
 #[derive(Clone, Debug)]
 pub(super) struct Commander {
@@ -42,8 +44,10 @@ pub(super) struct Follower {
     pub(super) acknowledged: Slot,
     /// End of the chosen prefix in the newest message to the follower.
     announced: Slot,
-    /// Whether slots were sent again since the last heartbeat. All replies that were under way show the same gap.
-    has_repeated: bool,
+    /// Number of times that slots were sent again without any progress.
+    repeats: u32,
+    /// Heartbeats until the next repeat. It doubles with `repeats`, because all replies under way show the same gap.
+    pause: u32,
 }
 
 impl Commander {
@@ -87,7 +91,8 @@ impl Commander {
                 contiguous: 0,
                 acknowledged: 0,
                 announced: 0,
-                has_repeated: false,
+                repeats: 0,
+                pause: 0,
             });
         }
     }
@@ -164,7 +169,7 @@ impl Paxos {
         let Some(commander) = &mut self.commander else { return };
         let (ballot, chosen) = (self.promised, self.log.commit());
         for (to, follower) in &mut commander.followers {
-            follower.has_repeated = false;
+            follower.pause = follower.pause.saturating_sub(1);
             if follower.contiguous.min(follower.acknowledged) < commander.proposed {
                 let first = follower.window.sent() + 1;
                 let probe = Accept { ballot, chosen, first, values: Vec::new() };
@@ -215,10 +220,15 @@ impl Paxos {
 impl Follower {
     /// Handles the reply to an `Accept` that began at the slot `first`.
     fn note_accepted(&mut self, first: Slot, contiguous: Slot) {
+        if contiguous > self.acknowledged {
+            self.repeats = 0;
+        }
         self.contiguous = contiguous;
         self.acknowledged = self.acknowledged.max(contiguous);
         self.window.acknowledge(contiguous);
-        if contiguous + 1 < first && !std::mem::replace(&mut self.has_repeated, true) {
+        if contiguous + 1 < first && self.pause == 0 {
+            self.pause = 1 << self.repeats;
+            self.repeats = (self.repeats + 1).min(PAUSE_DOUBLINGS_MAX);
             self.window = Window::after(contiguous);
         }
     }

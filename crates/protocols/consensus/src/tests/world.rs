@@ -58,6 +58,8 @@ pub struct World {
     pub network: Network<u64, Packet>,
     /// Maximum duration of a disk write.
     pub disk_max: Duration,
+    /// Nodes whose writes all take this long instead.
+    pub slow_disks: BTreeMap<u64, Duration>,
     disk_due: BTreeMap<u64, Instant>,
     pub trace: Vec<String>,
     pub outputs: Vec<(u64, Output)>,
@@ -94,6 +96,7 @@ impl World {
             nodes: BTreeMap::new(),
             network: Network::datagrams([seed; 32], faults),
             disk_max: Duration::from_millis(5),
+            slow_disks: BTreeMap::new(),
             disk_due: BTreeMap::new(),
             trace: Vec::new(),
             outputs: Vec::new(),
@@ -220,6 +223,7 @@ impl World {
         match output {
             Output::Persist { id: write_id, write } => {
                 node.pending.push_back((write_id, write));
+                let delay = self.slow_disks.get(&id).copied().unwrap_or(delay);
                 self.disk_due.insert(id, self.now.instant.after(delay));
                 if self.crash_at.is_some_and(|(who, at)| who == id && at == write_id.0) {
                     self.crash_at = None;

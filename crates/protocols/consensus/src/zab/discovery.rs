@@ -27,9 +27,10 @@ impl Zab {
                 let mut session = Session::new(id);
                 session.received = 1;
                 let phase = PeerPhase::FollowerInfo(accepted_epoch);
-                leader
-                    .peers
-                    .insert(from, Peer { session, phase, window: Window::after(0), commit: 0 });
+                leader.peers.insert(
+                    from,
+                    Peer { session, phase, window: Window::after(0), commit: 0, snap_ticks: 0 },
+                );
             }
             State::Leading(_) | State::Following(_) => {
                 self.replica.send(from, Message::Close { id })

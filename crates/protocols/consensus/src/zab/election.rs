@@ -121,7 +121,10 @@ impl Zab {
 
     pub(super) fn on_notification(&mut self, from: NodeId, notification: Notification) {
         let Notification { round, vote, committed } = notification;
-        if matches!(&self.state, State::Following(it) if it.leader == from && round > self.round) {
+        // In an open session, the leader's `Close` ends the wait. It arrives behind `TakeOver`, which this message can overtake.
+        let is_connecting =
+            |it: &Follower| it.leader == from && it.phase == FollowerPhase::FollowerInfo;
+        if round > self.round && matches!(&self.state, State::Following(it) if is_connecting(it)) {
             self.look();
         }
         let State::Looking(election) = &mut self.state else { return self.invite(from) };
@@ -180,6 +183,7 @@ impl Zab {
             acknowledged: BTreeMap::new(),
             heartbeats: Heartbeats::default(),
             transfer: None,
+            lost_snapshots: BTreeMap::new(),
         });
     }
 

@@ -10,6 +10,10 @@ use base::NodeId;
 /// A leader gives up if its discovery takes this many election timeouts; ZooKeeper's `initLimit`.
 const DISCOVERY_TIMEOUTS_MAX: usize = 5;
 
+/// A follower receives `SNAP` only after it has stored all rows, which can take long, and it may drop a snapshot in silence.
+/// So the leader waits for a limited time, and doubles the limit after each loss, at most this often.
+const SNAP_DOUBLINGS_MAX: u32 = 8;
+
 /// The follower.
 impl Zab {
     pub(super) fn tick_follower(&mut self) {
@@ -75,10 +79,17 @@ impl Zab {
         let mut ended = Vec::new();
         for (to, peer) in &mut leader.peers {
             let awaits_snapshot = matches!(peer.phase, PeerPhase::SnapshotWanted | PeerPhase::Snap);
-            // A follower that has received `SNAP` may take long to install it.
-            let is_lost = !self.log.is_transferring(*to)
-                && (peer.phase == PeerPhase::SnapshotWanted || !peer.session.is_delivered());
-            if !followers.contains(to) || awaits_snapshot && is_lost {
+            let mut is_lost = awaits_snapshot && !self.log.is_transferring(*to);
+            if peer.phase == PeerPhase::Snap && is_lost {
+                let losses = leader.lost_snapshots.entry(*to).or_default();
+                peer.snap_ticks += TICKS_PER_HEARTBEAT;
+                let limit = self.replica.settings.election_ticks() << (*losses + 1);
+                is_lost = !peer.session.is_delivered() && peer.snap_ticks >= limit;
+                *losses = (*losses + u32::from(is_lost)).min(SNAP_DOUBLINGS_MAX);
+            } else if peer.phase >= PeerPhase::Diff {
+                leader.lost_snapshots.remove(to);
+            }
+            if !followers.contains(to) || is_lost {
                 ended.push(*to);
             } else if !awaits_snapshot && let Some(ping) = peer.session.ping() {
                 self.replica.send(*to, ping);

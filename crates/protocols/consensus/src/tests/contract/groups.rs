@@ -405,7 +405,23 @@ fn write_of_deposed_leader_does_not_return(engine: Engine) {
     assert_eq!(world.texts(first), ["new"]);
 }
 
+fn voter_with_a_slow_disk_joins_without_an_election(engine: Engine) {
+    let mut world = World::new(engine, 20, &[1]);
+    world.run(50);
+    let term = world.nodes[&1].running.as_ref().unwrap().term();
+    world.slow_disks.insert(2, Duration::from_millis(2500));
+    world.add(2, &[]);
+    change(&mut world, 1, 1, vec![MemberChange::AddLearner(NodeId(2))]);
+    world.run(20_000);
+    change(&mut world, 1, 2, vec![MemberChange::AddVoter(NodeId(2))]);
+    world.propose(1, 3, "a");
+    world.run(20_000);
+    assert_eq!(world.texts(2), ["a"]);
+    assert_eq!(world.nodes[&1].running.as_ref().unwrap().term(), term);
+}
+
 for_each_engine! {
+    voter_with_a_slow_disk_joins_without_an_election
     sole_voter_leads_at_once_and_acknowledges_durable_writes
     three_voters_elect_and_replicate
     isolated_leader_reports_uncommitted_proposal_as_lost

@@ -21,7 +21,10 @@ const PREFIX: &str = "message-";
 fn kind(message: &PeerPayload) -> String {
     let text = format!("{message:?}");
     let output = match message {
-        PeerPayload::Consensus(message) => return format!("consensus-{:?}", message.kind()),
+        PeerPayload::Consensus(message) => {
+            let kind = message.clone().as_raft_mut().expect("the group runs Raft").kind();
+            return format!("consensus-{kind:?}");
+        }
         PeerPayload::Cluster(_) => text.split_once("body: ").expect("it has one").1,
         PeerPayload::Naming(_) | PeerPayload::Query(_) | PeerPayload::Proposal(_) => &text,
     };

@@ -14,7 +14,7 @@ pub(crate) const OTHER_ENGINE: MessageFault =
     MessageFault::Invalid("its sender runs another consensus engine");
 
 /// Message between two nodes. The connection identifies the sender.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct Message(pub(crate) Body);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,6 +22,16 @@ pub(crate) enum Body {
     Raft(raft::Message),
     Paxos(paxos::Message),
     Zab(zab::Message),
+}
+
+impl std::fmt::Debug for Message {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.0 {
+            Body::Raft(message) => message.fmt(f),
+            Body::Paxos(message) => message.fmt(f),
+            Body::Zab(message) => message.fmt(f),
+        }
+    }
 }
 
 impl Message {

@@ -25,7 +25,7 @@ fn peer_messages_keep_their_encoding() {
     let mut payloads: Vec<PeerPayload> = samples().into_iter().map(PeerPayload::Naming).collect();
     payloads.extend(samples().into_iter().map(PeerPayload::Query));
     payloads.extend(samples().into_iter().map(PeerPayload::Proposal));
-    payloads.push(PeerPayload::Consensus(samples().remove(0)));
+    payloads.push(PeerPayload::Consensus(samples::<consensus::RaftMessage>().remove(0).into()));
     payloads.push(PeerPayload::Cluster(membership::Message {
         generation: HybridTime(1),
         address: super::address(1),

@@ -136,6 +136,9 @@ test('config is changed, published and restored', async () => {
   await cluster.call('PUT', 'v1/configs/orders.yaml?type=yaml', YAML.replace('3000', '5500'))
   await expect.poll(() => page.locator('.history li').count(), PATIENCE).toBe(3)
   expect(await restore.innerText()).toBe(label)
+  // The list can be ahead of the stream. A draft that begins before the stream has delivered is a conflict.
+  await page.getByRole('tab', { name: 'With the current text' }).click()
+  await page.locator('.diff').getByText('5500').waitFor()
   await restore.click()
   // The plan moves the button when it arrives.
   await page.getByText('order.timeout-ms').waitFor()

@@ -28,6 +28,9 @@ pub(crate) trait Stamp: Copy + Debug + Default + Ord + Serialize + DeserializeOw
     fn new(term: u64, number: u64) -> Self;
     /// Term in which the entry was proposed.
     fn term(self) -> u64;
+    /// Whether an uncommitted entry with this stamp is known to continue the entry `before` it, which is `None` for the
+    /// first uncommitted entry. Only then may a last survivor keep it.
+    fn continues(self, before: Option<Self>) -> bool;
     /// Whether a node whose newest term is `term` can have this stamp.
     fn is_possible(self, term: u64) -> bool;
     /// Adds the numbers besides the term.

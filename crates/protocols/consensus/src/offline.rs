@@ -5,6 +5,10 @@
 //! committed. Dropping the tail could lose acknowledged writes, for example those of a leader that counted this node's
 //! copy and then died. Keeping the tail can at most apply writes whose outcome was reported as unknown.
 //!
+//! Only Multi-Paxos can have a log that is no prefix of any leader's log, because an acceptor takes slots in any order.
+//! There the tail ends before the first slot that may follow a missed value. Keeping more could apply a write without an
+//! earlier one, or a repeated write twice. The other engines would have refused those slots.
+//!
 //! Membership changes in the log are replaced by empty entries, and the snapshot record at the
 //! start of the log is rewritten to name this node as the only voter. The former members must not
 //! replicate this log afterwards, so the driver gives the cluster a new id in the same transaction.

@@ -85,6 +85,14 @@ fn read<H: HardState>(recovered: RecoveredLog) -> Result<Option<Stored<H>>, Erro
 }
 
 impl<S: Stamp> Log<S> {
+    /// The entries that a last survivor keeps: the committed ones, and those that continue them without a break.
+    fn unbroken(&self) -> impl Iterator<Item = (u64, &Entry<S>)> {
+        let mut before = None;
+        self.from(0).take_while(move |(index, entry)| {
+            *index <= self.commit || entry.stamp.continues(before.replace(entry.stamp))
+        })
+    }
+
     fn restore(&mut self, index: u64, entry: Entry<S>) -> Result<(), Error> {
         let before = self.entries.back().map_or(self.start.stamp, |last| last.stamp);
         if index != self.last() + 1 {
@@ -159,7 +167,9 @@ pub(crate) fn log_summary<H: HardState>(
     let mut members = log.start.members.clone();
     let (mut named, mut sole_voter, mut last_term) =
         (members.all(), sole(&members), log.applied_term);
-    for (index, entry) in log.from(0) {
+    let mut last = log.start.index;
+    for (index, entry) in log.unbroken() {
+        last = index;
         last_term = last_term.max(entry.stamp.term());
         if let Content::Members(changes) = &entry.content
             && entry.stamp.term() == last_term
@@ -173,7 +183,7 @@ pub(crate) fn log_summary<H: HardState>(
     }
     Ok(Some(LogSummary {
         engine: H::Stamp::ENGINE,
-        last: LogIndex(log.last()),
+        last: LogIndex(last),
         last_term: Term(last_term),
         commit: LogIndex(log.commit),
         term: Term(hard_state.term_and_commit().term),
@@ -199,12 +209,13 @@ pub(crate) fn make_sole_voter<H: HardState>(
         stamp: Stamp::new(term, number),
         content: Content::Data(Blob(data.into())),
     });
-    let entries = (log.start.index + 1..).zip(log.from(0).map(emptied).chain(appended));
+    let entries = (log.start.index + 1..).zip(log.unbroken().map(emptied).chain(appended));
     let entries: Vec<_> =
         entries.map(|(index, entry)| (LogIndex(index), entry.record(index))).collect();
     let commit = log.start.index + entries.len() as u64;
     let start = Snapshot { members: Members::of_voters(vec![me]), ..log.start };
     Ok(LogWrite {
+        truncate_from: Some(LogIndex(log.commit + 1)),
         entries,
         hard_state: Some(H::new(TermAndCommit { term, commit }).record()),
         // Compacting at the current start of the log removes no entries. It only rewrites the members.

@@ -44,6 +44,12 @@ impl Stamp for Ballots {
         self.origin
     }
 
+    /// A value of a higher ballot follows whatever that ballot has put into the slot before, which this acceptor has
+    /// missed. A value of a lower ballot is one that a later leader could recover, so the origin rule covers it.
+    fn continues(self, before: Option<Self>) -> bool {
+        self != GAP.stamp && before.is_none_or(|before| self.accepted <= before.accepted)
+    }
+
     fn is_possible(self, promised: Ballot) -> bool {
         self.origin <= self.accepted && self.accepted <= promised
     }
@@ -190,5 +196,18 @@ impl Paxos {
     pub(super) fn store_hard_state(&mut self) {
         let Self { promised, promised_to, .. } = *self;
         HardState { promised, promised_to, chosen: self.log.commit() }.store(&mut self.replica);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A write of ballot 2 is sent again in ballot 3. An acceptor that holds both must not keep the second.
+    #[test]
+    fn survivor_keeps_no_value_of_a_higher_ballot() {
+        let (old, new) = (Ballots::new(2, 0), Ballots::new(3, 0));
+        assert!(!new.continues(Some(old)));
+        assert!(old.continues(Some(new)) && new.continues(Some(new)) && new.continues(None));
     }
 }

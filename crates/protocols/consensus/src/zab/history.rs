@@ -39,6 +39,10 @@ impl Stamp for Zxid {
         self.epoch
     }
 
+    fn continues(self, _before: Option<Self>) -> bool {
+        true
+    }
+
     fn is_possible(self, accepted_epoch: Epoch) -> bool {
         self.epoch <= accepted_epoch && self.counter <= NUMBER_MAX
     }

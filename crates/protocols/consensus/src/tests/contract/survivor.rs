@@ -82,6 +82,35 @@ fn surviving_leader_keeps_unreplicated_entries(engine: Engine) {
     assert_eq!(world.texts(leader), ["unknown"]);
 }
 
+/// The survivor misses the write `lost`, and receives the next one.
+fn survivor_keeps_no_write_after_missed_one(engine: Engine) {
+    let mut world = World::new(engine, 8, &[1, 2, 3]);
+    world.run(3000);
+    let leader = world.leader().unwrap();
+    let (follower, third) = (1 + leader % 3, 1 + (leader + 1) % 3);
+    world.cut(&[&[leader, third], &[follower]]);
+    world.propose(leader, 1, "lost");
+    world.run(30);
+    world.heal();
+    world.propose(leader, 2, "next");
+    world.cut(&[&[leader, follower], &[third]]);
+    let length = |world: &World| world.nodes[&follower].disk.recovered.entries.len();
+    let before = length(&world);
+    for _ in 0..1000 {
+        if length(&world) == before {
+            world.run(1);
+        }
+    }
+    world.crash(follower);
+    // The survivor starts a new history, in which acknowledged writes may be missing.
+    world.first_applied.clear();
+    continue_alone(&mut world, follower, &["removed"]);
+    world.run(100);
+    let texts = world.texts(follower);
+    let kept = &texts[..texts.len() - 1];
+    assert_eq!(kept, &["lost", "next"][..kept.len()]);
+}
+
 /// Member changes in the log, even an unfinished joint change, do not prevent recovery.
 fn survivor_ignores_member_changes_in_log(engine: Engine) {
     let mut world = World::new(engine, 6, &[1, 2, 3]);
@@ -151,6 +180,7 @@ fn recovery_from_empty_log_is_refused() {
 for_each_engine! {
     surviving_follower_keeps_writes_of_lost_leader
     surviving_leader_keeps_unreplicated_entries
+    survivor_keeps_no_write_after_missed_one
     survivor_ignores_member_changes_in_log
     uncommitted_removal_does_not_make_sole_voter
 }

@@ -82,6 +82,10 @@ pub enum Event {
         to: Endpoint,
         cut: bool,
     },
+    LinkReset {
+        from: usize,
+        to: usize,
+    },
     LatencyChanged {
         from: usize,
         to: usize,

@@ -40,6 +40,8 @@ pub(crate) struct FaultPeriods {
     off: BTreeMap<usize, Vec<Span>>,
     pauses: BTreeMap<usize, Vec<Span>>,
     cuts: BTreeMap<(usize, usize), Vec<Span>>,
+    /// Resets of the connections between two machines. ZAB then synchronises its follower anew.
+    resets: Vec<Span>,
     /// Times with a latency of `SLOW` or more.
     slow: BTreeMap<(usize, usize), Vec<Span>>,
     full: BTreeMap<usize, Vec<Span>>,
@@ -95,6 +97,7 @@ impl FaultPeriods {
                     faults.leader_known(*at, *machine, status.leader.is_some());
                 }
                 Event::LinkChanged { from, to, cut } => faults.cut(*at, *from, *to, *cut),
+                Event::LinkReset { .. } => faults.resets.push(Span { from: *at, to: Some(*at) }),
                 Event::LatencyChanged { from, to, max } => {
                     let spans = faults.slow.entry((*from, *to)).or_default();
                     if let Some(last) = spans.last_mut() {
@@ -198,9 +201,13 @@ impl FaultPeriods {
         if !self.is_cluster {
             return Vec::new();
         }
-        let full = self.full.get(&machine).into_iter().flatten();
         let spans = self.outages.values().chain(self.pauses.values()).chain(self.cuts.values());
-        spans.flatten().chain(full).copied().collect()
+        spans.flatten().chain(&self.resets).copied().chain(self.full_disk(machine)).collect()
+    }
+
+    /// Times in which this machine could not store entries, and so applied none.
+    pub(crate) fn full_disk(&self, machine: usize) -> impl Iterator<Item = Span> {
+        self.full.get(&machine).into_iter().flatten().copied()
     }
 
     /// Times in which this machine knew no leader, soon after a disk was full. A leader with a full disk transfers its

@@ -23,8 +23,8 @@ use crate::{
 };
 use base::{Consistency, Demand, Duration, Instant};
 
-/// Timers of simulated machines fire up to this much late.
-const TIMER_LATE: Duration = Duration::from_millis(1);
+/// A timer of a simulated machine fires up to 1 ms late, and as much again if it is set anew while it is overdue.
+const TIMER_LATE: Duration = Duration::from_millis(2);
 
 pub(crate) fn check(history: &History) -> Findings {
     let mut findings = Findings::of("floors");

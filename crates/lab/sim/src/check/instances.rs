@@ -157,6 +157,7 @@ impl InstanceHistory {
                 }
                 Event::Halted { .. }
                 | Event::LinkChanged { .. }
+                | Event::LinkReset { .. }
                 | Event::LatencyChanged { .. }
                 | Event::StatusChanged { .. }
                 | Event::Audited { .. }

@@ -103,6 +103,7 @@ impl Listeners {
                 | Event::DiskFull { .. }
                 | Event::Scanned { .. }
                 | Event::LinkChanged { .. }
+                | Event::LinkReset { .. }
                 | Event::LatencyChanged { .. }
                 | Event::WarmStartDamaged { .. }
                 | Event::DiskReplaced { .. }

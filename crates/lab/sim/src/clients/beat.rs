@@ -38,7 +38,8 @@ pub struct BeatWorkload {
 pub(crate) enum Op {
     Register(Instance),
     Beat(Instance),
-    Deregister(Instance),
+    /// With whether a beat of the instance was under way, which can register it again.
+    Deregister(Instance, bool),
     List {
         service: String,
         requested: Instant,
@@ -219,7 +220,7 @@ impl BeatClient {
     /// Handles a failed request, or one with unknown outcome.
     fn request_failed(&mut self, now: Instant, op: Op) {
         match op {
-            Op::Deregister(instance) => {
+            Op::Deregister(instance, _) => {
                 self.events.push_back(ClientEvent::Ended(instance, InstanceEnd::NoBeats))
             }
             Op::Persistent { instance, registered } => {
@@ -278,13 +279,15 @@ impl BeatClient {
     fn deregister(&mut self, now: Instant, instance: Instance) {
         self.instances.remove(&instance);
         self.events.push_back(ClientEvent::Leaving(instance.clone()));
+        let is_beat = |op: &Op| matches!(op, Op::Beat(other) if *other == instance);
+        let overlaps_beat = self.in_flight.values().any(|(_, op)| is_beat(op));
         let query = format!("{}&ephemeral=true", self.instance_query(&instance));
         self.request(
             now,
             Method::DELETE,
             "/nacos/v1/ns/instance",
             &query,
-            Op::Deregister(instance),
+            Op::Deregister(instance, overlaps_beat),
         );
     }
 
@@ -351,8 +354,10 @@ impl BeatClient {
                     self.send_registration(now, instance);
                 }
             }
-            Op::Deregister(instance) => {
-                self.events.push_back(ClientEvent::Ended(instance, InstanceEnd::Deregistered))
+            Op::Deregister(instance, overlaps_beat) => {
+                let end =
+                    if overlaps_beat { InstanceEnd::NoBeats } else { InstanceEnd::Deregistered };
+                self.events.push_back(ClientEvent::Ended(instance, end));
             }
             Op::Persistent { instance, registered } => {
                 self.persistent_replied(now, instance, registered, true)

@@ -58,7 +58,10 @@ impl World {
                 self.network.length_limits.insert((from, to), len_max);
                 self.record(Event::LinkChanged { from, to, cut: true });
             }
-            NetworkFault::Reset(from, to) => self.reset_links(from, to),
+            NetworkFault::Reset(from, to) => {
+                self.record(Event::LinkReset { from, to });
+                self.reset_links(from, to);
+            }
             NetworkFault::Heal => self.reset_network(),
         }
     }

@@ -10,6 +10,9 @@
 //! file that was durable when the block was written. Recovery refuses damage within that length,
 //! because a power failure cannot have caused it. Each checksum includes the file's random salt, so
 //! that a cached value that looks like a block is never mistaken for one.
+//!
+//! The content of a block can end with the line `#mark TEXT`. The text belongs to the caller, and describes the keys
+//! after this block. It shares the checksum with the commands, so a recovery finds both or neither.
 
 use std::fmt::Write as _;
 
@@ -18,6 +21,14 @@ pub(crate) const LINE_BYTES_MAX: usize = 1000;
 
 /// Prefix of the header line of a block.
 pub(crate) const BLOCK_LINE: &[u8] = b"#block length=";
+
+/// Prefix of the last line of a block that has a mark.
+pub(crate) const MARK_LINE: &str = "#mark ";
+
+/// Returns the text of a mark line. `None` if `line` is anything else.
+pub(crate) fn parse_mark(line: &[u8]) -> Option<&str> {
+    std::str::from_utf8(line).ok()?.strip_prefix(MARK_LINE)?.strip_suffix('\n')
+}
 
 /// First line of a log.
 pub(crate) fn header(salt: u32) -> String {

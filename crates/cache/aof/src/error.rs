@@ -29,6 +29,12 @@ pub enum Error {
         /// Path in the directory of the store.
         file: String,
     },
+    /// The caller needs a mark, but the keys have none.
+    #[error(
+        "its files have keys of another mode, which the mode `auto` would delete: keep that mode, or copy the keys \
+         with a client"
+    )]
+    Unmarked,
     /// An RDB snapshot is damaged, or contains something that the cache does not support.
     #[error("{file}: {source}")]
     Keys {

@@ -5,7 +5,7 @@
 
 use crate::{
     Directory, Error,
-    block::{BLOCK_LINE, BlockLine, LINE_BYTES_MAX, parse_header},
+    block::{BLOCK_LINE, BlockLine, LINE_BYTES_MAX, parse_header, parse_mark},
 };
 use keyspace::{Keyspace, Loader, LogReader};
 use memchr::memmem;
@@ -27,6 +27,8 @@ pub(crate) struct FileReader {
     /// Salt of the checksums, from the first line. `None` if the file has no such line, as in a log
     /// that Redis created.
     salt: Option<u32>,
+    /// The mark that describes the keys so far.
+    pub mark: Option<String>,
 }
 
 enum Part {
@@ -47,7 +49,12 @@ pub(crate) enum Step {
 }
 
 impl FileReader {
-    pub fn open(directory: &dyn Directory, path: &str) -> Result<Self, Error> {
+    /// `mark` is the one at the end of the file before.
+    pub fn open(
+        directory: &dyn Directory,
+        path: &str,
+        mark: Option<String>,
+    ) -> Result<Self, Error> {
         let (file, length) = directory.open(path).map_err(Error::io(path))?;
         Ok(Self {
             path: path.to_owned(),
@@ -58,6 +65,7 @@ impl FileReader {
             part: Part::Start,
             log: LogReader::default(),
             salt: None,
+            mark,
         })
     }
 
@@ -144,9 +152,14 @@ impl FileReader {
             offset: self.offset,
             source,
         })?;
-        if applied < data.len() || self.log.is_in_transaction() {
+        let mark = parse_mark(&data[applied..]).map(str::to_owned);
+        if applied < data.len() && mark.is_none() || self.log.is_in_transaction() {
             return self.reject("a block ends within a command");
         }
+        if !data.is_empty() {
+            self.mark = mark;
+        }
+        self.log.skip((data.len() - applied) as u64);
         self.consume(end);
         Ok(Step::More)
     }
@@ -179,6 +192,7 @@ impl FileReader {
         let failed = |source| Error::Command { file: file.clone(), offset, source };
         let read = result.map_err(failed)?;
         if read > 0 {
+            self.mark = None;
             self.consume(read);
             return Ok(Step::More);
         }

@@ -28,6 +28,9 @@ pub struct Recovery {
     total: u64,
     /// Bytes that were cut from the end of the last log.
     cut: u64,
+    mark: Option<String>,
+    /// Path and length of the last log.
+    last_log: Option<(String, u64)>,
 }
 
 /// Progress of a recovery, in bytes.
@@ -81,6 +84,8 @@ impl Recovery {
             done: 0,
             total,
             cut: 0,
+            mark: None,
+            last_log: None,
         })
     }
 
@@ -93,11 +98,12 @@ impl Recovery {
     pub fn step(&mut self, keyspace: &mut Keyspace) -> Result<bool, Error> {
         let Some(reader) = &mut self.current else {
             let Some(path) = self.paths.pop_front() else { return Ok(false) };
-            self.current = Some(FileReader::open(&*self.directory, &path)?);
+            self.current = Some(FileReader::open(&*self.directory, &path, self.mark.take())?);
             return Ok(true);
         };
         let Step::End { intact } = reader.step(keyspace)? else { return Ok(true) };
         let (path, length) = (reader.path().to_owned(), reader.length());
+        self.mark = reader.mark.take();
         self.current = None;
         self.done += length;
         let is_base = self.imported.is_some()
@@ -105,7 +111,8 @@ impl Recovery {
         if is_base {
             self.base_length = intact
         } else {
-            self.log_length += intact
+            self.log_length += intact;
+            self.last_log = Some((path.clone(), intact));
         }
         if intact < length {
             self.end_incomplete(&path, intact, length)?;
@@ -146,11 +153,22 @@ impl Recovery {
         self.cut
     }
 
+    /// The text that describes the restored keys, see [`LogWriter::append_marked`].
+    #[must_use]
+    pub fn mark(&self) -> Option<&str> {
+        self.mark.as_deref()
+    }
+
     /// Begins to write the log, after all keys are restored. `salt` must be random.
     ///
     /// # Errors
     /// If the files cannot be written.
     pub fn finish(mut self, salt: u32) -> Result<LogWriter, Error> {
+        // After a killed process, the end of this log is only in the page cache. It must be durable before another log
+        // follows it, or a power failure leaves a hole between the two.
+        if let Some((path, length)) = &self.last_log {
+            self.directory.truncate(path, *length).map_err(Error::io(path))?;
+        }
         if let Some(path) = self.imported {
             let base = Entry::base(1);
             copy(&*self.directory, path, &base.path(), self.base_length)?;

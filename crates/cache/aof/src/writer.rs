@@ -3,7 +3,7 @@
 use crate::{
     BaseWriter, Directory, Error, LogFile,
     base::remove_incomplete_dump,
-    block::{BlockLine, header},
+    block::{BlockLine, MARK_LINE, header},
     manifest::{Entry, Manifest},
 };
 use keyspace::SnapshotWriter;
@@ -115,6 +115,16 @@ impl LogWriter {
         file.append(&self.buffer).map_err(Error::io(path))?;
         *length += self.buffer.len() as u64;
         Ok(())
+    }
+
+    /// Like [`Self::append`], with a line of text that describes the keys after these commands.
+    /// [`crate::Recovery::mark`] returns it, unless commands without a mark follow.
+    ///
+    /// # Errors
+    /// If the disk is full or fails.
+    pub fn append_marked(&mut self, mut commands: Vec<u8>, mark: &str) -> Result<(), Error> {
+        commands.extend([MARK_LINE, mark, "\n"].iter().flat_map(|part| part.bytes()));
+        self.append(&commands)
     }
 
     /// Waits until the log is durable.

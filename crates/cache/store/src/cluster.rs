@@ -3,6 +3,8 @@
 //! Two threads use the cluster bus of a store. The *bus task* drives a [`BusHost`], which has the connections to other
 //! stores, and the store's thread runs `CLUSTER` commands on the bus. For all other commands, the store's thread checks
 //! the slot and the write lease in a [`ClusterView`], which needs no lock.
+//!
+//! In the mode `auto`, the node takes the place of the bus (`shard.rs`).
 
 mod bus;
 mod bus_host;
@@ -10,14 +12,17 @@ mod member;
 mod orders;
 mod redirect;
 mod settings;
+mod shard;
+mod topology;
 mod traffic;
 
 pub use bus::{ClusterBus, ClusterView};
 pub use bus_host::{BusHost, BusInput, BusNotice, BusOutput, BusRefusal, SEARCH_INTERVAL};
-pub use member::PreferredEndpoint;
+pub use member::{Membership, PreferredEndpoint};
 pub use orders::Order;
 pub use traffic::LinkTraffic;
 
-pub(crate) use member::{Member, ip};
+pub(crate) use member::{Authority, Barrier, Member, ip};
 pub(crate) use redirect::Redirect;
 pub(crate) use settings::{ClusterRow, parse_yes_no, yes_no};
+pub(crate) use shard::Mark;

@@ -20,6 +20,7 @@
 //!   this decision and the send, so the promise is that at most one store *decides* to acknowledge writes of a slot.
 //! * With [`Persist::Always`], no reply leaves before all changes that it can show are durable. With [`Persist::Everysec`],
 //!   no write is acknowledged while a change is older than a second and not durable.
+//! * With `shards::Acks::Replica`, a write is acknowledged only after every awaited replica has confirmed it.
 //! * The reply to a `CLUSTER` command leaves after the nodes file has its change.
 //! * The replies of one client keep their order. If one cannot be sent, the connection closes.
 //! * Only `poll` touches files or releases replies. So a store whose caller never polls again is as harmless as a crashed one.
@@ -33,7 +34,7 @@ mod worker;
 pub use full_sync::Encoding;
 pub use replies::{Part, Reply};
 pub use surface::{
-    Input, Notice, Output, Persist, Settings, Setup, Source, StoreProbe, StoreStatus,
+    Input, Notice, Output, Persist, Settings, Setup, Source, StoreProbe, StoreStatus, ToNode,
 };
 pub use worker::{DiskJob, DiskOutput, DiskReport, DiskWorker, Save};
 
@@ -96,8 +97,11 @@ impl StoreHost {
         let stopwatch = setup.stopwatch.clone();
         store.measure_time(move || stopwatch());
         store.state.read_usage = setup.read_usage.clone();
-        if let Some((bus, endpoint)) = &setup.cluster {
-            store.join_cluster(bus.clone(), *endpoint);
+        if let Some((membership, endpoint)) = &setup.cluster {
+            store.join_cluster(membership.clone(), *endpoint);
+        }
+        if setup.files.is_none() {
+            store.state.begin_at(None);
         }
         Self {
             files: Files::new(setup.files.clone(), &mut store, rng),
@@ -114,6 +118,12 @@ impl StoreHost {
     pub fn connect(&mut self, now: Now, remote: &str, local: &str) -> ClientId {
         self.join_turn(now);
         self.store.connect(remote, local)
+    }
+
+    /// Adds a connection from another store, whose node at `remote` has proved that it belongs to the cluster.
+    pub fn connect_store(&mut self, now: Now, store: shards::StoreName, remote: &str) -> ClientId {
+        self.join_turn(now);
+        self.store.connect_store(store, remote)
     }
 
     /// Whether the caller should read from this source now. Otherwise its input is better left in the socket or queue.
@@ -165,6 +175,8 @@ impl StoreHost {
             Input::Settings(settings) => self.configure(settings),
             Input::Request(id, request) => replies.add_answer(id, store.answer(request)),
             Input::Cluster(order) => store.obey(order),
+            Input::Order(order) => store.obey_node(*order),
+            Input::Published(publications, _room) => store.deliver_publications(&publications),
             Input::Migrated(result) => store.end_migration(result),
             Input::Disk(report) => self.files.take_report(store, report),
             Input::Encoded(encoding) => self.full_syncs.add(encoding, &mut self.outputs),
@@ -231,6 +243,7 @@ impl StoreHost {
         StoreProbe {
             replication: self.store.replication(),
             stream: &self.store.state.replication.id,
+            lease: self.store.state.shard().and_then(|shard| shard.lease()),
             replaces_files: self.store.replaces_files() || self.files.is_replacing(),
         }
     }
@@ -280,9 +293,10 @@ impl StoreHost {
             self.forget(client);
             return Some(Output::Abort(client));
         }
-        let store = &mut self.store;
+        let (store, holds_replies) = (&mut self.store, self.replies.holds_any());
         let refused = |(client, database)| Notice::RefusedDatabase { client, database };
         None.or_else(|| store.state.account_requests.pop_front().map(Output::Account))
+            .or_else(|| store.take_node_mail(holds_replies).map(Output::Node))
             .or_else(|| store.take_migration().map(Output::Migrate))
             .or_else(|| store.take_link_request().map(Output::Primary))
             .or_else(|| store.take_link_output().map(Output::ToPrimary))

@@ -91,10 +91,11 @@ impl Store {
         if self.state.pause.is_some() {
             return Err("writes are paused by `CLIENT PAUSE`, `MIGRATE` or a failover".to_owned());
         }
+        if self.state.cluster.as_ref().is_some_and(|member| member.lacks_replica()) {
+            return Err("writes wait for a replica, and none is in sync".to_owned());
+        }
         if !self.has_write_lease(self.state.now.instant) {
-            return Err(
-                "the store has no write lease: most primaries have not answered it".to_owned()
-            );
+            return Err("the store has no write lease: most voters have not answered it".to_owned());
         }
         let keyspace = &mut self.state.keyspace;
         let (rights, at) = (Rights::all(), keyspace.locate(&args[1]));

@@ -7,6 +7,8 @@
 //! | [`StoreHost`] | the order of a turn, when a reply may leave, what goes to the disk | the store's thread |
 //! | [`DiskWorker`] | when the log is synced, what happens after a disk error | a second thread |
 //! | [`BusHost`] | slot map, lease and role in a Redis Cluster | a task |
+//!
+//! In the mode `auto` there is no bus. The plane `shards` of the node sends slot map, lease and role.
 #![forbid(unsafe_code)]
 
 mod accounts;
@@ -38,12 +40,12 @@ pub use accounts::{
 };
 pub use cluster::{
     BusHost, BusInput, BusNotice, BusOutput, BusRefusal, ClusterBus, ClusterView, LinkTraffic,
-    Order, PreferredEndpoint, SEARCH_INTERVAL,
+    Membership, Order, PreferredEndpoint, SEARCH_INTERVAL,
 };
 pub use commands::command_table;
 pub use host::{
     DiskJob, DiskOutput, DiskReport, DiskWorker, Encoding, Input, Notice, Output, Part, Persist,
-    Reply, Save, Settings, Setup, Source, StoreHost, StoreProbe, StoreStatus,
+    Reply, Save, Settings, Setup, Source, StoreHost, StoreProbe, StoreStatus, ToNode,
 };
 pub use lua::LogLevel;
 pub use migration::{MigrationRequest, MigrationResult};

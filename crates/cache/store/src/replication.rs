@@ -20,6 +20,7 @@ mod replicas;
 mod transfer;
 
 pub use link::LinkRequest;
+pub(crate) use link::Upstream;
 pub(crate) use replicas::{FullSync, Replica, ReplicaState, ReplicaWait};
 
 use crate::{Store, pause::PauseSource, session::Waits, state::StoreState};
@@ -28,6 +29,7 @@ use base::{Duration, Instant, Rng};
 use guards::Guards;
 use keyspace::ClientId;
 use link::Link;
+use shards::StoreName;
 use std::{
     collections::{BTreeMap, VecDeque},
     fmt::Write as _,
@@ -59,6 +61,13 @@ pub enum ReplicationEvent {
     ReplicaLost(String),
     /// A replica was disconnected, because it reads the stream too slowly or has been silent for too long.
     ReplicaTooSlow(String),
+    /// A store has returned with writes of the former primary that this primary never received. They are lost.
+    Diverged {
+        /// The store.
+        replica: StoreName,
+        /// Size of these writes in the stream.
+        bytes: u64,
+    },
     /// A full synchronisation has ended: the store has received all keys of its primary.
     Synced {
         /// Host and port of the primary.
@@ -124,6 +133,8 @@ pub(crate) struct Replication {
     pub role_after_exec: Option<Option<(String, u16)>>,
     /// Whether the replicas must be asked for their offsets, because a client is blocked in `WAIT`.
     wants_offsets: bool,
+    /// While every change must be confirmed at once: the offset after the last request.
+    pub asked_offset: Option<u64>,
     pub waits: Vec<ReplicaWait>,
     /// Whether replicas have sent offsets that are not handled yet.
     pub has_offsets: bool,
@@ -159,6 +170,7 @@ impl Replication {
             guards: Guards::default(),
             role_after_exec: None,
             wants_offsets: false,
+            asked_offset: None,
             waits: Vec::new(),
             has_offsets: false,
             link: None,
@@ -220,6 +232,26 @@ impl Replication {
         Some(stream)
     }
 
+    /// Reports a store whose offset lies beyond the end of the former stream.
+    pub fn note_divergence(&mut self, replica: StoreName, id: &[u8], offset: u64) {
+        if let Some((former, end)) = &self.former
+            && id == former.as_bytes()
+            && offset > *end
+        {
+            self.events.push_back(ReplicationEvent::Diverged { replica, bytes: offset - end });
+        }
+    }
+
+    /// Whether any replica needs a `PING` in the stream. Another store does not, because its node watches the connection.
+    fn has_ping_listeners(&self) -> bool {
+        self.replicas.values().any(|replica| replica.store.is_none())
+    }
+
+    /// Whether the keys are exactly those of the stream at its present offset.
+    pub fn fits_stream(&self, is_loading: bool) -> bool {
+        !(self.replaces_files && is_loading) && self.link.as_ref().is_none_or(|it| it.can_continue)
+    }
+
     /// Gives the stream a new id when this store becomes a primary. The former id stays valid up to the current offset.
     fn change_id(&mut self) {
         let id = new_id(&mut self.rng);
@@ -262,7 +294,7 @@ impl StoreState {
 
     /// Switches the store's recording of changes on or off. Recording is on only if the append-only file or the replication
     /// stream needs the changes.
-    fn update_recording(&mut self) {
+    pub(crate) fn update_recording(&mut self) {
         let is_needed = self.persistence.sync.is_some() || self.replication.writes_stream();
         self.keyspace.record_log(is_needed);
     }
@@ -282,21 +314,26 @@ impl StoreState {
         if present == primary.as_ref().map(|(host, port)| (host, *port)) && !has_stopped {
             return;
         }
+        self.change_role(primary.map(|(host, port)| (host, port, Upstream::Address)));
+    }
+
+    /// Leaves the present primary or replicas. Then follows `primary`, or becomes one.
+    pub(crate) fn change_role(&mut self, primary: Option<(String, u16, Upstream)>) {
         self.flush_log();
         self.replication.link_requests.push_back(LinkRequest::Close);
         // Disconnects this store's replicas, so that they reconnect and learn the new id of the stream.
         self.killed.extend(self.replication.replicas.keys());
+        self.replication.replicas.retain(|_, replica| replica.store.is_none());
         let now = self.now.instant;
         let has_partial_keys = self.replication.replaces_files && self.keyspace.is_loading;
         // Whether the store's keys match a known offset of the stream, as a partial synchronisation
         // requires. False before the first synchronisation, after an incomplete RDB file, and after
         // damaged or unsupported data.
-        let fits_stream = !has_partial_keys
-            && self.replication.link.as_ref().is_none_or(|link| link.can_continue);
+        let fits_stream = self.replication.fits_stream(self.keyspace.is_loading);
         match primary {
-            Some((host, port)) => {
+            Some((host, port, upstream)) => {
                 let can_continue = self.replication.backlog.is_active && fits_stream;
-                self.replication.link = Some(Link::new(host, port, now, can_continue));
+                self.replication.link = Some(Link::new((host, port, upstream), now, can_continue));
                 self.keyspace.is_replica = true;
                 self.end_blocking();
             }
@@ -349,6 +386,9 @@ impl Store {
     pub(crate) fn continue_replication(&mut self, former: &Self) {
         let StoreState { replication, cluster, .. } = &former.state;
         self.state.replication.login = replication.login.clone();
+        if former.state.shard().is_some() {
+            return;
+        }
         let present = replication.link.as_ref().map(|link| (link.host.clone(), link.port));
         let next = cluster.as_ref().and_then(|member| member.next_role.clone());
         self.state.follow(next.unwrap_or(present));
@@ -409,7 +449,7 @@ impl Store {
     /// Time at which replication next has work to do. The store must begin a turn by then.
     pub(crate) fn replication_deadline(&self) -> Option<Instant> {
         let replication = &self.state.replication;
-        let has_listeners = replication.writes_stream() && !replication.replicas.is_empty();
+        let has_listeners = replication.writes_stream() && replication.has_ping_listeners();
         let ping = has_listeners.then_some(replication.next_ping);
         let wait = replication.waits.iter().filter_map(|wait| wait.until).min();
         let link = replication.link.as_ref().and_then(Link::deadline);

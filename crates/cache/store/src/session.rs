@@ -125,6 +125,8 @@ pub(crate) struct Session {
     pub tracking: Option<Box<TrackingOptions>>,
     /// Whether the client is a replica that has requested the replication stream.
     pub is_replica: bool,
+    /// The store at the other end, if its node has proved that it belongs to the cluster.
+    pub store: Option<shards::StoreName>,
     /// Whether the connection has ended while its script was running.
     pub is_disconnected: bool,
     closing: bool,
@@ -158,6 +160,7 @@ impl Session {
             replies: Replies::On,
             tracking: None,
             is_replica: false,
+            store: None,
             is_disconnected: false,
             closing: false,
             asking: Asking::default(),

@@ -5,6 +5,7 @@
 //! no buffers.
 
 use crate::{
+    DEFAULT_USER,
     input::Scratch,
     scripts::ScriptSettings,
     session::{Session, Waits},
@@ -12,7 +13,7 @@ use crate::{
 };
 use base::{Budget, Duration, Instant, Now, Reservation, Rng};
 use edge::CacheStatus;
-use keyspace::{ClientId, EvictionPolicy, Keyspace, Reply, SMALL_REPLY_BYTES_MAX};
+use keyspace::{ClientId, EvictionPolicy, Keyspace, Reply, Rights, SMALL_REPLY_BYTES_MAX};
 use std::{
     collections::{BTreeSet, VecDeque},
     mem,
@@ -96,6 +97,16 @@ impl Store {
         client
     }
 
+    /// Adds a connection from another store of the cluster. It needs no login.
+    pub fn connect_store(&mut self, store: shards::StoreName, remote: &str) -> ClientId {
+        let client = self.connect(remote, "");
+        if let Some(Some(session)) = self.state.sessions.get_mut(&client) {
+            (session.store, session.user) = (Some(store), Some(DEFAULT_USER.into()));
+            session.caller.rights = Rights::all();
+        }
+        client
+    }
+
     /// Removes a connection that has ended.
     pub fn disconnect(&mut self, client: ClientId) {
         self.paused.remove(&client);
@@ -153,6 +164,7 @@ impl Store {
         self.discard_output();
         self.state.now = now;
         self.state.has_pause_ended |= mem::take(&mut self.state.scripts.gives_way);
+        self.state.follow_lease();
         if self.state.scripts.running.is_some() {
             self.continue_script(now);
         } else {
@@ -193,7 +205,8 @@ impl Store {
         let loses_keys =
             self.state.cluster.as_ref().is_some_and(|member| !member.lost_slots.is_empty());
         let is_behind = self.is_running_script() || self.state.tracking.is_full() || loses_keys;
-        if is_behind || self.state.scripts.gives_way {
+        let must_report = self.state.shard().is_some_and(|shard| shard.wants_report);
+        if is_behind || self.state.scripts.gives_way || must_report {
             return Some(self.state.now.instant);
         }
         let pause = self.state.pauses.values().map(|pause| pause.until).min();

@@ -22,6 +22,8 @@ pub enum Reply {
     Cluster(membership::Reply),
     /// Reply about locks.
     Lock(lock::Reply),
+    /// Reply about the shards of the cache.
+    Shards(shards::Reply),
     /// Current freshness of the views. It can be lower than requested.
     Fresh(Freshness),
     /// Reply to `Explain`.
@@ -188,6 +190,7 @@ impl Reply {
             | Self::ClientCounts { .. }
             | Self::Moved { .. }
             | Self::Cluster(_)
+            | Self::Shards(_)
             | Self::Status(_)
             | Self::Host(_) => None,
         }

@@ -18,6 +18,8 @@ pub enum Request {
     Cluster(membership::Request),
     /// Request about locks.
     Lock(lock::Request),
+    /// Request about the shards of the cache.
+    Shards(shards::Request),
     /// Replies once the views are as fresh as demanded, or as fresh as they can be in time.
     Fresh(Demand),
     /// The newest events about a subject in the journals of all nodes.
@@ -99,7 +101,7 @@ impl Request {
             Self::Naming(_) | Self::Config(_) | Self::Access(_) | Self::Lock(_) => {
                 RequestKind::Plane
             }
-            Self::Cluster(_) => RequestKind::Membership,
+            Self::Cluster(_) | Self::Shards(_) => RequestKind::Membership,
             Self::Fresh(_) | Self::Backup => RequestKind::Read,
             Self::Explain { .. }
             | Self::Journal { .. }

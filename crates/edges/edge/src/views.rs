@@ -152,6 +152,8 @@ pub trait Views {
 
     /// The members of the cluster; `None` while the node starts.
     fn cluster(&self) -> Option<Arc<membership::View>>;
+    /// The caches of the mode `auto`.
+    fn shards(&self) -> Arc<shards::View>;
     /// Freshness of the views for a client that has read up to `seen`, or `None` if the requested level needs a
     /// [`crate::Request::Fresh`]. The level `Stale` never needs that request.
     fn freshness(&self, now: Now, wanted: Consistency, seen: LogIndex) -> Option<Freshness>;

@@ -2,11 +2,12 @@
 //!
 //! A store consists of the three machines that `server` drives: `store::StoreHost`, `store::DiskWorker` and `store::BusHost`.
 //! This module gives them sockets, a disk and time, and decides nothing for them. Stores share the faults of their machine, and
-//! check passwords with its node.
+//! check passwords with its node. In the mode `auto` they have no bus, and take their orders from that node (`auto.rs`).
 //!
 //! Clients append unique numbers to lists. The reply to `RPUSH` tells the position of the number, so every copy of a list can
 //! be checked by itself. The module `laws` has the guarantees. `cargo xtask mutate` plants bugs in the stores' code to test them.
 
+mod auto;
 mod bus;
 mod clients;
 mod directory;
@@ -42,6 +43,10 @@ pub struct CacheLayout {
     pub stores_per_machine: usize,
     pub clients: usize,
     pub persist: Persist,
+    /// Whether the stores keep files. Otherwise a restarted store is empty.
+    pub has_files: bool,
+    /// `Some` for the mode `auto`, in which the nodes place the shards.
+    pub auto: Option<shards::Policy>,
     /// Whether clients and replicas log in.
     pub login: bool,
     /// Whether the clock of a store counts while it is suspended, as `CLOCK_BOOTTIME` does.
@@ -56,6 +61,8 @@ impl Default for CacheLayout {
             stores_per_machine: 1,
             clients: 6,
             persist,
+            has_files: true,
+            auto: None,
             login: false,
             counts_suspension: true,
         }
@@ -124,6 +131,7 @@ impl World {
         let clients = (0..layout.clients).map(|_| CacheClient::default()).collect();
         world.cache = Cache { layout, stores, clients, ..Cache::default() };
         (0..layout.machines).for_each(|machine| world.stay_down(machine));
+        layout.auto.into_iter().for_each(|policy| world.set_cache_policy(policy));
         (0..layout.clients).for_each(|client| world.wake_cache_client_in(client, NODE_TIMEOUT));
         world
     }

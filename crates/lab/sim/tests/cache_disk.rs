@@ -318,3 +318,18 @@ fn import_of_incomplete_log_leaves_the_original() {
         assert_eq!(directory.read("appendonly.aof"), log);
     }
 }
+
+/// A killed process leaves the end of its log in the page cache. The next one appends a new log after it.
+#[test]
+fn power_loss_after_a_kill_leaves_no_hole() {
+    for seed in testkit::seeds(0..20) {
+        let (directory, mut rng) = (SimDirectory::new(seeded(seed)), seeded(seed));
+        let mut writer =
+            aof::Recovery::begin(Arc::new(directory.clone())).and_then(|it| it.finish(1));
+        let set = b"*3\r\n$3\r\nset\r\n$4\r\nkey0\r\n$1\r\n1\r\n";
+        writer.as_mut().expect("an empty disk").append(set).expect("room");
+        let mut machine = Machine::start(&directory, Now::START, rng.fork()).expect("a whole log");
+        directory.restart();
+        machine.restart().expect("no damage");
+    }
+}

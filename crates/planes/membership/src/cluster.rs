@@ -66,6 +66,8 @@ pub struct Cluster {
     pub(crate) last_seen: BTreeMap<NodeId, LastSeen>,
     /// Live voters from which this node receives nothing, as published in its gossip record.
     pub(crate) unreachable: Vec<NodeId>,
+    /// The last `Input::Announce`.
+    pub(crate) announcement: Vec<u8>,
     pub(crate) duplicates: BTreeMap<NodeId, HybridTime>,
     /// Nodes reported as alive to the naming plane.
     pub(crate) alive: BTreeMap<NodeId, AliveNode>,
@@ -129,6 +131,7 @@ impl Cluster {
             strangers: Strangers::default(),
             last_seen: BTreeMap::new(),
             unreachable: Vec::new(),
+            announcement: Vec::new(),
             duplicates: BTreeMap::new(),
             alive: BTreeMap::new(),
             replicated: ReplicatedState::default(),
@@ -180,6 +183,7 @@ impl Cluster {
             Input::Restore(rows) => self.restore(&rows),
             Input::Reset => self.replicated = ReplicatedState::default(),
             Input::DiskDegraded(why) => self.hand_over(why),
+            Input::Announce(bytes) => self.announce(bytes),
             Input::Leave => self.leave(),
             Input::Wake => self.wake(),
         }

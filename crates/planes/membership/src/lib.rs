@@ -125,6 +125,7 @@ pub use gossip::{Address, Protocols, State};
 pub use identity::{IDENTITY_BYTES_MAX, Identity};
 pub use introduction::{INTRODUCTION_BYTES_MAX, Introduction, LinkRefusal};
 pub use links::LINKS_MAX;
+pub use liveness::ANNOUNCEMENT_BYTES_MAX;
 pub use membership::VOTERS_MAX;
 pub use message::{Body, Forming, MESSAGE_BYTES_MAX, Message};
 pub use names::{NAME_CHARS_MAX, Names, check_name};

@@ -42,7 +42,26 @@ pub(crate) fn started_ms(description: &Description) -> Option<u64> {
     Some(u64::from_le_bytes((*fact.value).try_into().ok()?))
 }
 
+/// An announcement is split into the facts with the keys from this one on.
+const ANNOUNCEMENT_FACTS: u16 = 16;
+/// Maximum size of an announcement. It takes all facts that this plane does not need.
+pub const ANNOUNCEMENT_BYTES_MAX: usize = (gossip::FACTS_LEN_MAX - 2) * gossip::FACT_BYTES_MAX;
+
+pub(crate) fn announcement(description: &Description) -> Vec<u8> {
+    let facts = description.facts.iter().filter(|fact| fact.key >= ANNOUNCEMENT_FACTS);
+    facts.flat_map(|fact| fact.value.iter().copied()).collect()
+}
+
 impl Cluster {
+    pub(crate) fn announce(&mut self, bytes: Vec<u8>) {
+        assert!(
+            bytes.len() <= ANNOUNCEMENT_BYTES_MAX,
+            "an announcement is checked where it is made"
+        );
+        (self.announcement, self.view_is_old) = (bytes, true);
+        self.gossip_step(gossip::Input::SetLocal(self.description()));
+    }
+
     /// Starts gossip once the node belongs to a cluster.
     pub(crate) fn start_gossip(&mut self, cluster: ClusterId) {
         let generation = Generation(self.me.generation.0);
@@ -77,6 +96,8 @@ impl Cluster {
         addresses.extend(self.settings.api.clone());
         let facts =
             [started_fact(self.started_ms)].into_iter().chain(unreachable_fact(&self.unreachable));
+        let parts = (ANNOUNCEMENT_FACTS..).zip(self.announcement.chunks(gossip::FACT_BYTES_MAX));
+        let facts = facts.chain(parts.map(|(key, part)| Fact { key, value: part.into() }));
         let (roles, protocols) = (Roles(0), self.me.protocols);
         Description { addresses, roles, protocols, facts: facts.collect() }
     }

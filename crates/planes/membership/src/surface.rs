@@ -63,6 +63,8 @@ pub enum Input {
     Reset,
     /// The disk is full or slow, so another node should lead. The text is the reason, for operators.
     DiskDegraded(&'static str),
+    /// Put these bytes of another plane into the gossip record of this node: at most [`crate::ANNOUNCEMENT_BYTES_MAX`].
+    Announce(Vec<u8>),
     /// Leave the cluster for a planned stop.
     Leave,
     /// The deadline has passed.

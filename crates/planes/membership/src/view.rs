@@ -2,7 +2,8 @@
 
 use crate::{
     Address, Cluster, Formation, Introduction, LinkRefusal, Names, Output, Secret, State, Stranger,
-    TokenId, liveness::started_ms,
+    TokenId,
+    liveness::{announcement, started_ms},
 };
 use base::{HybridTime, NodeId};
 use serde::{Deserialize, Serialize};
@@ -64,6 +65,8 @@ pub struct Member {
     pub is_leader: bool,
     /// Whether the local node has a link to the member. Always true for the local node itself.
     pub is_linked: bool,
+    /// Its last [`crate::Input::Announce`].
+    pub announcement: Vec<u8>,
 }
 
 /// Role of a node in Raft.
@@ -258,6 +261,11 @@ impl Cluster {
             is_self,
             is_leader: self.membership.leader == Some(node),
             is_linked: is_self || self.links.up.contains_key(&node),
+            announcement: if is_self {
+                self.announcement.clone()
+            } else {
+                known.map_or_else(Vec::new, |member| announcement(&member.record.description))
+            },
         }
     }
 }

@@ -21,6 +21,12 @@ impl StoreId {
         Self(bytes)
     }
 
+    /// Creates the id with these bytes.
+    #[must_use]
+    pub fn from_bytes(bytes: [u8; 20]) -> Self {
+        Self(bytes)
+    }
+
     /// Parses 40 lower-case hexadecimal digits. The order of ids is the order of their digits.
     #[must_use]
     pub fn parse(digits: &[u8]) -> Option<Self> {

@@ -213,6 +213,10 @@ impl Host {
             Output::Disk(job) => self.start_disk_job(now, job, ready),
             Output::Notice(what) => self.notice(what),
             Output::Check(check) => self.queue_check(check),
+            Output::Order(store, order) => self.stores.put_order(store, order),
+            Output::Published { except, publications } => {
+                self.pass_published(except, &publications)
+            }
             Output::Links(addresses) => self.set_wanted_links(now, addresses),
             Output::QueryClients { from, id, query } => {
                 self.queue_clients_task(ClientsTask::Query { from, id, query });

@@ -116,6 +116,7 @@ fn lane(input: &Input) -> Lane {
         | Input::Secrets(_)
         | Input::DiskFull(_)
         | Input::IdentityKept
+        | Input::StoreReport(..)
         | Input::Wake => Lane::Vital,
         Input::PeerUp { .. }
         | Input::PeerDown(_)
@@ -132,6 +133,7 @@ fn lane(input: &Input) -> Lane {
         | Input::SlowClient(_)
         | Input::Moving(_)
         | Input::Closed { .. }
+        | Input::Published(..)
         | Input::Leave => Lane::Write,
         Input::ClientsReply { .. } | Input::RegistrationDenied { .. } => Lane::Inspect,
         Input::Request { request, .. } => match request.kind() {

@@ -71,6 +71,7 @@ mod scrape;
 mod session;
 mod signal;
 mod start;
+mod stores;
 mod view;
 mod work;
 
@@ -106,6 +107,7 @@ pub use session::{
 };
 pub use signal::Signal;
 pub use start::{ClusterSettings, Settings, StartError, StartedHost, password};
+pub use stores::PUBLISHED_BYTES_MAX;
 pub use work::{BCRYPT_COST, WORK_LEN_MAX, Work, WorkResult, hash_password};
 
 use base::{ConnectionId, Engine, HybridTime, Instant, NodeId, Now, Rng};
@@ -162,6 +164,7 @@ pub struct Host {
     pub reloads: ReloadRequests,
     /// Requests of clients to the cache.
     pub cache_requests: CacheRequests,
+    stores: stores::StoreInboxes,
     /// Counts the running backups through its reference count: each running backup holds a clone of this `Arc`.
     backups: Arc<()>,
     /// Whether the preparations of [`Self::leave`] are complete.

@@ -24,6 +24,8 @@ pub const PASSWORD_CHECKS: Limit = Limit::new("password_checks");
 pub const DATAGRAMS: Limit = Limit::new("datagrams");
 /// Backups that a node writes at once.
 pub const BACKUPS: Limit = Limit::new("backups");
+/// Published messages of the cache that wait for a store or for its node.
+pub const CACHE_PUBLISHED: Limit = Limit::new("cache_published");
 
 /// Limits of a host and its parts, fixed at the start.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -106,6 +106,7 @@ mod tests {
             is_self: node == 1,
             is_leader: false,
             is_linked: true,
+            announcement: Vec::new(),
         }
     }
 

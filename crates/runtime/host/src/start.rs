@@ -5,6 +5,7 @@ use crate::{
     interceptor::PassThrough,
     lanes::Lanes,
     links::Links,
+    stores::StoreInboxes,
     view::{Credentials, ServerFacts, ViewStore},
 };
 use base::{Duration, Engine, HybridClock, HybridTime, NodeId, Now, RecoveredLog, Rng, Row};
@@ -59,6 +60,8 @@ pub struct ClusterSettings {
     pub cache: bool,
     /// Whether this node runs stores of a Redis Cluster.
     pub stores: bool,
+    /// Its stores in the mode `auto`.
+    pub shards: Option<shards::NodeStores>,
 }
 
 impl ClusterSettings {
@@ -79,6 +82,7 @@ impl ClusterSettings {
             token: None,
             cache: false,
             stores: false,
+            shards: None,
         }
     }
 }
@@ -178,6 +182,7 @@ impl Host {
             anonymous_clients: Mutex::default(),
             reloads: crate::ReloadRequests::default(),
             cache_requests: crate::CacheRequests::default(),
+            stores: StoreInboxes::new(settings.cluster.shards.as_ref()),
             backups: Arc::default(),
             left: false.into(),
             generated_password: Mutex::default(),
@@ -231,6 +236,9 @@ fn make_node(
     clock_high_water: HybridTime,
 ) -> Result<Node, StartError> {
     let cluster = settings.cluster.clone();
+    let is_alone = cluster.seeds.is_empty() && cluster.token.is_none();
+    let expect = cluster.expect.or(is_alone.then_some(1));
+    let shards = shards::Settings { stores: cluster.shards, expect };
     let cluster = membership::Settings {
         identity,
         name: cluster.name,
@@ -252,6 +260,7 @@ fn make_node(
         naming: settings.naming.clone(),
         config: settings.limits.config,
         access: settings.limits.access,
+        shards,
     };
     let recovered = Recovered { log, clock_high_water };
     Ok(Node::new(settings, now, rng.fork(), recovered))

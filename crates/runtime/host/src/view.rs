@@ -62,6 +62,7 @@ struct PlaneViews {
     grays: RwLock<BTreeMap<ConfigKey, Arc<Grays>>>,
     access: RwLock<Arc<AccessView>>,
     cluster: RwLock<Option<Arc<membership::View>>>,
+    shards: RwLock<Arc<shards::View>>,
     locks: RwLock<BTreeMap<Arc<str>, Arc<lock::View>>>,
 }
 
@@ -146,6 +147,7 @@ impl ViewStore {
             ViewUpdate::Config(update) => self.update_config(update),
             ViewUpdate::Access(view) => *write(&self.planes.access) = view,
             ViewUpdate::Cluster(view) => *write(&self.planes.cluster) = Some(view),
+            ViewUpdate::Shards(view) => *write(&self.planes.shards) = view,
             ViewUpdate::Lock(lock::ViewUpdate::Held(view)) => {
                 write(&self.planes.locks).insert(view.key.clone(), view);
             }
@@ -305,6 +307,22 @@ fn has_vote(view: &membership::View) -> bool {
     voters().any(|member| member.is_self) || voters().count() >= membership::VOTERS_MAX
 }
 
+/// The condition of a node with stores in the mode `auto`. Without a leader, waiting would not help.
+fn shards_check(
+    shards: &shards::View,
+    cluster: Option<&membership::View>,
+) -> Option<ReadinessCheck> {
+    let cluster =
+        cluster.filter(|view| shards.is_starting || shards.nodes.contains_key(&view.me.node))?;
+    let passed = !shards.is_starting || cluster.leader().is_none();
+    let detail = if passed {
+        "its stores have caught up, or there is no leader"
+    } else {
+        "waits for its stores to catch up: until then, a restart of another node could stop a shard"
+    };
+    Some(ReadinessCheck { name: "cache", passed, detail: detail.to_owned() })
+}
+
 impl Views for ViewStore {
     fn state(&self) -> NodePhase {
         if self.draining.load(Ordering::Relaxed) {
@@ -345,7 +363,7 @@ impl Views for ViewStore {
             }
             Some(Formation::Joining { .. } | Formation::Formed { .. }) => None,
         };
-        vec![
+        let mut checks = vec![
             check("cluster", waits.is_none(), "belongs to one", waits.unwrap_or_default()),
             check(
                 "state",
@@ -367,7 +385,9 @@ impl Views for ViewStore {
                 "waits for its vote: until then, a restart of another node could end all writes",
             ),
             check("draining", !draining, "no", "the node is about to stop"),
-        ]
+        ];
+        checks.extend(shards_check(&self.shards(), cluster.as_deref()));
+        checks
     }
 
     fn lock(&self, key: &str) -> Option<Arc<lock::View>> {
@@ -508,6 +528,10 @@ impl Views for ViewStore {
 
     fn access(&self) -> Arc<AccessView> {
         read(&self.planes.access).clone()
+    }
+
+    fn shards(&self) -> Arc<shards::View> {
+        read(&self.planes.shards).clone()
     }
 
     fn cluster(&self) -> Option<Arc<membership::View>> {

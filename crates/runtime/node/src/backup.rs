@@ -8,12 +8,12 @@ use base::{NodeId, Now, Rng, Row};
 
 /// Whether a state table belongs to a backup. Unknown tables, which a newer version wrote, belong to it.
 ///
-/// Two kinds of tables are excluded. The tables of the cluster plane contain removed node ids and the secret keys of
-/// join tokens. The table of lock waiters contains requests that end with their connections.
+/// Three kinds of tables are excluded. The tables of the cluster plane contain removed node ids and the secret keys of
+/// join tokens. The map of the cache names the old nodes. The table of lock waiters contains requests that end with their connections.
 #[must_use]
 pub fn is_backed_up(table: u8) -> bool {
     let (plane, table) = table_of(table);
-    plane != membership::Cluster::NUMBER
+    ![membership::Cluster::NUMBER, shards::Shards::NUMBER].contains(&plane)
         && (plane, table) != (lock::Lock::NUMBER, lock::WAITERS_TABLE)
 }
 
@@ -51,6 +51,7 @@ impl Default for BackupCheck {
             naming: naming::Settings::default(),
             config: config::Settings::default(),
             access: access::Settings::default(),
+            shards: shards::Settings::default(),
         };
         let node = Node::new(settings, Now::START, Rng::from_seed([0; 32]), Recovered::default());
         Self { node, gray_versions: 0, config_changes: 0 }

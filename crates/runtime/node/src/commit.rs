@@ -231,6 +231,7 @@ impl Node {
                 self.notice(Notice::Ready);
                 self.file(Kind::Ready, Subject::Node);
                 self.step_reads(reads::Input::CaughtUp);
+                self.step_shards(shards::Input::CaughtUp);
             }
         }
     }

@@ -149,6 +149,8 @@ pub struct Node {
     now: Now,
     cause: Cause,
     planes: Planes,
+    /// The last view of the members that the shards have received.
+    shown_members: Option<Arc<membership::View>>,
     /// `None` until the state tables are restored and the node belongs to a cluster, because consensus replays the log
     /// onto these tables.
     consensus: Option<consensus::Consensus>,
@@ -269,6 +271,8 @@ impl Node {
                 self.planes.config.step(now, config::Input::Loaded { id, rows });
             }
             Input::Secrets(initial) => self.secrets(initial),
+            Input::StoreReport(store, it) => self.step_shards(shards::Input::Report(store, *it)),
+            Input::Published(store, it) => self.step_shards(shards::Input::Publish(store, it)),
             Input::DiskFull(full) => self.set_disk_full(full),
             Input::Wake => self.wake(),
         }
@@ -315,7 +319,7 @@ impl Node {
 
     fn leave(&mut self) {
         self.planes.naming.step(self.now, naming::Input::Leave);
-        self.step_membership(membership::Input::Leave);
+        self.step_shards(shards::Input::Leave);
     }
 
     fn left(&mut self, done: LeaveStep) {

@@ -29,6 +29,8 @@ pub enum Notice {
     },
     /// The wall clock of a member is right again.
     ClockAgrees { member: NodeId },
+    /// An event of the cache in the mode `auto`.
+    Shards(shards::Notice),
     /// Any other warning.
     Warning(Arc<str>),
 }

@@ -45,6 +45,8 @@ pub enum PeerPayload {
     Query(QueryMessage),
     /// Message about a forwarded write. If it is lost, the write times out at its sender.
     Proposal(ProposalMessage),
+    /// Message about the shards of the cache. May be lost.
+    Shards(shards::Message),
 }
 
 impl PeerPayload {
@@ -54,6 +56,7 @@ impl PeerPayload {
         match self {
             Self::Consensus(message) => message.lane(),
             Self::Cluster(message) => message.lane(),
+            Self::Shards(message) => message.lane(),
             // Urgent, because the reply to a client depends on this message.
             Self::Naming(message) if message.is_awaited() => Lane::Urgent,
             Self::Naming(_) | Self::Proposal(_) | Self::Query(_) => Lane::Bulk,
@@ -68,6 +71,7 @@ impl PeerPayload {
             Self::Proposal(_) => 2,
             Self::Cluster(_) => 3,
             Self::Query(_) => 4,
+            Self::Shards(_) => 5,
         }
     }
 
@@ -88,6 +92,9 @@ impl PeerPayload {
             4 => postcard::from_bytes(bytes)
                 .map(Self::Query)
                 .map_err(|error| format!("a query or its reply: {error}")),
+            5 => postcard::from_bytes(bytes)
+                .map(Self::Shards)
+                .map_err(|error| format!("a message about the cache: {error}")),
             kind => Err(format!("a message of unknown kind {kind}")),
         }
     }
@@ -123,6 +130,7 @@ impl PeerMessage {
             PeerPayload::Cluster(message) => [bytes, message.encode()].concat(),
             PeerPayload::Naming(message) => postcard::to_extend(message, bytes).expect(PLAIN),
             PeerPayload::Proposal(message) => postcard::to_extend(message, bytes).expect(PLAIN),
+            PeerPayload::Shards(message) => postcard::to_extend(message, bytes).expect(PLAIN),
             PeerPayload::Query(message) => postcard::to_extend(message, bytes).expect(PLAIN),
         }
     }
@@ -154,6 +162,7 @@ impl Node {
         self.step_membership(membership::Input::PeerUp { address, peer });
         self.planes.naming.step(self.now, naming::Input::PeerUp(node));
         self.step_proposals(proposals::Input::PeerUp(node));
+        self.step_shards(shards::Input::PeerUp(node));
     }
 
     pub(crate) fn peer_down(&mut self, peer: NodeId) {
@@ -229,6 +238,7 @@ impl Node {
             PeerPayload::Consensus(message) => {
                 self.step_consensus(consensus::Input::Message { from, message });
             }
+            PeerPayload::Shards(message) => self.step_shards(shards::Input::Peer(from, message)),
             PeerPayload::Query(message) => self.query_message(from, message),
             PeerPayload::Naming(message) => {
                 self.planes.naming.step(self.now, naming::Input::Peer { from, message });

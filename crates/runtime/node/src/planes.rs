@@ -9,7 +9,9 @@ mod list;
 mod lock;
 mod membership;
 mod naming;
+mod shards;
 
+pub(crate) use self::shards::PROTOCOL as SHARDS_PROTOCOL;
 pub use list::ViewUpdate;
 pub(crate) use list::{Command, Planes, each_plane};
 
@@ -122,10 +124,11 @@ impl Node {
     /// [whole](Self::is_whole), the published views must equal them. This is for checkers: its time grows with the data.
     #[must_use]
     pub fn views_from_scratch(&self) -> Vec<ViewUpdate> {
-        let Planes { config, access, naming, membership, lock } = &self.planes;
+        let Planes { config, access, naming, membership, lock, shards } = &self.planes;
         let mut views = vec![
             ViewUpdate::Access(access.view().clone()),
             ViewUpdate::Cluster(membership.view_from_scratch().into()),
+            ViewUpdate::Shards(shards.view_from_scratch().into()),
         ];
         views.extend(naming.views_from_scratch().into_iter().map(ViewUpdate::Naming));
         views.extend(config.views_from_scratch().into_iter().map(ViewUpdate::Config));
@@ -139,6 +142,9 @@ impl Node {
         // other planes.
         let first = [::membership::Cluster::NUMBER, ::naming::Naming::NUMBER];
         let mut pumped = self.pump_plane::<::membership::Cluster>();
+        if pumped {
+            self.pass_members_to_shards();
+        }
         pumped |= self.pump_plane::<::naming::Naming>();
         each_plane!(P => if !first.contains(&P::NUMBER) {
             pumped |= self.pump_plane::<P>();

@@ -3,7 +3,10 @@
 //! A new variant gets the newest version, `PROTOCOLS.max`. If that version is already part of a release, increase it
 //! first. The versions of commands are in the files of the planes (`Plane::command_protocol`).
 
-use crate::{Node, PeerPayload, planes::Command};
+use crate::{
+    Node, PeerPayload,
+    planes::{Command, SHARDS_PROTOCOL},
+};
 use edge::Unavailable;
 
 impl PeerPayload {
@@ -15,6 +18,7 @@ impl PeerPayload {
             | Self::Cluster(_)
             | Self::Query(_)
             | Self::Proposal(_) => 1,
+            Self::Shards(_) => SHARDS_PROTOCOL,
         }
     }
 }

@@ -41,6 +41,7 @@ pub struct Settings {
     pub naming: naming::Settings,
     pub config: config::Settings,
     pub access: access::Settings,
+    pub shards: shards::Settings,
 }
 
 /// State that an earlier run left on disk.
@@ -108,6 +109,7 @@ impl Node {
             now,
             cause: Cause::Start,
             planes: Planes::new(&start),
+            shown_members: None,
             consensus: None,
             unstarted: Some(ConsensusStart { settings: consensus, log: recovered.log }),
             secrets: SecretsRequest::NotSent,

@@ -133,9 +133,13 @@ pub enum Input {
     },
     /// Reply to `Output::NeedSecrets`.
     Secrets(InitialSecrets),
+    /// A report of the store with this number.
+    StoreReport(u8, Box<shards::Report>),
+    /// Clients of the store with this number have published these messages.
+    Published(u8, Arc<[shards::Publication]>),
     /// Whether the disk is too full for writes.
     DiskFull(bool),
-    /// Prepare to stop: transfer leadership, hand over the registrations of HTTP clients, and notify the other members.
+    /// Prepare to stop: hand over the shards of the cache, transfer leadership, hand over the registrations of HTTP clients, and notify the other members.
     /// `Output::Left` follows.
     Leave,
     /// The deadline has passed.
@@ -193,6 +197,14 @@ pub enum Output {
         /// That node's id for the query.
         id: QueryId,
         read: NodeRead,
+    },
+    /// Pass an order to the store with this number. It replaces one that the store has not taken yet.
+    Order(u8, Box<shards::Order>),
+    /// Pass published messages to the stores.
+    Published {
+        /// The store that has them already.
+        except: Option<u8>,
+        publications: Arc<[shards::Publication]>,
     },
     /// Keep links to exactly these addresses. Each list replaces the previous one.
     Links(Vec<Address>),

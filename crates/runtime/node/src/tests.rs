@@ -50,7 +50,7 @@ fn published(update: &ViewUpdate) -> Option<String> {
             Some(format!("{} grays of {}", grays.versions.len(), grays.key.data_id))
         }
         ViewUpdate::Access(view) => Some(format!("view of {} users", view.users.len())),
-        ViewUpdate::Cluster(_) => None,
+        ViewUpdate::Cluster(_) | ViewUpdate::Shards(_) => None,
         ViewUpdate::Lock(lock::ViewUpdate::Held(view)) => {
             Some(format!("lock {} by {}", view.key, view.lease.owner))
         }
@@ -66,6 +66,7 @@ fn replied(reply: &Reply) -> String {
         Reply::Config(config::Reply::Outcome(config::Outcome::Published(_))) => "published".into(),
         Reply::Config(config::Reply::Outcome(config::Outcome::Conflicts(_))) => "conflict".into(),
         Reply::Config(reply) => format!("{reply:?}"),
+        Reply::Shards(reply) => format!("{reply:?}"),
         Reply::Access(reply) => format!("{reply:?}"),
         Reply::Cluster(membership::Reply::Outcome(membership::Outcome::Token(_))) => {
             "a token".into()

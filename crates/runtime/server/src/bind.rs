@@ -259,6 +259,7 @@ impl BoundServer {
             }
             _ => address(&host, listener.address.port()),
         });
+        let shards = self.node_stores(&host).await?;
         Ok(host::ClusterSettings {
             name: settings.name.clone(),
             advertise: address(&host, port)?,
@@ -268,8 +269,41 @@ impl BoundServer {
             secret: settings.secret.clone(),
             token: settings.token.clone(),
             cache: self.settings.cache.cluster == CacheCluster::Single && !self.cache.is_empty(),
-            stores: self.settings.cache.cluster == CacheCluster::Manual,
+            stores: self.settings.cache.cluster == CacheCluster::Manual || shards.is_some(),
+            shards,
         })
+    }
+
+    /// The stores as clients reach them, in the mode `auto`. `host` is the advertised host of the node.
+    async fn node_stores(&self, host: &str) -> Result<Option<shards::NodeStores>, StartError> {
+        let CacheSettings { cluster, bus, shards, .. } = &self.settings.cache;
+        let Some(first) = self.cache.first().filter(|_| *cluster == CacheCluster::Auto) else {
+            return Ok(None);
+        };
+        let mut ip =
+            bus.announced_ip.or(Some(first.address.ip()).filter(|ip| !ip.is_unspecified()));
+        if ip.is_none() {
+            // A name of a starting pod may not resolve yet.
+            let resolved = lookup_host((host, 0)).await.ok().and_then(|mut all| all.next());
+            ip = Some(match resolved {
+                Some(address) => address.ip(),
+                None => detect_own_ip(None, &self.settings.cluster.join).await,
+            });
+        }
+        let port = |(listener, number): (&CacheListener, _)| {
+            bus.of_store(number).announced_port.unwrap_or(listener.address.port())
+        };
+        let stores = shards::NodeStores {
+            cache: shards.name.clone(),
+            zone: shards.zone.clone(),
+            ip,
+            hostname: bus.announced_hostname.as_str().into(),
+            ports: self.cache.iter().zip(StoreNumber::all(u16::MAX)).map(port).collect(),
+            policy: shards.policy,
+        };
+        let problem = "it is too long: set a shorter announce_hostname in [cache]".to_owned();
+        let too_long = StartError::System { resource: "a host name for the cache", problem };
+        if stores.fit() { Ok(Some(stores)) } else { Err(too_long) }
     }
 }
 

@@ -32,5 +32,7 @@ pub const PEER_HANDSHAKES: Limit = Limit::new("peer_handshakes");
 pub const PEER_HANDSHAKE_TIMEOUT: Limit = Limit::new("peer_handshake_timeout");
 /// Time for a peer to receive sent data.
 pub const PEER_STALL: Limit = Limit::new("peer_stall");
+/// Connections from the stores of other nodes.
+pub const STORE_CONNECTIONS: Limit = Limit::new("store_connections");
 /// Bytes of a frame between nodes.
 pub const PEER_FRAME: Limit = Limit::new("peer_frame");

@@ -7,6 +7,7 @@ use access::Denial;
 use base::NodeId;
 use host::{Denials, Host, MemberNotice, Notice, Signal};
 use membership::Names;
+use shards::Cause;
 use std::{
     os::unix::fs::{MetadataExt, PermissionsExt},
     path::Path,
@@ -129,6 +130,44 @@ fn log_notices(notices: Vec<Notice>, names: &Names) {
     }
 }
 
+fn log_shards(notice: shards::Notice, names: &Names) {
+    let name = |store: shards::StoreName| store.describe(|node| names.of(node));
+    match notice {
+        shards::Notice::Promoted { shard, epoch, primary, former } => {
+            let (cause, primary, former) = (primary.cause, name(primary.store), former.map(name));
+            match cause {
+                Cause::First => tracing::info!(shard, %epoch, primary, "shard started"),
+                Cause::Handover => {
+                    tracing::info!(shard, %epoch, primary, former, "shard handed over")
+                }
+                Cause::Failover => {
+                    tracing::warn!(shard, %epoch, primary, former, "shard failed over")
+                }
+                Cause::Loss => tracing::error!(
+                    shard, %epoch, primary, former,
+                    "shard restarted from a store that lacks keys: acknowledged writes may be lost"
+                ),
+            }
+        }
+        shards::Notice::Waiting { shard, stores } => {
+            let stores = stores.into_iter().map(name).collect::<Vec<_>>().join(",");
+            tracing::warn!(
+                shard,
+                stores,
+                "shard has no primary, because only these stores can have its keys: start them, or run \
+                 `trine cache promote {shard} --accept-loss`"
+            );
+        }
+        shards::Notice::Planned(step) => {
+            tracing::info!(step = step.describe(|node| names.of(node)), "cache step begun");
+        }
+        shards::Notice::PublicationsDropped(node) => tracing::warn!(
+            member = names.of(node),
+            "published messages of the cache dropped: this node receives them too slowly"
+        ),
+    }
+}
+
 fn log_notice(notice: Notice, names: &Names) {
     match notice {
         Notice::Ready => tracing::info!("node ready"),
@@ -145,6 +184,7 @@ fn log_notice(notice: Notice, names: &Names) {
         Notice::ClockAgrees { member } => {
             tracing::info!(%member, member_name = names.get(member), "clock correct again")
         }
+        Notice::Shards(notice) => log_shards(notice, names),
         Notice::Warning(reason) => tracing::warn!(%reason, "cluster warning"),
     }
 }

@@ -30,6 +30,8 @@
 //! configured, TLS verifies them, and the proofs are exchanged nevertheless. They use the cluster
 //! secret, or a public placeholder if no secret is configured.
 //!
+//! A replica of the cache reaches its primary through the same handshake, up to the proofs (`stores.rs`).
+//!
 //! # Not included
 //! Separate keys for parts of the protocol: an authenticated node can send every message.
 
@@ -41,6 +43,7 @@ pub(crate) mod listener;
 mod log;
 mod proof;
 mod socket;
+pub(crate) mod stores;
 mod tls;
 
 use crate::{Limits, clock::Clock, limits, settings::cluster::placeholder_secret};
@@ -66,6 +69,7 @@ pub(crate) struct PeerContext {
     handshakes_max: usize,
     handshake_timeout: Duration,
     stall_timeout: Duration,
+    pub(crate) stores: Arc<stores::LocalStores>,
 }
 
 impl PeerContext {
@@ -86,6 +90,7 @@ impl PeerContext {
             handshakes_max: limits.peer_handshakes_max,
             handshake_timeout: limits.peer_handshake_timeout,
             stall_timeout: limits.peer_stall_timeout,
+            stores: Arc::default(),
         }
     }
 

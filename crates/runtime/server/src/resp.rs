@@ -12,6 +12,7 @@ mod connection;
 mod disk;
 mod metrics;
 mod migrations;
+mod node_mail;
 mod notices;
 mod operators;
 mod primary;
@@ -20,7 +21,6 @@ mod store_thread;
 mod task;
 mod turn_meter;
 
-pub(crate) use bus::ClusterMember;
 pub(crate) use metrics::CacheMetrics;
 pub(crate) use operators::pass_operator_requests;
 pub(crate) use store_thread::{CacheListener, FileSettings, StoreContext, StoreThread};
@@ -28,7 +28,12 @@ pub(crate) use task::{CacheState, CacheTask, StoreAccess};
 
 use crate::{Auth, Plaintext, Settings};
 use edge::{CacheReply, CacheRequest};
-use std::sync::{Arc, mpsc};
+use std::{
+    net::SocketAddr,
+    os::unix::net::UnixStream,
+    sync::{Arc, mpsc},
+    task::Wake,
+};
 use store::Input;
 
 /// Settings that can change while a store runs.
@@ -59,6 +64,8 @@ pub(crate) enum Mail {
     Settings(StoreSettings),
     /// Request of an operator, and where to send the reply.
     Request(CacheRequest, tokio::sync::oneshot::Sender<CacheReply>),
+    /// A connection from another store, whose node has this address.
+    Store(shards::StoreName, SocketAddr, UnixStream),
     /// Close all connections and end the thread.
     Stop,
 }
@@ -80,5 +87,11 @@ impl Mailbox {
         if self.sender.send(mail).is_ok() {
             let _ = self.waker.wake();
         }
+    }
+}
+
+impl Wake for Mailbox {
+    fn wake(self: Arc<Self>) {
+        let _ = self.waker.wake();
     }
 }

@@ -191,10 +191,13 @@ impl BoundServer {
         let peer_log = Arc::new(PeerLog::default());
         let peers =
             PeerContext::new(host.clone(), clock, dialer, tls, peer_log.clone(), &settings.limits);
-        span.in_scope(|| server.spawn_peer_tasks(peers, peer, settings.listen.peer, &phase));
+        span.in_scope(|| {
+            server.spawn_peer_tasks(peers.clone(), peer, settings.listen.peer, &phase)
+        });
         let permits = ConnectionPermits::new(&settings.limits);
         server.spawn_name_server(dns, &permits, &phase);
-        let store_settings = server.start_cache(cache, &settings, &client_tls, &permits, &phase);
+        let store_settings =
+            server.start_cache(cache, &settings, (&client_tls, &permits), &peers, &phase);
         let shared = SharedState {
             stores: server.stores.iter().map(|store| store.metrics.clone()).collect(),
             tls: client_tls,

@@ -13,6 +13,7 @@ pub(crate) mod limits;
 pub(crate) mod live;
 mod nacos;
 mod row;
+pub(crate) mod shards;
 pub(crate) mod stores;
 mod table;
 

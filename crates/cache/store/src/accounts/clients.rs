@@ -41,7 +41,9 @@ impl Store {
         let mut known: BTreeMap<Arc<str>, Option<Arc<Rights>>> = BTreeMap::new();
         let mut sessions = mem::take(&mut self.state.sessions);
         for session in sessions.values_mut().flatten() {
-            let Some(user) = &session.user else { continue };
+            let Some(user) = session.user.as_ref().filter(|_| session.store.is_none()) else {
+                continue;
+            };
             // If no login is required, clients start as the default user and keep all rights.
             if !self.state.facts.login && &**user == DEFAULT_USER {
                 continue;

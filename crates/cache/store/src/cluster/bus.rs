@@ -47,6 +47,16 @@ impl ClusterView {
         Arc::new(view)
     }
 
+    /// Creates a view without a lease, for a map that the node has sent.
+    pub(crate) fn of_map(map: SlotMap, number: u64) -> Arc<Self> {
+        let slots_len = if map.primary.is_none() { map.shard_slots().len() } else { 0 };
+        Arc::new(Self { map, slots_len, number, version: 0, lease_end: AtomicU64::default() })
+    }
+
+    pub(crate) fn set_lease(&self, end: Instant) {
+        self.lease_end.store(end.as_nanos(), Ordering::Release);
+    }
+
     fn update_lease(&self, bus: &Bus) {
         let end = bus.write_lease().map_or(0, Instant::as_nanos);
         if bus.slot_map_version() == self.version {

@@ -1,10 +1,11 @@
 //! State that a store keeps as a member of a cluster.
 
-use super::{ClusterBus, ClusterView};
+use super::{ClusterBus, ClusterView, shard::ShardMember};
 use crate::{Store, state::StoreState};
 use base::{Instant, Now};
-use keyspace::{ClientId, KeyLocation, command::Command};
-use slots::{Keys, SLOTS, ShardNode, SlotSet};
+use keyspace::{ClientId, CommandError, KeyLocation, command::Command};
+use shards::StoreName;
+use slots::{Bus, ClusterInfo, Keys, NodeDescription, SLOTS, Shard, ShardNode, SlotSet};
 use std::sync::Arc;
 
 /// Form in which redirects and `CLUSTER SLOTS` give the address of a store. The variants are the values of Redis's
@@ -47,9 +48,27 @@ pub(crate) fn ip(node: &ShardNode) -> String {
     node.address.ip.map_or_else(String::new, |ip| ip.to_string())
 }
 
+/// The kind of cluster that a store belongs to.
+#[derive(Clone)]
+pub enum Membership {
+    /// The mode `manual`: a Redis Cluster with this bus.
+    Bus(Arc<ClusterBus>),
+    /// The mode `auto`, in which the store has this name.
+    Shards(StoreName),
+}
+
+/// The source of slot map, lease and role.
+pub(crate) enum Authority {
+    Bus(Arc<ClusterBus>),
+    Node(Box<ShardMember>),
+}
+
+/// Answer to commands that need a cluster bus.
+const NO_BUS: &str = "ERR Trine assigns the slots and roles of this cache itself: see `trine cache plan` and `trine cache failover`";
+
 /// The store as a member of a cluster.
 pub(crate) struct Member {
-    pub bus: Arc<ClusterBus>,
+    pub authority: Authority,
     pub view: Arc<ClusterView>,
     pub endpoint: PreferredEndpoint,
     /// Sequence number of the last `CLUSTER` command that has run on the bus.
@@ -70,6 +89,56 @@ pub(crate) struct Member {
 }
 
 impl Member {
+    /// The cluster bus. In the mode `auto` there is none, and the result is the error for the client.
+    pub fn bus(&self) -> Result<&Arc<ClusterBus>, CommandError> {
+        match &self.authority {
+            Authority::Bus(bus) => Ok(bus),
+            Authority::Node(_) => Err(NO_BUS.into()),
+        }
+    }
+
+    /// The state of the mode `auto`.
+    pub fn shard(&self) -> Option<&ShardMember> {
+        match &self.authority {
+            Authority::Bus(_) => None,
+            Authority::Node(shard) => Some(shard),
+        }
+    }
+
+    /// Content of `CLUSTER NODES`.
+    pub fn nodes(&self) -> Vec<NodeDescription> {
+        match &self.authority {
+            Authority::Bus(bus) => bus.read(Bus::nodes),
+            Authority::Node(shard) => shard.topology.nodes(),
+        }
+    }
+
+    /// Content of `CLUSTER SHARDS`.
+    pub fn shards(&self) -> Vec<Shard> {
+        match &self.authority {
+            Authority::Bus(bus) => bus.read(Bus::shards),
+            Authority::Node(shard) => shard.topology.shards(),
+        }
+    }
+
+    /// Content of `CLUSTER INFO`.
+    pub fn info(&self) -> ClusterInfo {
+        match &self.authority {
+            Authority::Bus(bus) => bus.read(Bus::info),
+            Authority::Node(shard) => shard.topology.info(),
+        }
+    }
+
+    /// Whether a read of an own slot is allowed. With a bus, as in Redis, it always is.
+    pub fn may_read(&self, now: Instant) -> bool {
+        self.shard().is_none() || self.view.has_lease(now)
+    }
+
+    /// Whether writes need a replica, and there is none.
+    pub fn lacks_replica(&self) -> bool {
+        self.shard().is_some_and(ShardMember::lacks_replica)
+    }
+
     /// Fast check whether this store can run a command. It succeeds if the command has one key, and this store serves the
     /// key's slot. A write also needs a valid write lease. If the result is false, the caller does the full check.
     pub fn serves(
@@ -81,7 +150,11 @@ impl Member {
     ) -> bool {
         command.has_one_key
             && self.view.map.serves(at.slot)
-            && (!command.is_write || self.begin_write(client, now))
+            && if command.is_write {
+                !self.lacks_replica() && self.begin_write(client, now)
+            } else {
+                self.may_read(now)
+            }
     }
 
     /// Whether the slot of a sharded channel belongs to this store or to its primary. If so, subscriptions to the channel
@@ -99,12 +172,13 @@ impl Member {
         now: Now,
         command: slots::Command,
         keys: Keys,
-    ) -> Result<bool, slots::CommandError> {
-        let (result, number) = self.bus.run(now, command, keys);
+    ) -> Result<bool, CommandError> {
+        let bus = self.bus()?.clone();
+        let (result, number) = bus.run(now, command, keys);
         self.last_command = number;
         self.commanders.push(client);
-        self.view = self.bus.view();
-        result
+        self.view = bus.view();
+        result.map_err(|error| CommandError::Other(format!("ERR {error}").into()))
     }
 
     /// Lost slots whose keys must be deleted. Always empty on a replica, because replication replaces all its keys anyway.
@@ -161,20 +235,32 @@ impl StoreState {
     /// Tells the cluster bus which slots contain keys. Called after the store has loaded its files, because the files may contain
     /// keys of slots that the store does not own.
     pub fn adopt_slots(&self) {
-        let Some(member) = &self.cluster else { return };
+        let Some(bus) = self.bus() else { return };
         let slots = (0..SLOTS as u16).filter(|slot| self.keyspace.slot_len(*slot) > 0).collect();
         let now = self.now;
-        member.bus.change(|bus| bus.adopt_keys(now, &slots));
+        bus.change(|bus| bus.adopt_keys(now, &slots));
+    }
+
+    /// The cluster bus, if the store has one.
+    pub fn bus(&self) -> Option<&Arc<ClusterBus>> {
+        self.cluster.as_ref()?.bus().ok()
     }
 }
 
 /// Functions for a store in a cluster.
 impl Store {
     /// Makes the store a member of a cluster.
-    pub fn join_cluster(&mut self, bus: Arc<ClusterBus>, endpoint: PreferredEndpoint) {
-        let view = bus.view();
+    pub fn join_cluster(&mut self, membership: Membership, endpoint: PreferredEndpoint) {
+        let (view, authority) = match membership {
+            Membership::Bus(bus) => (bus.view(), Authority::Bus(bus)),
+            Membership::Shards(name) => {
+                let shard = ShardMember::new(name, &self.state.facts.run_id);
+                let view = ClusterView::of_map(shard.topology.slot_map(false), 0);
+                (view, Authority::Node(Box::new(shard)))
+            }
+        };
         let member = Member {
-            bus,
+            authority,
             view,
             endpoint,
             last_command: 0,
@@ -208,20 +294,45 @@ impl Store {
     /// Whether the store may still acknowledge writes that it has already run. Always true outside a cluster.
     #[must_use]
     pub fn has_write_lease(&self, now: Instant) -> bool {
-        self.state.cluster.as_ref().is_none_or(|member| member.view.has_lease(now))
-    }
-
-    /// Clients that have changed the cluster in this turn. Their replies must wait until the changes are durable.
-    pub fn take_cluster_commanders(&mut self) -> Vec<ClientId> {
-        let member = self.state.cluster.as_mut();
-        member.map(|member| std::mem::take(&mut member.commanders)).unwrap_or_default()
-    }
-
-    /// Returns two counts of `CLUSTER` commands: those that have run on the bus, and those whose changes are durable.
-    /// Commands that were refused by the bus or changed nothing count too.
-    #[must_use]
-    pub fn cluster_commands(&self) -> (u64, u64) {
         let member = self.state.cluster.as_ref();
-        member.map_or((0, 0), |member| (member.last_command, member.commands_done))
+        member.is_none_or(|member| member.view.has_lease(now) && !member.lacks_replica())
     }
+
+    /// The clients whose replies of this turn must wait for the barrier: those that have changed the cluster, or the
+    /// `writers` if writes wait for replicas.
+    pub fn take_barred(&mut self, writers: &[ClientId]) -> Vec<ClientId> {
+        let Some(member) = &mut self.state.cluster else { return Vec::new() };
+        match &member.authority {
+            Authority::Bus(_) => std::mem::take(&mut member.commanders),
+            Authority::Node(shard) if shard.awaits_replicas() => writers.to_vec(),
+            Authority::Node(_) => Vec::new(),
+        }
+    }
+
+    /// The barrier after this turn. With a bus it counts `CLUSTER` commands, also those that were refused or changed
+    /// nothing. Otherwise it counts the bytes of the stream.
+    #[must_use]
+    pub fn barrier(&self, has_lease: bool) -> Barrier {
+        let Some(member) = &self.state.cluster else { return Barrier::default() };
+        match &member.authority {
+            Authority::Bus(_) => {
+                Barrier { needed: member.last_command, reached: member.commands_done }
+            }
+            // Without a lease, the waiting writes end with an unknown outcome.
+            Authority::Node(shard) if !has_lease || !shard.awaits_replicas() => {
+                Barrier { needed: 0, reached: u64::MAX }
+            }
+            Authority::Node(shard) => {
+                let replication = &self.state.replication;
+                Barrier { needed: replication.backlog.end, reached: shard.replicated(replication) }
+            }
+        }
+    }
+}
+
+/// Progress outside of the store that some replies wait for: of the nodes file, or of the replicas.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Barrier {
+    pub needed: u64,
+    pub reached: u64,
 }

@@ -77,8 +77,8 @@ impl Store {
                 self.report_to_cluster();
             }
             Order::Publish { publication, sharded } => {
-                if let Some(member) = &self.state.cluster {
-                    member.bus.take_publication(&publication);
+                if let Some(bus) = self.state.bus() {
+                    bus.take_publication(&publication);
                 }
                 let Publication { channel, message } = publication;
                 let kind = if sharded { Subscription::Shard } else { Subscription::Channel };
@@ -115,6 +115,7 @@ impl Store {
         if let Some(primary) = member.and_then(|member| member.next_role.take()) {
             self.follow(primary);
         }
+        self.do_duty();
     }
 
     /// Reports the replication offset and the pause state to the cluster bus. The report also shows that the store is
@@ -131,8 +132,8 @@ impl Store {
         // During a manual failover, the store behaves like a replica and does not delete expired
         // keys. Such deletions would raise the replication offset, which must stay fixed.
         self.state.keyspace.is_replica = status.is_replica || pause.is_some();
-        let Some(member) = &self.state.cluster else { return };
-        member.bus.report(StoreReport {
+        let Some(bus) = self.state.bus() else { return };
+        bus.report(StoreReport {
             offset: status.offset,
             primary_contact: status.primary_contact,
             paused_until: pause.map(|pause| pause.until),
@@ -141,7 +142,7 @@ impl Store {
 
     /// Switches to the newest slot map. Redirects blocked clients whose keys have moved, and ends the subscriptions to
     /// sharded channels whose slots have moved.
-    fn follow_slot_map(&mut self, view: Arc<ClusterView>) {
+    pub(super) fn follow_slot_map(&mut self, view: Arc<ClusterView>) {
         // A `CLUSTER` command returns its view at once, so an older one can arrive after it.
         if let Some(member) = self.state.cluster.as_mut().filter(|it| view.number > it.view.number)
         {

@@ -21,6 +21,7 @@ pub(crate) enum Redirect {
     SlotUnassigned,
     ClusterDown,
     TryAgain,
+    NoReplica,
     /// `MOVED` or `ASK`, with the slot and the address of the other store.
     Other(&'static str, u16, String),
 }
@@ -32,6 +33,7 @@ impl From<Redirect> for CommandError {
             Redirect::SlotUnassigned => "CLUSTERDOWN Hash slot not served".into(),
             Redirect::ClusterDown => "CLUSTERDOWN The cluster is down".into(),
             Redirect::TryAgain => "TRYAGAIN Multiple keys request during rehashing of slot".into(),
+            Redirect::NoReplica => "NOREPLICAS Not enough good replicas to write.".into(),
             Redirect::Other(kind, slot, address) => {
                 Self::Other(format!("{kind} {slot} {address}").into())
             }
@@ -103,6 +105,12 @@ impl Session {
             request.access.slot = slot;
             request.access.several_keys = request.keys.iter().any(|key| *key != request.keys[0]);
             member.route(&request, keyspace)?;
+            if member.view.map.is_mine(slot) && !member.may_read(keyspace.now().instant) {
+                return Err(Redirect::ClusterDown);
+            }
+        }
+        if request.access.writes && member.lacks_replica() {
+            return Err(Redirect::NoReplica);
         }
         // Every write needs the write lease, even `FLUSHALL` and a write to a slot that is being
         // imported. Only a store without slots needs no lease, because no failover can replace it.

@@ -86,27 +86,33 @@ impl ClusterRow {
 impl Member {
     /// Present values of all settings of the cluster.
     pub fn settings(&self) -> BTreeMap<&'static str, String> {
-        let settings = self.current_settings();
-        let mut values: BTreeMap<_, _> =
-            ROWS.iter().map(|row| (row.name, (row.get)(&settings))).collect();
+        let endpoint = ("cluster-preferred-endpoint-type", self.endpoint.name().to_owned());
+        let mut values = BTreeMap::from([endpoint]);
+        let Some(settings) = self.current_settings() else {
+            values.insert("cluster-require-full-coverage", yes_no(false));
+            return values;
+        };
+        values.extend(ROWS.iter().map(|row| (row.name, (row.get)(&settings))));
         let announce = &settings.announce;
         values
             .insert("cluster-announce-ip", announce.ip.map_or(String::new(), |ip| ip.to_string()));
         values.insert("cluster-announce-port", announce.port.to_string());
         values.insert("cluster-announce-bus-port", announce.bus_port.to_string());
         values.insert("cluster-announce-hostname", settings.announce_hostname);
-        values.insert("cluster-preferred-endpoint-type", self.endpoint.name().to_owned());
         values
     }
 
-    pub fn current_settings(&self) -> Settings {
-        self.bus.read(|bus| bus.settings().clone())
+    /// `None` without a bus.
+    pub fn current_settings(&self) -> Option<Settings> {
+        Some(self.bus().ok()?.read(|bus| bus.settings().clone()))
     }
 
     /// Passes `settings` to the cluster bus if they differ from the current settings.
     pub fn configure(&self, now: Now, settings: Settings) {
-        if settings != self.current_settings() {
-            self.bus.change(|bus| bus.configure(now, settings));
+        if let Ok(bus) = self.bus()
+            && Some(&settings) != self.current_settings().as_ref()
+        {
+            bus.change(|bus| bus.configure(now, settings));
         }
     }
 }

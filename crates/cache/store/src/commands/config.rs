@@ -184,7 +184,7 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let mut limit = context.state.keyspace.memory_limit();
     let mut overrides = context.state.overrides.clone();
     let mut numbers: Vec<(&Number, i64)> = Vec::new();
-    let mut cluster = context.state.cluster.as_ref().map(Member::current_settings);
+    let mut cluster = context.state.cluster.as_ref().and_then(Member::current_settings);
     for number in (2..context.args.len()).step_by(2) {
         let (name, value) = (context.text(number).to_lowercase(), context.text(number + 1));
         let failed = |reason: &str| {

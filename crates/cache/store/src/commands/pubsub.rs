@@ -110,10 +110,12 @@ fn publish(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), Comm
         );
     }
     let receivers = context.state.keyspace.pubsub.publish(kind, channel, message);
-    if let Some(member) = &context.state.cluster {
+    if let Some(bus) = context.state.bus() {
         let publication = Publication { channel: channel.into(), message: message.into() };
         let now = context.state.now;
-        member.bus.publish(now, publication, kind == Subscription::Shard);
+        bus.publish(now, publication, kind == Subscription::Shard);
+    } else if let Some(shard) = context.state.shard_mut().filter(|_| kind != Subscription::Shard) {
+        shard.publish(channel, message);
     } else {
         context.state.replicate_message(context.args);
     }

@@ -6,7 +6,7 @@ use crate::{
     replication::{Replica, ReplicaState, ReplicaWait},
     session::Waits,
 };
-use base::Duration;
+use base::{Duration, LogIndex};
 use keyspace::{CommandError, Dialect};
 use std::net::IpAddr;
 
@@ -52,6 +52,7 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
                 replica(context).port = value.parse().map_err(|_| CommandError::NotInteger)?;
             }
             "set-cluster-node-id" => replica(context).id = value.parse().ok(),
+            "follow" => admit_store(context, &value)?,
             "ip-address" if value.len() > HOST_BYTES_MAX => {
                 return Err("ERR REPLCONF ip-address is longer than 255 bytes".into());
             }
@@ -77,6 +78,25 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
+/// `REPLCONF FOLLOW EPOCH:RUN`, which only another store of the mode `auto` may send.
+fn admit_store(context: &mut Context<'_, '_>, value: &str) -> Result<(), CommandError> {
+    let numbers =
+        value.split_once(':').and_then(|(epoch, run)| epoch.parse().ok().zip(run.parse().ok()));
+    let (name, (epoch, run)) = context.session.store.zip(numbers).ok_or(CommandError::Syntax)?;
+    if !context.state.shard().is_some_and(|shard| shard.admits(name, LogIndex(epoch))) {
+        return Err("ERR this store does not lead that shard".into());
+    }
+    // An earlier connection of the replica may still look alive.
+    let earlier = context.state.replication.replicas.iter();
+    let earlier = earlier.filter(|(_, it)| it.store.is_some_and(|(other, _)| other == name));
+    for client in earlier.map(|(client, _)| *client).collect::<Vec<_>>() {
+        context.state.replication.replicas.remove(&client);
+        context.state.killed.push(client);
+    }
+    replica(context).store = Some((name, run));
+    Ok(())
+}
+
 /// `REPLCONF ACK OFFSET` has no reply.
 fn accept_offset(context: &mut Context<'_, '_>, number: usize) -> Result<(), CommandError> {
     let offset = u64::try_from(context.integer(number)?).unwrap_or(0);
@@ -98,6 +118,9 @@ fn begin_sync(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     check_rights(context)?;
     if context.state.replication.link.as_ref().is_some_and(|link| !link.is_online()) {
         return Err("NOMASTERLINK Can't SYNC while not connected with my master".into());
+    }
+    if context.session.store.is_some() && replica(context).store.is_none() {
+        return Err("ERR this store has changed its role meanwhile".into());
     }
     if replica(context).state != ReplicaState::Greeting {
         return Err("ERR this connection already receives the stream".into());
@@ -125,10 +148,17 @@ fn synchronise(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let stream = known.and_then(|offset| replication.stream_after(&context.args[1], offset));
     if let Some(stream) = stream {
         replication.counts.partial += 1;
-        context.reply.status(&format!("CONTINUE {}", replication.id));
+        // Another store also learns where the id begins. Until then its position belongs to the former epoch.
+        let start = context.session.store.and(replication.former.as_ref());
+        let start = start.map_or_else(String::new, |(_, offset)| format!(" {offset}"));
+        context.reply.status(&format!("CONTINUE {}{start}", replication.id));
         context.reply.output().extend_from_slice(&stream);
-        replica(context).state = ReplicaState::Online;
+        let replica = replica(context);
+        (replica.state, replica.offset) = (ReplicaState::Online, known.unwrap_or(0));
         return Ok(());
+    }
+    if let Some((store, offset)) = context.session.store.zip(known) {
+        replication.note_divergence(store, &context.args[1], offset);
     }
     replication.counts.refused += u64::from(context.args[1] != *b"?");
     replica(context).state = ReplicaState::Requested;
@@ -140,9 +170,9 @@ fn report_login(context: &mut Context<'_, '_>) {
     let Replica { id, port, ref address, .. } = *replica(context);
     let host = address.rsplit_once(':').map_or("", |(host, _)| host.trim_matches(['[', ']']));
     let ip = host.parse().ok().map(|ip: IpAddr| ip.to_canonical());
-    if let Some(member) = &context.state.cluster {
+    if let Some(bus) = context.state.bus() {
         let (now, login) = (context.state.now, slots::ReplicaLogin { id, ip, port });
-        member.bus.change(|bus| bus.replica_logged_in(now, login));
+        bus.change(|bus| bus.replica_logged_in(now, login));
     }
 }
 

@@ -7,7 +7,7 @@ use super::{
     DiskJob, DiskReport, DiskWorker, Notice, Output, Persist,
     worker::{Job, WorkerSetup},
 };
-use crate::{Store, persistence::SaveRequest};
+use crate::{Store, cluster::Mark, persistence::SaveRequest};
 use aof::{Directory, Error, Recovery};
 use base::{Duration, Instant, Rng};
 use std::{collections::VecDeque, mem, sync::Arc};
@@ -84,12 +84,23 @@ impl Files {
             return Ok(());
         }
         let (read_bytes, cut_bytes) = (recovery.progress().total, recovery.cut_bytes());
+        let mark = recovery.mark().and_then(Mark::parse);
+        if mark.is_none() && store.state.shard().is_some() && store.state.keyspace.len() > 0 {
+            return Err(Error::Unmarked);
+        }
         // An error here, such as a full disk, is not fatal: the store serves the keys that it has read, and refuses writes.
         let writer = recovery.finish(setup.rng.next_u64() as u32);
         store.end_loading();
+        store.state.begin_at(mark.and_then(|mark| mark.0));
+        store.do_duty();
         let keys = store.state.keyspace.len() as u64;
         outputs.push_back(Output::Notice(Notice::Loaded { keys, read_bytes, cut_bytes }));
-        let mut log = Log { is_always: setup.persist == Persist::Always, ..Log::default() };
+        let is_always = setup.persist == Persist::Always;
+        let mut log = Log {
+            is_always,
+            mark: mark.filter(|_| store.state.shard().is_some()),
+            ..Log::default()
+        };
         let worker = DiskWorker::new(setup, writer);
         log.take_report(store, worker.report(store.state.now.instant));
         outputs.push_back(Output::StartDisk(Box::new(worker)));
@@ -153,6 +164,8 @@ pub(super) struct Log {
     is_always: bool,
     /// Position after the last turn.
     end: u64,
+    /// The last mark that was given to the worker. `None` outside of the mode `auto`.
+    mark: Option<Mark>,
     /// Position up to which the worker has taken the log.
     written: u64,
     durable: u64,
@@ -195,10 +208,13 @@ impl Log {
             changes != mem::replace(&mut self.changes, changes) || is_again && self.has_changed;
         let was_replica = mem::replace(&mut self.is_replica, is_replica);
         self.confirms_changes = !(is_replica && was_replica) || is_again && self.confirms_changes;
-        if bytes.is_empty() {
+        let mark = store.state.mark();
+        let has_moved = mem::replace(&mut self.mark, mark) != mark;
+        if bytes.is_empty() && !has_moved {
             return;
         }
-        self.end += bytes.len() as u64;
+        // A mark counts as one byte, so that the worker's progress covers it.
+        self.end += bytes.len() as u64 + u64::from(has_moved);
         if store.replaces_files() {
             // After a full sync, the files still hold the old keys. The new base will contain these changes.
             self.written = self.end;
@@ -258,6 +274,6 @@ impl Log {
     }
 
     fn push(&self, job: Job, outputs: &mut Outputs) {
-        outputs.push_back(Output::Disk(DiskJob { job, end: self.end }));
+        outputs.push_back(Output::Disk(DiskJob { job, end: self.end, mark: self.mark }));
     }
 }

@@ -2,10 +2,11 @@
 //!
 //! With `persist = always`, a reply waits until all earlier changes are durable. Replies to reads wait too, because they can
 //! show those changes. Meanwhile, the store runs the commands of other clients, and one sync releases all waiting replies.
-//! If a client has sent a `CLUSTER` command, its replies also wait until the nodes file is saved.
+//! Some replies also wait for a *barrier*: those to a `CLUSTER` command until the nodes file is saved, and with
+//! `acks = replica` those to a write until the replicas have it.
 
 use super::{Output, files::Durability};
-use crate::{Store, pushes::SHARED_BYTES_MIN};
+use crate::{Store, cluster::Barrier, pushes::SHARED_BYTES_MIN};
 use base::{Budget, Instant, RequestId, Reservation};
 use edge::CacheReply;
 use keyspace::ClientId;
@@ -109,8 +110,8 @@ struct Held {
     receiver: Receiver,
     /// The reply leaves when the log is durable up to this position.
     end: u64,
-    /// Sequence number of the `CLUSTER` command whose changes must be durable first, or 0.
-    cluster_command: u64,
+    /// It also waits until the barrier has reached this value.
+    barrier: u64,
     /// Whether the reply may confirm a write, which needs a valid lease.
     confirms_write: bool,
 }
@@ -125,11 +126,11 @@ enum Receiver {
 pub(super) struct Replies {
     /// Replies that wait for the log.
     log: VecDeque<Held>,
-    /// Replies that also wait for the nodes file. With a queue of their own, a stalled file delays only these clients.
-    nodes_file: VecDeque<Held>,
-    /// Clients that have sent a `CLUSTER` command. All their replies go into `nodes_file` until that queue is empty, so that
+    /// Replies that also wait for the barrier. With a queue of their own, they delay no other client, and no replica.
+    behind_barrier: VecDeque<Held>,
+    /// Clients that have met the barrier. All their replies go into `behind_barrier` until that queue is empty, so that
     /// the replies stay in order.
-    commanders: BTreeSet<ClientId>,
+    barred: BTreeSet<ClientId>,
     /// Number of replies in both queues, by client.
     held: BTreeMap<ClientId, usize>,
     /// Clients whose sockets have not accepted all output.
@@ -168,6 +169,12 @@ impl Replies {
     pub fn forget(&mut self, client: ClientId) {
         self.congested.remove(&client);
         self.ended.remove(&client);
+        self.barred.remove(&client);
+    }
+
+    /// Whether any reply waits for the disk or the barrier.
+    pub fn holds_any(&self) -> bool {
+        !self.log.is_empty() || !self.behind_barrier.is_empty()
     }
 
     pub fn add_answer(&mut self, id: RequestId, reply: CacheReply) {
@@ -182,44 +189,48 @@ impl Replies {
     /// Releases the earlier replies that no longer wait. Then releases or holds the replies of this turn.
     pub fn confirm(&mut self, store: &mut Store, disk: Durability, now: Instant) {
         let has_lease = store.has_write_lease(now);
-        let (last_command, saved_command) = store.cluster_commands();
-        if !self.log.is_empty() || !self.commanders.is_empty() {
-            // The queue `log` goes first: a client's replies in it are older than its replies in `nodes_file`.
-            self.release(|replies| &mut replies.log, disk, saved_command, has_lease);
-            self.release(|replies| &mut replies.nodes_file, disk, saved_command, has_lease);
-            if self.nodes_file.is_empty() && last_command <= saved_command {
-                self.commanders.clear();
+        let Barrier { needed, reached } = store.barrier(has_lease);
+        if self.holds_any() || !self.barred.is_empty() {
+            // The queue `log` goes first: a client's replies in it are older than its replies in `behind_barrier`.
+            self.release(|replies| &mut replies.log, disk, reached, has_lease);
+            self.release(|replies| &mut replies.behind_barrier, disk, reached, has_lease);
+            if self.behind_barrier.is_empty() && needed <= reached {
+                self.barred.clear();
             }
         }
         let mut writers = store.confirm_writes(has_lease);
-        self.commanders.extend(store.take_cluster_commanders());
+        let barred = store.take_barred(&writers);
+        self.barred.extend(barred.into_iter().filter(|_| needed > reached));
         // While older replies wait, newer ones must not overtake them.
         let (holds, end) = (!self.log.is_empty() || disk.awaited > 0, disk.awaited);
         for (id, reply) in mem::take(&mut self.answers) {
             let confirms_write = reply == CacheReply::Set(Ok(()));
             let receiver = Receiver::Operator(id, reply);
-            let answer = Held { receiver, end, cluster_command: 0, confirms_write };
-            if holds { self.log.push_back(answer) } else { self.decide(answer, disk, has_lease) }
+            let answer = Held { receiver, end, barrier: 0, confirms_write };
+            if confirms_write && needed > reached {
+                self.behind_barrier.push_back(Held { barrier: needed, ..answer });
+            } else if holds {
+                self.log.push_back(answer);
+            } else {
+                self.decide(answer, disk, has_lease);
+            }
         }
-        if holds || !self.commanders.is_empty() {
+        if holds || !self.barred.is_empty() {
             writers.sort_unstable();
         }
         while let Some((client, range)) = store.take_output_range() {
-            let has_commanded = self.commanders.contains(&client);
-            if !holds && !has_commanded {
+            let is_barred = self.barred.contains(&client);
+            if !holds && !is_barred {
                 self.released.push_back(Released::Range(client, range));
                 continue;
             }
             *self.held.entry(client).or_default() += 1;
             let part = Reply::of(store, client, range, &mut self.copies).keep();
-            let (queue, cluster_command) = if has_commanded {
-                (&mut self.nodes_file, last_command)
-            } else {
-                (&mut self.log, 0)
-            };
+            let (queue, barrier) =
+                if is_barred { (&mut self.behind_barrier, needed) } else { (&mut self.log, 0) };
             let (receiver, confirms_write) =
                 (Receiver::Client(client, part), writers.binary_search(&client).is_ok());
-            queue.push_back(Held { receiver, end, cluster_command, confirms_write });
+            queue.push_back(Held { receiver, end, barrier, confirms_write });
         }
         self.close_ended(store);
     }
@@ -228,11 +239,11 @@ impl Replies {
         &mut self,
         queue: fn(&mut Self) -> &mut VecDeque<Held>,
         disk: Durability,
-        saved_command: u64,
+        reached: u64,
         has_lease: bool,
     ) {
         let is_decided = |reply: &Held| {
-            reply.cluster_command <= saved_command && (reply.end <= disk.durable || disk.has_failed)
+            reply.barrier <= reached && (reply.end <= disk.durable || disk.has_failed)
         };
         while queue(self).front().is_some_and(is_decided)
             && let Some(reply) = queue(self).pop_front()

@@ -2,12 +2,12 @@
 
 use super::{DiskJob, DiskReport, DiskWorker, Encoding, Reply};
 use crate::{
-    AccountReply, AccountRequest, ClusterBus, Facts, LinkRequest, LogLevel, MigrationRequest,
+    AccountReply, AccountRequest, Facts, LinkRequest, LogLevel, Membership, MigrationRequest,
     MigrationResult, Order, PreferredEndpoint, ReplicationEvent, ReplicationStatus, ResourceUsage,
     ScriptSettings,
 };
 use aof::Directory;
-use base::{Budget, Duration, Instant, RequestId};
+use base::{Budget, Duration, Instant, RequestId, Reservation};
 use edge::{CacheReply, CacheRequest, CacheStatus};
 use keyspace::{ClientId, EvictionPolicy};
 use std::{rc::Rc, sync::Arc};
@@ -26,7 +26,7 @@ pub struct Setup {
     /// `None` if the keys are only in memory.
     pub files: Option<(Arc<dyn Directory>, Persist)>,
     /// `None` if the store is no member of a Redis Cluster, and therefore owns all slots.
-    pub cluster: Option<(Arc<ClusterBus>, PreferredEndpoint)>,
+    pub cluster: Option<(Membership, PreferredEndpoint)>,
     /// Measures commands and the slices of scripts, within a step. No promise about data depends on it.
     pub stopwatch: Rc<dyn Fn() -> Instant>,
     /// Reads CPU time and memory, for `INFO`.
@@ -123,6 +123,10 @@ pub enum Input<'a> {
     Request(RequestId, CacheRequest),
     /// Slot map, lease or role.
     Cluster(Order),
+    /// Slot map, lease and role in the mode `auto`. A [`ToNode::Report`] follows.
+    Order(Box<shards::Order>),
+    /// Messages that clients of other stores have published, and their room in the queue to this store.
+    Published(Arc<[shards::Publication]>, Reservation),
     /// Answers [`Output::Migrate`].
     Migrated(MigrationResult),
     /// Progress of the [`DiskWorker`].
@@ -154,6 +158,8 @@ pub enum Output<'a> {
     ToPrimary(Vec<u8>),
     /// Ask the node to check a password or to change a user.
     Account(AccountRequest),
+    /// Pass this to the plane `shards` of the node, in order.
+    Node(ToNode),
     /// Answers [`Input::Request`].
     Answer(RequestId, CacheReply),
     /// Send keys to another store.
@@ -168,6 +174,17 @@ pub enum Output<'a> {
     Notice(Notice),
     /// The files cannot be read. Close all connections, and drop the store.
     Failed(aof::Error),
+}
+
+/// Message of a store to its node, in the mode `auto`.
+#[derive(Clone, Debug, PartialEq)]
+pub enum ToNode {
+    /// State of the store.
+    Report(shards::Report),
+    /// Messages for the subscribers of the other stores.
+    Publish(Arc<[shards::Publication]>),
+    /// A client has sent `CLUSTER FAILOVER`.
+    Request(shards::Request),
 }
 
 /// An event for the log of the node.
@@ -223,4 +240,6 @@ pub struct StoreProbe<'a> {
     pub stream: &'a str,
     /// Whether the files are being replaced, after a full sync or a disk error. Until then, no change becomes durable.
     pub replaces_files: bool,
+    /// The epoch whose writes the store may acknowledge until this time, in the mode `auto`.
+    pub lease: Option<(shards::Epoch, Instant)>,
 }

@@ -1,7 +1,10 @@
 //! Writes the files of a running store. Its steps wait for the disk, so `server` gives it a thread of its own.
 
 use super::{Notice, Persist};
-use crate::persistence::{FilesStatus, SaveRequest, SaveStatus};
+use crate::{
+    cluster::Mark,
+    persistence::{FilesStatus, SaveRequest, SaveStatus},
+};
 use aof::{BaseWriter, Directory, Error, LogWriter};
 use base::{Duration, Instant, Now, Rng};
 use keyspace::SnapshotWriter;
@@ -20,6 +23,8 @@ pub struct DiskJob {
     pub(super) job: Job,
     /// Position of the log after this job.
     pub(super) end: u64,
+    /// Position of the keys in the replication stream after this job, if the store records it.
+    pub(super) mark: Option<Mark>,
 }
 
 pub(super) enum Job {
@@ -73,7 +78,7 @@ impl Save {
     /// The job that reports the result to the worker.
     #[must_use]
     pub fn finish(self: Box<Self>) -> DiskJob {
-        DiskJob { job: Job::Saved(self), end: 0 }
+        DiskJob { job: Job::Saved(self), end: 0, mark: None }
     }
 
     /// The job that reports that the caller could not write the file.
@@ -142,16 +147,16 @@ impl DiskWorker {
     /// Does the jobs in order, with one write for consecutive parts of the log. Then syncs the log, if that is due.
     pub fn step(&mut self, now: Now, jobs: impl IntoIterator<Item = DiskJob>) {
         let mut jobs = jobs.into_iter().peekable();
-        while let Some(DiskJob { mut job, mut end }) = jobs.next() {
+        while let Some(DiskJob { mut job, mut end, mut mark }) = jobs.next() {
             while let Job::Log(log) = &mut job
-                && let Some(DiskJob { job: Job::Log(more), end: later }) =
+                && let Some(DiskJob { job: Job::Log(more), end: later, mark: newer }) =
                     jobs.next_if(|next| matches!(next.job, Job::Log(_)))
             {
                 log.extend_from_slice(&more);
-                end = later;
+                (end, mark) = (later, newer);
             }
             self.end = self.end.max(end);
-            self.handle(now, job).unwrap_or_else(|error| self.fail(now, error));
+            self.handle(now, job, mark).unwrap_or_else(|error| self.fail(now, error));
         }
         let is_due = self.deadline().is_some_and(|deadline| deadline <= now.instant);
         if self.setup.persist == Persist::Always || is_due {
@@ -190,13 +195,9 @@ impl DiskWorker {
         DiskReport { status, written: self.end, durable: self.durable, wants_base }
     }
 
-    fn handle(&mut self, now: Now, job: Job) -> Result<(), Error> {
+    fn handle(&mut self, now: Now, job: Job, mark: Option<Mark>) -> Result<(), Error> {
         match job {
-            Job::Log(log) => {
-                let Some(writer) = &mut self.writer else { return Ok(()) };
-                writer.append(&log)?;
-                self.written_at.get_or_insert(now.instant);
-            }
+            Job::Log(log) => self.append(now, log, mark)?,
             Job::Save(SaveRequest::Dump, snapshot) => {
                 self.dump_started = now.instant;
                 let file = BaseWriter::dump(&*self.setup.directory, *snapshot);
@@ -210,6 +211,7 @@ impl DiskWorker {
                     return Ok(());
                 };
                 let file = writer.begin_base(*snapshot, salt)?;
+                self.mark_new_log(now, mark)?;
                 self.begin_save(SaveRequest::Base, Ok(file));
             }
             Job::Replace(snapshot) => {
@@ -218,6 +220,7 @@ impl DiskWorker {
                 let (writer, file) =
                     LogWriter::replace(self.setup.directory.clone(), *snapshot, salt)?;
                 self.writer = Some(writer);
+                self.mark_new_log(now, mark)?;
                 self.begin_save(SaveRequest::Base, Ok(file));
             }
             Job::Saved(save) => match *save {
@@ -229,6 +232,21 @@ impl DiskWorker {
             },
         }
         Ok(())
+    }
+
+    fn append(&mut self, now: Now, log: Vec<u8>, mark: Option<Mark>) -> Result<(), Error> {
+        let Some(writer) = &mut self.writer else { return Ok(()) };
+        match mark {
+            Some(mark) => writer.append_marked(log, &mark.to_string())?,
+            None => writer.append(&log)?,
+        }
+        self.written_at.get_or_insert(now.instant);
+        Ok(())
+    }
+
+    /// A base has no mark, and the logs before it will be deleted.
+    fn mark_new_log(&mut self, now: Now, mark: Option<Mark>) -> Result<(), Error> {
+        if mark.is_some() { self.append(now, Vec::new(), mark) } else { Ok(()) }
     }
 
     fn begin_save(&mut self, request: SaveRequest, file: Result<BaseWriter, Error>) {

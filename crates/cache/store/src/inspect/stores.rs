@@ -1,6 +1,10 @@
 //! Describes the store, the other members of its Redis Cluster, and their hash slots for operators.
 
-use crate::{cluster::Member, state::StoreState, store::Store};
+use crate::{
+    cluster::{Authority, Member},
+    state::StoreState,
+    store::Store,
+};
 use edge::{
     CacheRequest, KeyOrSlot, KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth,
     StoreOverview, WriteObstacle,
@@ -17,7 +21,7 @@ impl Store {
                 others: Vec::new(),
             };
         };
-        let (me, nodes) = member.bus.read(|bus| (bus.id(), bus.nodes()));
+        let (me, nodes) = (member.view.map.me, member.nodes());
         let others =
             nodes.iter().filter(|node| node.id != me && !node.flags.any(NodeFlags::HANDSHAKE));
         StoreOverview { status, myself: find(&nodes, me), others: others.map(describe).collect() }
@@ -30,7 +34,19 @@ impl Store {
         };
         let state = &self.state;
         let mut overview = match &state.cluster {
-            Some(member) => member.bus.read(|bus| slot_in_cluster(bus, slot)),
+            Some(Member { authority: Authority::Bus(bus), .. }) => {
+                bus.read(|bus| slot_in_cluster(bus, slot))
+            }
+            Some(member) => {
+                let owner = member.nodes().into_iter().find(|node| node.slots.contains(slot));
+                let is_mine = member.view.map.is_mine(slot);
+                SlotState {
+                    slot,
+                    owner: owner.as_ref().map(describe),
+                    is_mine,
+                    ..SlotState::default()
+                }
+            }
             None => {
                 let owner = Some(state.describe_single());
                 SlotState { slot, owner, is_mine: true, ..SlotState::default() }
@@ -66,7 +82,7 @@ impl Store {
 impl StoreState {
     /// Returns a redirect if an operator requests a key that this store does not serve. Routing is the same as for Redis clients.
     pub(super) fn redirect_operator(&mut self, request: &CacheRequest) -> Option<KeyRedirect> {
-        let Member { bus, view, .. } = self.cluster.as_ref()?;
+        let member = self.cluster.as_ref()?;
         let (key, writes) = match request {
             CacheRequest::Key(key) => (key.as_bytes(), false),
             CacheRequest::Set { key, .. } => (key.as_bytes(), true),
@@ -77,8 +93,11 @@ impl StoreState {
         // answers only if the request is a read and the key has already arrived.
         let access = KeyAccess { slot, writes, asking: is_here && !writes, ..KeyAccess::default() };
         let present = || if is_here { KeysPresent::All } else { KeysPresent::None };
-        let other = |id| find(&bus.read(Bus::nodes), id);
-        match view.map.route(access, present) {
+        let other = |id| find(&member.nodes(), id);
+        match member.view.map.route(access, present) {
+            Route::Local if !member.may_read(self.now.instant) => {
+                Some(KeyRedirect::ClusterDown(slot))
+            }
             Route::Local => None,
             Route::Moved(owner) => Some(KeyRedirect::Moved(slot, other(owner.id))),
             Route::Ask(target) => Some(KeyRedirect::Migrating(slot, other(target.id))),

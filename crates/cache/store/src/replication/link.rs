@@ -5,11 +5,14 @@ use super::{ReplicationEvent, transfer::Transfer, write_command};
 use crate::{Store, persistence::SaveRequest, state::StoreState};
 use base::{Duration, Instant};
 use keyspace::{ClientId, LogError, LogReader};
+use shards::{Epoch, StoreName};
 use slots::StoreId;
 use std::mem;
 
 /// Delay before the next attempt to connect.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// First delay if the primary is another store. That store may learn of its role a moment later.
+const RETRY_INTERVAL_MIN: Duration = Duration::from_millis(10);
 /// Delay before the next attempt to connect, if the primary has sent damaged or unsupported data. The delay is long,
 /// because the next attempt will probably fail, too.
 const RETRY_UNSUPPORTED: Duration = Duration::from_secs(60);
@@ -30,6 +33,19 @@ pub enum LinkRequest {
     Close,
     /// Connect to this host and port. `Input::PrimaryOpened` or `Input::PrimaryClosed` must follow.
     Connect(String, u16),
+    /// Like `Connect`, to a store of the mode `auto`, through the peer port of its node.
+    ConnectStore(StoreName),
+}
+
+/// The way to the primary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Upstream {
+    /// Its port for clients.
+    Address,
+    /// Its node. It must lead this epoch.
+    Store(StoreName, Epoch),
+    /// There is no primary yet.
+    None,
 }
 
 /// A handshake command that the replica has sent to the primary, and whose reply has not arrived yet.
@@ -70,6 +86,8 @@ struct Stream {
     read: usize,
     /// Number of bytes that were applied on this connection and removed from `Link::input`.
     applied: u64,
+    /// Id of the primary's stream, and the offset at which it begins, while this store has not reached that offset.
+    next_id: Option<(String, u64)>,
 }
 
 impl std::fmt::Debug for Stream {
@@ -82,6 +100,7 @@ impl std::fmt::Debug for Stream {
 pub(crate) struct Link {
     pub host: String,
     pub port: u16,
+    pub upstream: Upstream,
     state: State,
     /// Whether `input` waits for the end of a script.
     is_deferred: bool,
@@ -105,11 +124,16 @@ pub(crate) struct Link {
 }
 
 impl Link {
-    pub fn new(host: String, port: u16, now: Instant, can_continue: bool) -> Self {
+    pub fn new(
+        (host, port, upstream): (String, u16, Upstream),
+        now: Instant,
+        can_continue: bool,
+    ) -> Self {
         Self {
             host,
             port,
-            state: State::Waiting(now),
+            upstream,
+            state: if upstream == Upstream::None { State::Stopped } else { State::Waiting(now) },
             is_deferred: false,
             input: Vec::new(),
             output: Vec::new(),
@@ -157,6 +181,13 @@ impl Link {
 
     fn endpoint(&self) -> String {
         format!("{}:{}", self.host, self.port)
+    }
+
+    fn retry_interval(&self, now: Instant) -> Duration {
+        if self.upstream == Upstream::Address {
+            return RETRY_INTERVAL;
+        }
+        (now.since(self.down_since) / 2).clamp(RETRY_INTERVAL_MIN, RETRY_INTERVAL)
     }
 
     fn ask(&mut self, command: &[&[u8]]) {
@@ -228,7 +259,11 @@ impl Store {
         link.input.clear();
         let mut questions =
             vec![Question::Ping, Question::Option, Question::Option, Question::Option];
-        if let Some((user, password)) = &replication.login {
+        let run = cluster.as_ref().and_then(|member| Some(member.shard()?.run));
+        if let (Upstream::Store(_, epoch), Some(run)) = (link.upstream, run) {
+            questions.insert(0, Question::Ping);
+            link.ask(&[b"REPLCONF", b"follow", format!("{}:{run}", epoch.0).as_bytes()]);
+        } else if let Some((user, password)) = &replication.login {
             questions.insert(0, Question::Login);
             link.ask(&[b"AUTH", user.as_bytes(), password.as_bytes()]);
         }
@@ -273,22 +308,24 @@ impl Store {
         if let Err(failure) = result {
             self.fail_link(failure);
         }
+        self.state.follow_lease();
         self.state.keyspace.serve_waiting();
         self.state.report_changes(ClientId::default());
         self.deliver();
     }
 
     fn fail_link(&mut self, failure: Failure) {
-        let now = self.state.now.instant;
+        let (now, is_loading) = (self.state.now.instant, self.state.keyspace.is_loading);
         let replication = &mut self.state.replication;
         let Some(link) = &mut replication.link else { return };
-        let pause = if failure.is_unsupported { RETRY_UNSUPPORTED } else { RETRY_INTERVAL };
         if link.is_online() {
             link.down_since = now;
         }
+        let pause =
+            if failure.is_unsupported { RETRY_UNSUPPORTED } else { link.retry_interval(now) };
         // After unsupported data or an incomplete RDB file, the keys do not match any offset of the stream. The next
         // connection then needs a full synchronisation.
-        link.can_continue &= !failure.is_unsupported && !link.is_receiving_keys();
+        link.can_continue &= !(failure.is_unsupported || link.is_receiving_keys() && is_loading);
         link.state =
             if failure.is_refusal { State::Stopped } else { State::Waiting(now.after(pause)) };
         link.input.clear();
@@ -314,15 +351,20 @@ impl Store {
         let replication = &mut self.state.replication;
         let reads_disk = self.state.keyspace.is_loading && !replication.replaces_files;
         let Some(link) = &mut replication.link else { return };
+        let may_be_silent = link.is_online() && link.upstream != Upstream::Address;
         match link.state {
             State::Waiting(until) if until <= now && !reads_disk => {
                 link.state = State::Connecting;
                 link.active_at = now;
-                let request = LinkRequest::Connect(link.host.clone(), link.port);
-                replication.link_requests.push_back(request);
+                replication.link_requests.push_back(match link.upstream {
+                    Upstream::Store(store, _) => LinkRequest::ConnectStore(store),
+                    Upstream::Address | Upstream::None => {
+                        LinkRequest::Connect(link.host.clone(), link.port)
+                    }
+                });
             }
             State::Waiting(_) | State::Stopped => {}
-            _ if now.since(link.active_at) >= TIMEOUT => {
+            _ if now.since(link.active_at) >= TIMEOUT && !may_be_silent => {
                 let seconds = TIMEOUT.as_secs();
                 self.fail_link(format!("it has sent nothing for {seconds} s").into());
             }
@@ -398,16 +440,15 @@ impl StoreState {
                 // A full sync starts a new replication stream. Disconnects this store's replicas, so that they sync again.
                 self.killed.extend(mem::take(&mut self.replication.replicas).into_keys());
             }
-            (Some("+CONTINUE"), id, None) if link.can_continue => {
+            (Some("+CONTINUE"), id, start) if link.can_continue => {
+                let start = start.map_or(Ok(self.replication.backlog.end), str::parse);
+                let start = start.map_err(|_| "it has sent a malformed offset")?;
+                let next_id =
+                    id.filter(|id| *id != self.replication.id).map(|id| (id.to_owned(), start));
                 let event = ReplicationEvent::Continued(link.endpoint());
-                link.state = State::Streaming(Box::new(Stream::new()));
+                link.state = State::Streaming(Box::new(Stream { next_id, ..Stream::new() }));
                 link.has_synced = true;
                 link.last_failure.clear();
-                if let Some(id) = id.filter(|id| *id != self.replication.id) {
-                    let former = mem::replace(&mut self.replication.id, id.to_owned());
-                    self.replication.former = Some((former, self.replication.backlog.end));
-                    self.killed.extend(self.replication.replicas.keys());
-                }
                 self.replication.events.push_back(event);
             }
             _ => return Err(format!("it cannot send its keys now: {line}").into()),
@@ -464,7 +505,7 @@ impl StoreState {
 
     /// Runs the received commands, and passes them on to the replicas of this store.
     fn apply_stream(&mut self) -> Result<(), Failure> {
-        let Self { replication, keyspace, .. } = self;
+        let Self { replication, keyspace, killed, .. } = self;
         let Some(link) = &mut replication.link else { return Ok(()) };
         let State::Streaming(stream) = &mut link.state else { return Ok(()) };
         let result = stream.reader.apply(keyspace, &link.input[stream.read..]);
@@ -477,6 +518,11 @@ impl StoreState {
         let wants_offset = stream.reader.take_offset_request();
         let rest = stream.read;
         replication.backlog.push(&link.input[..applied]);
+        if let Some((id, start)) = stream.next_id.take_if(|(_, at)| *at <= replication.backlog.end)
+        {
+            replication.former = Some((mem::replace(&mut replication.id, id), start));
+            killed.extend(replication.replicas.keys());
+        }
         replication.unsent.extend_from_slice(&link.input[..applied]);
         link.input.drain(..applied);
         // The log reader stops at a comment line (`#`). Only append-only files may contain
@@ -498,6 +544,6 @@ impl StoreState {
 
 impl Stream {
     fn new() -> Self {
-        Self { reader: LogReader::of_primary(), read: 0, applied: 0 }
+        Self { reader: LogReader::of_primary(), read: 0, applied: 0, next_id: None }
     }
 }

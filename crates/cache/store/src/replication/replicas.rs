@@ -40,6 +40,8 @@ pub(crate) struct Replica {
     pub port: u16,
     /// Id of the replica in a Redis Cluster, if it has sent one.
     pub id: Option<slots::StoreId>,
+    /// Name and run of the replica, if it is a store of the mode `auto`.
+    pub store: Option<(shards::StoreName, shards::Run)>,
     pub dialect: Dialect,
     /// Whether the replica has sent `SYNC` instead of `PSYNC`, as tools like `redis-cli --rdb` do. If so, the file is
     /// sent without a preceding `FULLRESYNC` reply.
@@ -61,6 +63,7 @@ impl Replica {
             address: address.to_owned(),
             port: 0,
             id: None,
+            store: None,
             dialect: Dialect::default(),
             is_tool: false,
             accepts_mark: false,
@@ -149,14 +152,17 @@ impl Store {
             // Uses the store's clock, which does not advance during a script. So, as in Redis, no
             // `PING` becomes due while a script runs.
             let now = state.keyspace.now().instant;
-            if !replication.replicas.is_empty() && now >= replication.next_ping {
+            if now >= replication.next_ping && replication.has_ping_listeners() {
                 replication.next_ping = now.after(replication.ping_interval);
                 replication.feed(b"*1\r\n$4\r\nPING\r\n");
             }
-            if may_ask && mem::take(&mut replication.wants_offsets) {
+            let must_ask = replication.asked_offset.is_some_and(|it| it != replication.backlog.end);
+            if may_ask && mem::take(&mut replication.wants_offsets) || must_ask {
                 let mut request = Vec::new();
                 write_command(&mut request, [&b"REPLCONF"[..], b"GETACK", b"*"].into_iter());
                 replication.feed(&request);
+                replication.asked_offset =
+                    replication.asked_offset.and(Some(replication.backlog.end));
             }
         }
         self.send_stream();

@@ -205,6 +205,7 @@ pub(super) fn three_nodes() -> membership::View {
         is_self: number == 1,
         is_leader: number == 1,
         is_linked: number == 1,
+        announcement: Vec::new(),
     };
     let settings = Settings::alone(Identity::fresh(NodeId(1)), address("10.0.0.1:7848"));
     let rng = base::Rng::from_seed([1; 32]);
@@ -461,6 +462,10 @@ impl Views for Fake {
 
     fn access(&self) -> Arc<View> {
         Arc::clone(&self.access)
+    }
+
+    fn shards(&self) -> Arc<shards::View> {
+        Arc::default()
     }
 
     fn cluster(&self) -> Option<Arc<membership::View>> {

@@ -42,6 +42,7 @@ fn success(request: &Request) -> &'static str {
         Request::Cluster(membership::Request::MakeToken { .. }) => "token",
         Request::Cluster(membership::Request::TransferLeader(_)) => "leads",
         Request::Cluster(_) => "removed",
+        Request::Shards(_) => "begun",
         Request::Lock(lock::Request::Acquire { .. }) => "granted",
         Request::Lock(lock::Request::Renew { .. }) => "renewed",
         Request::Lock(lock::Request::Release { .. }) => "released",

@@ -203,7 +203,9 @@ impl Cluster {
                         Some(self.logs.label(ends, &message, is_reading))
                     }
                     PeerPayload::Proposal(message) => Some(self.logs.label_proposal(&message)),
-                    PeerPayload::Cluster(_) | PeerPayload::Query(_) => None,
+                    PeerPayload::Cluster(_) | PeerPayload::Query(_) | PeerPayload::Shards(_) => {
+                        None
+                    }
                 };
                 Some((ends, label?, bytes.len()))
             }

@@ -12,8 +12,8 @@ use store::{BusInput, BusOutput, Input, Order};
 impl World {
     pub(super) fn run_bus(&mut self, store: usize) {
         let now = self.store_now(store);
-        if self.process(store).bus.deadline().is_some_and(|deadline| deadline <= now.instant) {
-            self.process(store).bus.step(now, BusInput::Wake);
+        if self.process(store).bus().deadline().is_some_and(|deadline| deadline <= now.instant) {
+            self.process(store).bus().step(now, BusInput::Wake);
         }
         while let Some((link, packet)) = self.process(store).bus_inbox.pop_front() {
             self.receive_on_bus(store, link, packet);
@@ -27,20 +27,19 @@ impl World {
         let process = self.process(store);
         let id = process.bus_links.iter().find(|(_, known)| **known == link).map(|(id, _)| *id);
         match (packet, id, dialer) {
-            (Packet::Open, Some(id), _) => process.bus.step(now, BusInput::Opened(id)),
+            (Packet::Open, Some(id), _) => process.bus().step(now, BusInput::Opened(id)),
             (Packet::Open, None, Some(End::Store(peer))) if peer != store => {
                 let (peer, local) = (layout.address(peer).ip(), layout.address(store).ip());
-                process
-                    .bus_links
-                    .insert(process.bus.accept(now, peer, local).expect("a store"), link);
+                let id = process.bus().accept(now, peer, local).expect("a store");
+                process.bus_links.insert(id, link);
             }
             (Packet::Bytes(frame), Some(id), _) => {
                 let message = Message::decode(&frame).expect("own messages are valid");
-                process.bus.step(now, BusInput::Received(id, message));
+                process.bus().step(now, BusInput::Received(id, message));
             }
             (Packet::Close, Some(id), _) => {
                 process.bus_links.remove(&id);
-                process.bus.step(now, BusInput::Closed(id));
+                process.bus().step(now, BusInput::Closed(id));
             }
             // This end has already closed the connection.
             (_, None, _) => {}
@@ -53,14 +52,14 @@ impl World {
             state.nodes.clone_from(&text);
         }
         state.nodes_cached = text;
-        self.process(store).bus.step(now, BusInput::Saved);
+        self.process(store).bus().step(now, BusInput::Saved);
         self.carry_out_bus(store);
     }
 
     pub(super) fn carry_out_bus(&mut self, store: usize) {
         self.tap.report(Tapped::BusRan(store));
         let now = self.store_now(store);
-        while let Some(output) = self.process(store).bus.poll(now) {
+        while let Some(output) = self.process(store).bus().poll(now) {
             match output {
                 BusOutput::Save { text, sync } => {
                     let delay = self.disk_time(self.cache.stores[store].machine);
@@ -81,7 +80,7 @@ impl World {
                 BusOutput::Send(id, frame) => {
                     self.check_law(laws::check_vote(&frame, &self.cache.stores[store].nodes));
                     let process = self.process(store);
-                    process.bus.shared().traffic.sent(id, frame.len());
+                    process.bus().shared().traffic.sent(id, frame.len());
                     let link = process.bus_links[&id];
                     self.send_packet_from(store, link, Packet::Bytes(frame.to_vec()));
                 }
@@ -98,7 +97,7 @@ impl World {
                 }
             }
         }
-        let deadline = self.process(store).bus.deadline();
+        let deadline = self.process(store).bus().deadline();
         self.run_at(store, Thread::Bus, deadline);
     }
 }

@@ -31,6 +31,8 @@ pub(super) struct CacheClient {
     request: Option<(Write, u64)>,
     /// Number of the client's current timer. Events of earlier timers are ignored.
     timer: u64,
+    /// Number of writes that were refused, or whose outcome is unknown.
+    pub errors: usize,
 }
 
 /// Length of the list, if these replies end with the acknowledgement of a write.
@@ -43,6 +45,7 @@ impl CacheClient {
     fn close(&mut self, link: u64) -> bool {
         self.links.retain(|_, other| *other != link);
         let pending = self.request.take_if(|(_, used)| *used == link);
+        self.errors += usize::from(pending.is_some());
         pending.map(|(write, _)| self.owners.remove(&write.key)).is_some()
     }
 }
@@ -110,6 +113,7 @@ impl World {
                 }
                 if !reply.starts_with(':') {
                     state.owners.remove(&write.key);
+                    state.errors += 1;
                 }
                 // The error may be that of the login, and then the write's own reply is still to come.
                 if reply.starts_with('-') && self.cache.layout.login {

@@ -20,7 +20,10 @@ impl World {
             self.run(pause);
         }
         self.heal_cache();
-        let epochs_max = 2 * (self.cache.stores.len() + self.cache.laws.promotions.len() + count);
+        let stores = self.cache.stores.len();
+        let per_fault =
+            if self.cache.layout.auto.is_some() { self.cache.layout.stores_per_machine } else { 1 };
+        let epochs_max = 2 * (stores + self.cache.laws.promotions.len() + count * per_fault);
         let epochs = self.cache_epochs();
         self.check_law(if epochs <= epochs_max as u64 {
             Ok(())
@@ -45,7 +48,7 @@ impl World {
         self.hang(store, Thread::Disk, duration);
     }
 
-    fn hang(&mut self, store: usize, thread: Thread, duration: Duration) {
+    pub(super) fn hang(&mut self, store: usize, thread: Thread, duration: Duration) {
         self.trace
             .line(self.now, format_args!("s{store} thread {thread:?} hangs for {duration:?}"));
         let until = self.now.after(duration);
@@ -62,6 +65,7 @@ impl World {
         }
         match choice {
             0..=1 => self.stop_machine(machine, Fault::PowerLoss(Survivors::None)),
+            2 if self.cache.layout.auto.is_some() && bits % 3 == 0 => self.stop_in_order(machine),
             2 => self.stop_machine(machine, if bits % 2 == 0 { Fault::Kill } else { Fault::Stop }),
             3..=4 => {
                 self.stop_machine(
@@ -122,23 +126,28 @@ impl World {
                 let nodes: String = nodes.iter().map(|node| format!("    {node}\n")).collect();
                 format!("  store {store}: {:?}\n{nodes}", self.probe_store(store))
             };
-            let stores: String = (0..self.cache.stores.len()).map(describe).collect();
+            let mut stores: String = (0..self.cache.stores.len()).map(describe).collect();
+            stores.extend(self.shards().map(|view| format!("{view:#?}")));
             self.check_law(Err(format!("not within {REPAIR_TIME_MAX:?}: {goal}\n{stores}")));
         }
     }
 
     /// Reads the cluster bus of a store; `None` if the store does not run.
     pub fn read_bus<R>(&self, store: usize, read: impl FnOnce(&Bus) -> R) -> Option<R> {
-        Some(self.cache.stores[store].process.as_ref()?.bus.shared().read(read))
+        Some(self.cache.stores[store].process.as_ref()?.bus.as_ref()?.shared().read(read))
     }
 
     fn cache_epochs(&self) -> u64 {
-        self.read_bus(0, |bus| bus.info().current_epoch).unwrap_or(0)
+        self.read_bus(0, |bus| bus.info().current_epoch)
+            .unwrap_or(self.cache.laws.epochs.len() as u64)
     }
 
     /// Whether all stores run, agree on roles and slots, and serve clients.
     #[must_use]
     pub fn is_cache_settled(&self) -> bool {
+        if self.cache.layout.auto.is_some() {
+            return self.are_shards_settled();
+        }
         let view = |bus: &Bus| {
             let facts = bus
                 .nodes()
@@ -151,7 +160,12 @@ impl World {
         views.next().flatten().is_some_and(|first| views.all(|view| view.as_ref() == Some(&first)))
     }
 
-    fn primary_of(&self, store: usize) -> Option<usize> {
+    /// The primary of a replica.
+    #[must_use]
+    pub fn primary_of(&self, store: usize) -> Option<usize> {
+        if self.cache.layout.auto.is_some() {
+            return self.shard_primary(store).filter(|primary| *primary != store);
+        }
         let primary = self.read_bus(store, |bus| bus.slot_map().primary)??;
         (0..self.cache.stores.len()).find(|other| self.read_bus(*other, Bus::id) == Some(primary))
     }

@@ -8,6 +8,14 @@
 //! restart      a restarted store has the writes that it acknowledged: with `always` all of them, with `everysec` all
 //!              except those of the second before the last one
 //! ```
+//!
+//! The mode `auto` has three more:
+//!
+//! ```text
+//! one lease    no two stores have the lease of a shard at the same instant
+//! handover     the successor has every write that its predecessor had acknowledged
+//! replicated   with `acks = replica`, a promoted store has every write that was acknowledged while it ran
+//! ```
 
 use super::clients::{KEYS, Write};
 use base::{Duration, Instant, Now, Rng};
@@ -86,6 +94,12 @@ pub(super) struct Laws {
     promised: BTreeMap<usize, Vec<u64>>,
     /// For each running replica, the last position at which it had all keys of its primary.
     received: BTreeMap<usize, (String, u64)>,
+    /// The epochs of the mode `auto` whose primaries have begun.
+    pub epochs: BTreeSet<shards::Epoch>,
+    /// Writes that a failover was allowed to lose.
+    lost: BTreeSet<u64>,
+    /// Time of the last start of each store.
+    pub started: BTreeMap<usize, Instant>,
 }
 
 /// Checks that a vote is durable, so that a restarted store cannot vote again in the same epoch.
@@ -105,6 +119,11 @@ pub(super) fn check_vote(frame: &[u8], nodes_file: &str) -> Result<(), String> {
     } else {
         Err(format!("vote: not durable in epoch {epoch}"))
     }
+}
+
+/// Whether two streams of the mode `auto` have the same lineage.
+pub(super) fn is_same_shard(one: &str, other: &str) -> bool {
+    one[..16] == other[..16]
 }
 
 impl Laws {
@@ -157,6 +176,27 @@ impl Laws {
         missing.map_or(Ok(()), |it| {
             Err(format!("promotion: store {store} at offset {offset} lacks {it:?}"))
         })
+    }
+
+    /// Checks the keys of a store that begins an epoch in `stream`. It must have the writes that were acknowledged from
+    /// the time `since` on, unless an earlier failover has lost them.
+    pub fn begin_epoch(
+        &mut self,
+        (store, stream): (usize, &str),
+        content: &Content,
+        since: Option<Instant>,
+    ) -> Result<(), String> {
+        let of_shard = self.acknowledged.values().filter(|it| is_same_shard(&it.stream, stream));
+        for it in of_shard.filter(|it| !content.has(it)) {
+            if self.lost.insert(it.write.number) && since.is_some_and(|since| it.time >= since) {
+                return Err(format!("succession: store {store} leads without {it:?}"));
+            }
+        }
+        Ok(())
+    }
+
+    pub fn forget_files(&mut self, store: usize) {
+        self.promised.remove(&store);
     }
 
     pub fn end_process(&mut self, store: usize) {

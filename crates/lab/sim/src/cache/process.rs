@@ -7,6 +7,7 @@ use crate::world::{QueuedEvent, World};
 use base::{Duration, Instant, Now, Rng};
 use host::{Arrival, Host, Sending, TransportId};
 use keyspace::ClientId;
+use shards::StoreName;
 use slots::{Bus, LinkId, NodeAddress, NodesFile};
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -15,7 +16,8 @@ use std::{
     task::Waker,
 };
 use store::{
-    BusHost, DiskJob, DiskReport, DiskWorker, Encoding, Facts, Input, Save, Setup, StoreHost,
+    BusHost, DiskJob, DiskReport, DiskWorker, Encoding, Facts, Input, Membership, Save, Setup,
+    StoreHost, ToNode,
 };
 
 /// After a pause, the threads of a process resume within this time, in any order.
@@ -33,11 +35,15 @@ pub(super) struct SimStore {
     pub process: Option<Process>,
     /// Whether the power is off. Connections then get no answer at all.
     pub is_off: bool,
+    /// Its name at its last start.
+    pub name: Option<StoreName>,
 }
 
 pub(super) struct Process {
     pub host: StoreHost,
-    pub bus: BusHost,
+    /// `None` in the mode `auto`. The thread of the bus then passes `to_node` on.
+    pub bus: Option<BusHost>,
+    pub to_node: VecDeque<ToNode>,
     pub worker: Option<Box<DiskWorker>>,
     /// Queues between the threads.
     pub mail: VecDeque<Input<'static>>,
@@ -87,6 +93,12 @@ pub(crate) enum StoreEvent {
     Writable(ClientId),
 }
 
+impl Process {
+    pub fn bus(&mut self) -> &mut BusHost {
+        self.bus.as_mut().expect("the mode is `manual`")
+    }
+}
+
 impl SimStore {
     pub fn new(number: usize, layout: &CacheLayout, rng: Rng) -> Self {
         let (machine, nodes) = (number % layout.machines, layout.nodes_file(number));
@@ -99,6 +111,7 @@ impl SimStore {
             generation: 0,
             process: None,
             is_off: false,
+            name: None,
         }
     }
 }
@@ -123,6 +136,10 @@ impl World {
     pub(crate) fn start_stores(&mut self, machine: usize) {
         for store in self.stores_on(machine) {
             self.reset_links_of_store(store);
+            self.cache.laws.started.insert(store, self.now);
+            let node = self.machines[machine].host().expect("a store runs beside its node").id();
+            self.cache.stores[store].name =
+                Some(StoreName { node, number: self.store_number(store) });
             let process = self.new_process(store, self.machines[machine].now(self.now));
             let state = &mut self.cache.stores[store];
             (state.generation, state.process, state.is_off) =
@@ -133,7 +150,7 @@ impl World {
         }
     }
 
-    fn new_process(&mut self, store: usize, now: Now) -> Process {
+    fn new_bus(&mut self, store: usize, now: Now) -> BusHost {
         let (layout, state) = (self.cache.layout, &self.cache.stores[store]);
         let (ip, port) = (layout.address(store).ip(), layout.address(store).port());
         let address =
@@ -143,23 +160,33 @@ impl World {
         let file = NodesFile::parse(state.nodes_cached.as_bytes()).expect("own nodes file");
         let bus = Bus::new(settings, Some(&file), now, self.rng.fork());
         let allowed = vec!["10.0.0.0/8".parse().expect("a network")];
-        let bus = BusHost::new(now.instant, bus, allowed, Waker::noop().clone());
+        BusHost::new(now.instant, bus, allowed, Waker::noop().clone())
+    }
+
+    fn new_process(&mut self, store: usize, now: Now) -> Process {
+        let bus = self.cache.layout.auto.is_none().then(|| self.new_bus(store, now));
+        let (layout, state) = (self.cache.layout, &self.cache.stores[store]);
+        let port = layout.address(store).port();
+        let membership = bus.as_ref().map(|bus| Membership::Bus(bus.shared().clone()));
+        let membership = membership.or(state.name.map(Membership::Shards));
         let mut setup = Setup {
             facts: Facts { port, redis_version: "7.2.4", ..Facts::default() },
             primary_login: layout.login(),
-            files: Some((Arc::new(state.directory.clone()), layout.persist)),
-            cluster: Some((bus.shared().clone(), Default::default())),
+            files: layout
+                .has_files
+                .then(|| (Arc::new(state.directory.clone()) as _, layout.persist)),
+            cluster: membership.map(|membership| (membership, Default::default())),
             ..Setup::default()
         };
         setup.settings.login = layout.login;
         let (mail, jobs, reports, commands, inbox, primary_inbox, bus_inbox) = Default::default();
         let (clients, primary, bus_links, unsent, accounts, due, hangs) = Default::default();
-        let (worker, turn, suspension, missed) = Default::default();
+        let (worker, turn, suspension, missed, to_node) = Default::default();
         let host = StoreHost::new(now, self.rng.fork(), setup);
         #[rustfmt::skip]
         let process = Process {
             host, bus, worker, mail, jobs, reports, commands, inbox, primary_inbox, bus_inbox, clients, primary, bus_links,
-            unsent, accounts, due, hangs, turn, suspension, missed,
+            unsent, accounts, due, hangs, turn, suspension, missed, to_node,
         };
         process
     }
@@ -228,6 +255,9 @@ impl World {
         }
         match event {
             StoreEvent::Run(Thread::Store, _) => self.run_turn(store),
+            StoreEvent::Run(Thread::Bus, _) if self.cache.layout.auto.is_some() => {
+                self.pass_to_node(store)
+            }
             StoreEvent::Run(Thread::Bus, _) => self.run_bus(store),
             StoreEvent::Run(Thread::Disk, _) => self.run_store_disk(store),
             StoreEvent::NodesSaved { text, sync } => self.save_nodes_file(store, text, sync),

@@ -52,7 +52,9 @@ impl World {
         let deadline = if has_input { Some(Instant::START) } else { process.host.deadline() };
         self.run_at(store, Thread::Store, deadline);
         // A command may have changed the bus.
-        self.carry_out_bus(store);
+        if self.cache.layout.auto.is_none() {
+            self.carry_out_bus(store);
+        }
         if self.cache.layout.login {
             self.process_host_outputs(self.cache.stores[store].machine);
         }
@@ -111,10 +113,15 @@ impl World {
     }
 
     fn read_client(&mut self, store: usize, (now, local): (Now, &str), link: u64, packet: Packet) {
+        let replica = self.dialing_store(link);
         let process = self.process(store);
         match (packet, process.clients.get(&link).copied()) {
             (Packet::Open, _) => {
-                process.clients.insert(link, process.host.connect(now, "10.0.0.99:1", local));
+                let client = match replica {
+                    Some(replica) => process.host.connect_store(now, replica, "10.0.0.99:1"),
+                    None => process.host.connect(now, "10.0.0.99:1", local),
+                };
+                process.clients.insert(link, client);
             }
             (Packet::Bytes(bytes), Some(client)) => {
                 process.host.step(now, Input::Received(client, &bytes))
@@ -132,6 +139,7 @@ impl World {
         let content = || Content::of(&process.host);
         let result = self.cache.laws.end_turn(store, process.host.probe(), content);
         self.check_law(result);
+        self.check_lease(store);
     }
 
     fn carry_out_next(&mut self, store: usize, now: Instant) -> Option<()> {
@@ -154,6 +162,11 @@ impl World {
             Output::Account(request) => {
                 let remote = request.address.parse().expect("an address");
                 self.ask_node(store, remote, Arrival::CacheAccount(request));
+            }
+            Output::Node(mail) => {
+                self.process(store).to_node.push_back(mail);
+                let delay = self.random_up_to(STEP_TIME_MAX);
+                self.run_in(store, Thread::Bus, delay);
             }
             Output::StartDisk(worker) => self.process(store).worker = Some(worker),
             Output::Disk(job) => self.queue_store_job(store, job),
@@ -190,14 +203,25 @@ impl World {
         if let Some(link) = self.process(store).primary.take() {
             self.send_packet(link, 1, Packet::Close);
         }
-        if let LinkRequest::Connect(host, port) = request {
-            let target =
-                self.cache.layout.store_at(SocketAddr::new(host.parse().expect("an IP"), port));
-            self.process(store).primary = Some(self.dial_store(End::Store(store), target, false));
+        let target = match request {
+            LinkRequest::Close => return,
+            LinkRequest::Connect(host, port) => Some(
+                self.cache.layout.store_at(SocketAddr::new(host.parse().expect("an IP"), port)),
+            ),
+            LinkRequest::ConnectStore(name) => self.store_named(name),
+        };
+        match target {
+            Some(target) => {
+                self.process(store).primary =
+                    Some(self.dial_store(End::Store(store), target, false))
+            }
+            None => self.process(store).primary_inbox.push_back(Packet::Close),
         }
     }
 
     fn send_reply(&mut self, store: usize, client: ClientId, bytes: Vec<u8>) {
+        // The first turn of a primary may acknowledge a write.
+        self.check_lease(store);
         // The write counts as acknowledged, even if its client no longer waits for the reply.
         let write = self.link_of(store, client).and_then(|link| self.cache.links.get(&link)?.write);
         if let (Some(write), Some(length)) = (write, super::clients::acknowledged_length(&bytes)) {

@@ -217,6 +217,7 @@ impl World {
         self.transmit_datagrams(machine, &host);
         self.process_peer_outputs(machine, &host);
         self.pass_accounts(machine, &host);
+        self.pass_orders(machine, &host);
         self.take_disk_jobs(machine, &host);
         while let Some(work) = host.take_work() {
             let at = self.now.after(self.random_duration(self.settings.work));

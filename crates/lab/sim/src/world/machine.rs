@@ -116,6 +116,11 @@ impl Machine {
             host::ClusterSettings { advertise, ..host::ClusterSettings::alone() };
     }
 
+    /// Gives the node stores in the mode `auto`. Takes effect at the next start.
+    pub(crate) fn set_stores(&mut self, stores: shards::NodeStores) {
+        self.settings.cluster.shards = Some(stores);
+    }
+
     pub(crate) fn jump_clock(&mut self, by_ms: i64) {
         self.wall_offset_ms += by_ms;
     }

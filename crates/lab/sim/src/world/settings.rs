@@ -84,6 +84,7 @@ pub(super) fn cluster_settings(machine: usize, machines: usize) -> host::Cluster
         token: None,
         cache: false,
         stores: false,
+        shards: None,
     }
 }
 

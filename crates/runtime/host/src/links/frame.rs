@@ -95,6 +95,7 @@ pub(crate) fn of_message(message: &PeerMessage) -> Bytes {
 pub(crate) fn is_compressible(message: &PeerMessage) -> bool {
     match message.payload {
         PeerPayload::Naming(_) | PeerPayload::Cluster(_) | PeerPayload::Query(_) => true,
+        PeerPayload::Shards(ref message) => message.is_map(),
         PeerPayload::Consensus(_) | PeerPayload::Proposal(_) => false,
     }
 }

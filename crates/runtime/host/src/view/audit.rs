@@ -25,6 +25,7 @@ impl PlaneViews {
     fn all(&self) -> Vec<ViewUpdate> {
         let mut views = vec![ViewUpdate::Access(read(&self.access).clone())];
         views.extend(read(&self.cluster).clone().map(ViewUpdate::Cluster));
+        views.push(ViewUpdate::Shards(read(&self.shards).clone()));
         for view in read(&self.services).values().filter(|view| !view.is_blank()) {
             let view = Arc::new(ServiceView { version: 0, ..ServiceView::clone(view) });
             views.push(ViewUpdate::Naming(naming::ViewUpdate::Service(view)));

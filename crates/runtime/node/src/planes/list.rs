@@ -101,4 +101,5 @@ planes! {
     3: naming::Naming, naming::ViewUpdate;
     4: membership::Cluster, Arc<membership::View>;
     5: lock::Lock, lock::ViewUpdate;
+    6: shards::Shards, Arc<shards::View>;
 }

@@ -71,6 +71,7 @@ struct Seen {
 impl Seen {
     fn update(&mut self, update: ViewUpdate) {
         match update {
+            ViewUpdate::Shards(_) => {}
             ViewUpdate::Config(config::ViewUpdate::Entry(entry)) => {
                 let before =
                     self.configs.insert(entry.key.data_id.to_string(), entry.content.to_string());
@@ -198,6 +199,7 @@ impl Cluster {
             proposals_max: crate::PROPOSALS_MAX,
             config: config::Settings::default(),
             access: access::Settings::default(),
+            shards: shards::Settings::default(),
             naming: naming::Settings::default(),
         };
         let recovered = Recovered { log: disk.log.clone(), clock_high_water: self.high_water };
@@ -283,6 +285,9 @@ impl Cluster {
             Output::Disk(DiskJob::Checkpoint) => {
                 let applied = disk.log.applied;
                 self.step(id, Input::Checkpointed(applied));
+            }
+            Output::Order(..) | Output::Published { .. } => {
+                unreachable!("the nodes have no stores")
             }
             Output::Publish(update) => seen.update(update),
             Output::Reply { id: request, reply, .. } => {

@@ -48,6 +48,7 @@ fn node(now: Now, durable: &Durable) -> Node {
         naming: naming::Settings::default(),
         config: config::Settings::default(),
         access: access::Settings::default(),
+        shards: shards::Settings::default(),
     };
     let recovered = Recovered { log: durable.log.clone(), clock_high_water: HybridTime::default() };
     Node::new(settings, now, Rng::from_seed([7; 32]), recovered)
@@ -143,6 +144,7 @@ impl OneNode {
                 Output::Disk(DiskJob::Load { table, .. }) => Some(format!("load table {table}")),
                 Output::Notice(Notice::Warning(why)) => Some(format!("notice: {why}")),
                 Output::Notice(_) => None,
+                Output::Order(..) | Output::Published { .. } => unreachable!("it has no stores"),
                 Output::Disk(DiskJob::WarmStart(piece)) => {
                     if piece.begins {
                         self.warm_start.clear();

@@ -49,6 +49,8 @@ pub(crate) const COUNTED_LIMITS: &[Limit] = &[
     crate::limits::PEER_HANDSHAKE_TIMEOUT,
     crate::limits::PEER_STALL,
     crate::limits::PEER_FRAME,
+    crate::limits::STORE_CONNECTIONS,
+    host::limits::CACHE_PUBLISHED,
     plane::limits::TABLE_FULL,
 ];
 

@@ -2,7 +2,6 @@
 //! unauthenticated client cannot cause allocations.
 
 use super::PeerError;
-use base::Lane;
 use host::KeyName;
 use membership::TokenId;
 
@@ -34,12 +33,22 @@ impl Role {
     }
 }
 
+/// What a connection carries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// The frames of the urgent lane.
+    Urgent,
+    /// The frames of the bulk lane.
+    Bulk,
+    /// The replication between two stores of the cache.
+    Stores,
+}
+
 /// First message of a side.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Hello {
     pub(super) role: Role,
-    /// Lane that the connection is used for.
-    pub(super) lane: Lane,
+    pub(super) purpose: Purpose,
     /// Name of the key that both sides must prove they know.
     pub(super) key: KeyName,
     /// Random bytes, new for each hello.
@@ -52,9 +61,10 @@ impl Hello {
         bytes[..4].copy_from_slice(&MAGIC);
         bytes[4] = VERSION;
         bytes[5] = self.role.byte();
-        bytes[6] = match self.lane {
-            Lane::Urgent => 0,
-            Lane::Bulk => 1,
+        bytes[6] = match self.purpose {
+            Purpose::Urgent => 0,
+            Purpose::Bulk => 1,
+            Purpose::Stores => 2,
         };
         match self.key {
             KeyName::Cluster => bytes[7] = CLUSTER,
@@ -82,9 +92,10 @@ impl Hello {
         if bytes[5] != role.byte() {
             return Err(PeerError::HelloMismatch);
         }
-        let lane = match bytes[6] {
-            0 => Lane::Urgent,
-            1 => Lane::Bulk,
+        let purpose = match bytes[6] {
+            0 => Purpose::Urgent,
+            1 => Purpose::Bulk,
+            2 => Purpose::Stores,
             _ => return Err(PeerError::InvalidHello),
         };
         let id = u64::from_be_bytes(bytes[8..16].try_into().expect("eight bytes"));
@@ -97,6 +108,6 @@ impl Hello {
             return Err(PeerError::InvalidHello);
         }
         let nonce = bytes[24..].try_into().expect("32 bytes");
-        Ok(Self { role, lane, key, nonce })
+        Ok(Self { role, purpose, key, nonce })
     }
 }

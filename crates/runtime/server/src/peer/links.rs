@@ -4,6 +4,7 @@
 use super::{
     PeerContext, PeerError, Step,
     frames::FrameWriter,
+    hello::Purpose,
     introduction::{self, Refusal, Reply},
     proof, socket,
 };
@@ -131,8 +132,8 @@ async fn serve(peers: &PeerContext, dial: &Dial, was_open: &mut bool) -> PeerErr
     // The lanes are connected one after the other. If the peer refuses the first, the second is not
     // tried, so there is only one refusal.
     let connecting = Box::pin(async {
-        let urgent = connect(peers, dial, Lane::Urgent, deadline).await?;
-        Ok((urgent, connect(peers, dial, Lane::Bulk, deadline).await?))
+        let urgent = connect(peers, dial, Purpose::Urgent, deadline).await?;
+        Ok((urgent, connect(peers, dial, Purpose::Bulk, deadline).await?))
     });
     let (urgent, bulk) = match connecting.await {
         Ok(both) => both,
@@ -171,23 +172,12 @@ struct PeerConnection {
 async fn connect(
     peers: &PeerContext,
     dial: &Dial,
-    lane: Lane,
+    purpose: Purpose,
     deadline: Instant,
 ) -> Result<PeerConnection, PeerError> {
     let mut step = Step::Connect;
     let handshake = async {
-        let addresses = lookup_host(dial.address.as_str()).await.map_err(PeerError::Unresolved)?;
-        let socket = socket::connect(&*peers.dialer, addresses)
-            .await
-            .map_err(PeerError::at(Step::Connect))?;
-        socket::configure(&socket, peers.stall_timeout);
-        step = Step::Tls;
-        let host = host_of(&dial.address);
-        let (mut stream, binding) = peers.tls.connect(socket, host).await?;
-        step = Step::Proof;
-        let key = peers.key(dial.key).ok_or(PeerError::UnknownKey)?;
-        let nonce = peers.nonce()?;
-        proof::dial(&mut stream, binding, lane, dial.key, key.expose(), nonce).await?;
+        let mut stream = authenticate(peers, (&dial.address, dial.key), purpose, &mut step).await?;
         step = Step::Introduction;
         let own = peers.host.introduction().ok_or(PeerError::ClosedHere)?;
         introduction::send(&mut stream, &own.encode()).await?;
@@ -205,6 +195,27 @@ async fn connect(
         Ok(connected) => connected,
         Err(_) => Err(PeerError::Timeout(step)),
     }
+}
+
+/// Connects, and exchanges the proofs of a key. `step` shows the progress, for a caller that gives up.
+pub(super) async fn authenticate(
+    peers: &PeerContext,
+    (address, key_name): (&Address, KeyName),
+    purpose: Purpose,
+    step: &mut Step,
+) -> Result<Stream, PeerError> {
+    let addresses = lookup_host(address.as_str()).await.map_err(PeerError::Unresolved)?;
+    let socket =
+        socket::connect(&*peers.dialer, addresses).await.map_err(PeerError::at(Step::Connect))?;
+    socket::configure(&socket, peers.stall_timeout);
+    *step = Step::Tls;
+    let host = host_of(address);
+    let (mut stream, binding) = peers.tls.connect(socket, host).await?;
+    *step = Step::Proof;
+    let key = peers.key(key_name).ok_or(PeerError::UnknownKey)?;
+    let nonce = peers.nonce()?;
+    proof::dial(&mut stream, binding, purpose, key_name, key.expose(), nonce).await?;
+    Ok(stream)
 }
 
 /// Host part of an address, without port and brackets.

@@ -3,8 +3,9 @@
 use super::{
     PeerContext, PeerError, Step,
     frames::FrameReader,
+    hello::Purpose,
     introduction::{self, Refusal, Reply},
-    proof, socket,
+    proof, socket, stores,
 };
 use crate::{
     accept::{ACCEPT_BACKOFF, FailureLog},
@@ -12,6 +13,7 @@ use crate::{
     spawn::spawn_in,
     waker,
 };
+use base::Lane;
 use host::{AcceptError, FRAME_BYTES_MAX, Flow, InboundId, KeyName, Reading};
 use membership::{Introduction, LinkRefusal};
 use std::{
@@ -184,7 +186,8 @@ async fn serve(peers: PeerContext, socket: TcpStream, from: SocketAddr, mut hand
     };
     drop(handshake);
     let (stream, inbound) = match authenticated {
-        Ok(authenticated) => authenticated,
+        Ok((stream, Some(inbound))) => (stream, inbound),
+        Ok((stream, None)) => return stores::serve(&peers, stream, from).await,
         Err(error) => {
             peers.count_rejection(&error);
             if matches!(error, PeerError::NoSecret) {
@@ -211,11 +214,12 @@ impl Drop for InboundGuard {
     }
 }
 
-/// Runs the handshake of an accepted connection, up to the reply to the introduction.
+/// Runs the handshake of an accepted connection, up to the reply to the introduction. A connection between stores has
+/// no guard, and its introduction is still to come.
 async fn authenticate(
     peers: &PeerContext,
     socket: TcpStream,
-) -> Result<(Stream, InboundGuard), PeerError> {
+) -> Result<(Stream, Option<InboundGuard>), PeerError> {
     let deadline = Instant::now() + peers.handshake_timeout;
     let mut step = Step::Tls;
     let handshake = async {
@@ -224,7 +228,13 @@ async fn authenticate(
         step = Step::Proof;
         let nonce = peers.nonce()?;
         let find_key = |name| peers.key(name).map(|key| key.expose().to_vec());
-        let (lane, key) = proof::accept(&mut stream, binding, find_key, nonce).await?;
+        let (purpose, key) = proof::accept(&mut stream, binding, find_key, nonce).await?;
+        let lane = match purpose {
+            Purpose::Urgent => Lane::Urgent,
+            Purpose::Bulk => Lane::Bulk,
+            Purpose::Stores if key == KeyName::Cluster => return Ok((stream, None)),
+            Purpose::Stores => return Err(PeerError::HelloMismatch),
+        };
         step = Step::Introduction;
         let peer = introduction::receive(&mut stream).await?;
         let peer = Introduction::decode(&peer)
@@ -254,7 +264,7 @@ async fn authenticate(
         };
         let reply = Reply { result: Ok(secret), introduction: own };
         introduction::send(&mut stream, &reply.encode()).await?;
-        Ok((stream, inbound))
+        Ok((stream, Some(inbound)))
     };
     match tokio::time::timeout_at(deadline, handshake).await {
         Ok(result) => result,

@@ -2,9 +2,8 @@
 
 use super::{
     PeerError, Step,
-    hello::{HELLO_BYTES, Hello, NONCE_BYTES, Role},
+    hello::{HELLO_BYTES, Hello, NONCE_BYTES, Purpose, Role},
 };
-use base::Lane;
 use hmac::{Hmac, KeyInit, Mac};
 use host::KeyName;
 use sha2::Sha256;
@@ -31,18 +30,18 @@ struct Transcript {
 pub(super) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     binding: Binding,
-    lane: Lane,
+    purpose: Purpose,
     key_name: KeyName,
     key: &[u8],
     nonce: [u8; NONCE_BYTES],
 ) -> Result<(), PeerError> {
-    let hello = Hello { role: Role::Dialer, lane, key: key_name, nonce };
+    let hello = Hello { role: Role::Dialer, purpose, key: key_name, nonce };
     let dialer = hello.encode();
     send(stream, &dialer, Step::Hello).await?;
     let acceptor = receive(stream, Step::Hello).await?;
     let theirs = Hello::decode(&acceptor, Role::Acceptor)?;
     // A real acceptor uses its own nonce. An equal nonce means that this node's hello was sent back to it.
-    if theirs.lane != lane || theirs.key != key_name || theirs.nonce == nonce {
+    if theirs.purpose != purpose || theirs.key != key_name || theirs.nonce == nonce {
         return Err(PeerError::HelloMismatch);
     }
     let transcript = Transcript { dialer, acceptor };
@@ -56,20 +55,20 @@ pub(super) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
     transcript.verify(key, binding, Role::Acceptor, &theirs)
 }
 
-/// Verifies the dialer's proof, then sends this node's proof. Returns the lane of the connection
+/// Verifies the dialer's proof, then sends this node's proof. Returns the purpose of the connection
 /// and the name of the key.
 pub(super) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     binding: Binding,
     find_key: impl FnOnce(KeyName) -> Option<Vec<u8>>,
     nonce: [u8; NONCE_BYTES],
-) -> Result<(Lane, KeyName), PeerError> {
+) -> Result<(Purpose, KeyName), PeerError> {
     let dialer = receive(stream, Step::Hello).await?;
-    let Hello { lane, key: key_name, nonce: theirs, .. } = Hello::decode(&dialer, Role::Dialer)?;
+    let Hello { purpose, key: key_name, nonce: theirs, .. } = Hello::decode(&dialer, Role::Dialer)?;
     if theirs == nonce {
         return Err(PeerError::HelloMismatch);
     }
-    let hello = Hello { role: Role::Acceptor, lane, key: key_name, nonce };
+    let hello = Hello { role: Role::Acceptor, purpose, key: key_name, nonce };
     let acceptor = hello.encode();
     send(stream, &acceptor, Step::Hello).await?;
     let proof: [u8; PROOF_BYTES] = receive(stream, Step::Proof).await?;
@@ -81,7 +80,7 @@ pub(super) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
     transcript.verify(&key, binding, Role::Dialer, &proof)?;
     let proof = transcript.proof(&key, binding, Role::Acceptor).finalize().into_bytes();
     send(stream, &proof, Step::Proof).await?;
-    Ok((lane, key_name))
+    Ok((purpose, key_name))
 }
 
 impl Transcript {

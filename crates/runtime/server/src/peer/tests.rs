@@ -1,5 +1,6 @@
 //! Tests of the handshake with attackers between two nodes. They use streams in memory, so nothing waits for a network.
 
+use super::hello::Purpose;
 use super::{
     PeerError, Step,
     frames::{FrameReader, FrameWriter},
@@ -8,7 +9,6 @@ use super::{
     proof::{self, Binding},
     tls::Tls,
 };
-use base::Lane;
 use bytes::Bytes;
 use host::KeyName;
 use membership::{LinkRefusal, TokenId};
@@ -46,7 +46,7 @@ fn known(secret: &'static [u8]) -> impl FnOnce(KeyName) -> Option<Vec<u8>> {
 }
 
 async fn dial(stream: &mut Stream, binding: Binding, secret: &[u8]) -> Result<(), PeerError> {
-    proof::dial(stream, binding, Lane::Bulk, KeyName::Cluster, secret, [1; NONCE_BYTES]).await
+    proof::dial(stream, binding, Purpose::Bulk, KeyName::Cluster, secret, [1; NONCE_BYTES]).await
 }
 
 /// Runs an acceptor, which closes the connection if the proof is invalid.
@@ -54,7 +54,7 @@ async fn accept(
     mut stream: Stream,
     binding: Binding,
     secret: &'static [u8],
-) -> Result<(Lane, KeyName), PeerError> {
+) -> Result<(Purpose, KeyName), PeerError> {
     proof::accept(&mut stream, binding, known(secret), [2; NONCE_BYTES]).await
 }
 
@@ -72,7 +72,7 @@ async fn nodes_with_same_secret_authenticate() {
     })
     .await;
     dialed.expect("accepted");
-    assert_eq!(accepted.expect("accepted"), (Lane::Bulk, KeyName::Cluster));
+    assert_eq!(accepted.expect("accepted"), (Purpose::Bulk, KeyName::Cluster));
     let ((_, other), _) = channel().await;
     assert_ne!(near_binding.0, other.0);
 }
@@ -134,7 +134,7 @@ async fn reflected_hello_is_refused() {
     far.write_all(&changed).await.expect("room");
     let nonce = [1; NONCE_BYTES];
     let dialed =
-        proof::dial(&mut near, near_binding, Lane::Bulk, KeyName::Cluster, SECRET, nonce).await;
+        proof::dial(&mut near, near_binding, Purpose::Bulk, KeyName::Cluster, SECRET, nonce).await;
     assert!(matches!(dialed, Err(PeerError::HelloMismatch)), "{dialed:?}");
 }
 
@@ -192,7 +192,7 @@ async fn invalid_hello_is_refused() {
     let binding = Binding([7; 32]);
     let hello = Hello {
         role: Role::Dialer,
-        lane: Lane::Urgent,
+        purpose: Purpose::Urgent,
         key: KeyName::Token(TokenId(5)),
         nonce: [1; NONCE_BYTES],
     };
@@ -207,7 +207,7 @@ async fn invalid_hello_is_refused() {
         (with(0, b'G'), "hello"),
         (with(4, 9), "hello"),
         (with(5, b'A'), "hello"),
-        (with(6, 2), "hello"),
+        (with(6, 3), "hello"),
         (with(7, 2), "hello"),
         (with(20, 1), "hello"),
     ] {
@@ -245,7 +245,7 @@ async fn valid_join_token_returns_cluster_secret() {
     let dialing = async {
         let key = b"the key of token five, long";
         let nonce = [1; NONCE_BYTES];
-        proof::dial(&mut near, near_binding, Lane::Urgent, invited, key, nonce).await?;
+        proof::dial(&mut near, near_binding, Purpose::Urgent, invited, key, nonce).await?;
         introduction::send(&mut near, b"newcomer").await?;
         Reply::decode(&introduction::receive(&mut near).await?)
     };
@@ -257,7 +257,7 @@ async fn valid_join_token_returns_cluster_secret() {
         Ok::<_, PeerError>(accepted)
     };
     let (reply, accepted) = soon(async { join!(dialing, accepting) }).await;
-    assert_eq!(accepted.expect("accepted"), (Lane::Urgent, invited));
+    assert_eq!(accepted.expect("accepted"), (Purpose::Urgent, invited));
     assert_eq!(reply.expect("a reply").result, Ok(SECRET.to_vec()));
     let ((mut near, near_binding), (mut far, far_binding)) = channel().await;
     let other = KeyName::Token(TokenId(6));
@@ -265,7 +265,7 @@ async fn valid_join_token_returns_cluster_secret() {
         let accepting =
             async move { proof::accept(&mut far, far_binding, find_key, [2; NONCE_BYTES]).await };
         let nonce = [1; NONCE_BYTES];
-        join!(proof::dial(&mut near, near_binding, Lane::Bulk, other, SECRET, nonce), accepting)
+        join!(proof::dial(&mut near, near_binding, Purpose::Bulk, other, SECRET, nonce), accepting)
     })
     .await;
     assert!(matches!(accepted, Err(PeerError::UnknownKey)), "{accepted:?}");
@@ -298,11 +298,13 @@ fn handshake_keeps_its_encoding() {
         },
     };
     let nonce = [7; NONCE_BYTES];
-    let (lane, key) = (Lane::Urgent, KeyName::Cluster);
-    let dialer = Hello { role: Role::Dialer, lane, key, nonce };
+    let (purpose, key) = (Purpose::Urgent, KeyName::Cluster);
+    let dialer = Hello { role: Role::Dialer, purpose, key, nonce };
     let key = KeyName::Token(TokenId(9));
-    hellos
-        .check(directory, &[dialer, Hello { role: Role::Acceptor, lane: Lane::Bulk, key, nonce }]);
+    hellos.check(
+        directory,
+        &[dialer, Hello { role: Role::Acceptor, purpose: Purpose::Bulk, key, nonce }],
+    );
     let replies: Format<Reply> = Format {
         name: "introduction-reply",
         version_at: 0,
@@ -349,7 +351,7 @@ proptest! {
         let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
         runtime.block_on(async {
             for role in [Role::Dialer, Role::Acceptor] {
-                let hello = Hello { role, lane: Lane::Bulk, key: KeyName::Cluster, nonce: [9; 32] };
+                let hello = Hello { role, purpose: Purpose::Bulk, key: KeyName::Cluster, nonce: [9; 32] };
                 let head = if starts_with_hello { hello.encode().to_vec() } else { Vec::new() };
                 let (mut near, mut far) = duplex(4096);
                 near.write_all(&[head, bytes.clone()].concat()).await.expect("room");
@@ -361,7 +363,7 @@ proptest! {
                     }
                     Role::Acceptor => {
                         let key = KeyName::Cluster;
-                        proof::dial(&mut far, binding, Lane::Bulk, key, SECRET, nonce).await
+                        proof::dial(&mut far, binding, Purpose::Bulk, key, SECRET, nonce).await
                     }
                 };
                 assert!(received.is_err());
@@ -372,9 +374,9 @@ proptest! {
     #[test]
     fn hello_round_trips(id: u64, token: bool, urgent: bool, nonce: [u8; 32]) {
         let key = if token { KeyName::Token(TokenId(id)) } else { KeyName::Cluster };
-        let lane = if urgent { Lane::Urgent } else { Lane::Bulk };
+        let purpose = if urgent { Purpose::Urgent } else { Purpose::Bulk };
         for role in [Role::Dialer, Role::Acceptor] {
-            let hello = Hello { role, lane, key, nonce };
+            let hello = Hello { role, purpose, key, nonce };
             prop_assert_eq!(Hello::decode(&hello.encode(), role).expect("whole"), hello);
         }
     }

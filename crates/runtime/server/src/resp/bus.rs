@@ -17,22 +17,13 @@ use std::{
     path::Path,
     sync::Arc,
 };
-use store::{
-    BusHost, BusInput, BusOutput, BusRefusal, ClusterBus, Input, PreferredEndpoint, SEARCH_INTERVAL,
-};
+use store::{BusHost, BusInput, BusOutput, BusRefusal, ClusterBus, Input, SEARCH_INTERVAL};
 use tokio::{
     net::{TcpListener, TcpStream, lookup_host},
     sync::{Notify, watch},
     task::JoinSet,
     time::timeout,
 };
-
-/// Handle through which a store takes part in a Redis Cluster.
-#[derive(Clone)]
-pub(crate) struct ClusterMember {
-    pub(super) bus: Arc<ClusterBus>,
-    pub(super) endpoint: PreferredEndpoint,
-}
 
 /// Connects a cluster bus to other stores.
 pub(super) struct BusTask {
@@ -53,7 +44,6 @@ pub(super) struct BusTask {
 
 /// A cluster bus whose task does not run yet.
 pub(super) struct PreparedBus {
-    pub(super) member: ClusterMember,
     bus: BusHost,
     listener: std::net::TcpListener,
     commanded: Arc<Notify>,
@@ -61,6 +51,11 @@ pub(super) struct PreparedBus {
 }
 
 impl PreparedBus {
+    /// The part that the store uses.
+    pub(super) fn shared(&self) -> &Arc<ClusterBus> {
+        self.bus.shared()
+    }
+
     /// Reads the nodes file in `directory`, if there is one.
     ///
     /// # Errors
@@ -91,8 +86,7 @@ impl PreparedBus {
         tracing::info!(id = %bus.id(), port = own_port, "cluster bus opened");
         let (commanded, waker) = crate::waker::notify_one();
         let bus = BusHost::new(clock.instant(), bus, settings.allow.clone(), waker);
-        let member = ClusterMember { bus: bus.shared().clone(), endpoint: settings.endpoint };
-        Ok(Self { member, bus, listener, commanded, nodes_file })
+        Ok(Self { bus, listener, commanded, nodes_file })
     }
 
     /// # Errors
@@ -104,7 +98,7 @@ impl PreparedBus {
         store: Mailbox,
     ) -> std::io::Result<BusTask> {
         Ok(BusTask {
-            links: Links::new(self.member.bus),
+            links: Links::new(self.shared().clone()),
             bus: self.bus,
             host,
             clock,

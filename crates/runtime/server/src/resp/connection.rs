@@ -35,11 +35,12 @@ pub(super) struct Connection {
     pub(super) is_replica: bool,
     /// Whether the connection ends after `unsent` is sent.
     pub(super) closing: bool,
-    _permit: ConnectionPermit,
+    /// `None` for another store, which has a limit of its own.
+    _permit: Option<ConnectionPermit>,
 }
 
 impl Connection {
-    pub(super) fn new(socket: Socket, needs_tls: bool, permit: ConnectionPermit) -> Self {
+    pub(super) fn new(socket: Socket, needs_tls: bool, permit: Option<ConnectionPermit>) -> Self {
         Self {
             needs_tls,
             socket,

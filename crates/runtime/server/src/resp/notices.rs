@@ -83,6 +83,11 @@ fn write_replication(event: ReplicationEvent) {
             replica,
             "replica disconnected, because it does not read or answer: it connects again by itself"
         ),
+        ReplicationEvent::Diverged { replica, bytes } => tracing::warn!(
+            store = replica.describe(|node| node),
+            bytes,
+            "the last failover has lost writes: a returning store had them, but this primary had not received them"
+        ),
         ReplicationEvent::Synced { primary, keys } => {
             tracing::info!(primary, keys, "keys of the primary received");
         }

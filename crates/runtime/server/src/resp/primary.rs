@@ -1,6 +1,11 @@
 //! Connection from a replica to its primary.
 
-use mio::{Interest, Registry, Token, Waker, net::TcpStream};
+use super::node_mail::NodeMail;
+use mio::{
+    Interest, Registry, Token, Waker,
+    event::Source,
+    net::{TcpStream, UnixStream},
+};
 use std::{
     io::{self, ErrorKind, Read, Write},
     net::ToSocketAddrs,
@@ -11,12 +16,19 @@ use store::LinkRequest;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// A socket that does not block.
+trait Stream: Read + Write + Source + Send {}
+
+impl<S: Read + Write + Source + Send> Stream for S {}
+
+type Opened = io::Result<Box<dyn Stream>>;
+
 /// An error of a method ends the connection.
 #[derive(Default)]
 pub(super) struct PrimarySocket {
-    /// Result of the thread that resolves the host name and connects.
-    connecting: Option<mpsc::Receiver<io::Result<std::net::TcpStream>>>,
-    socket: Option<TcpStream>,
+    /// Result of the thread or task that connects.
+    connecting: Option<mpsc::Receiver<Opened>>,
+    socket: Option<Box<dyn Stream>>,
     /// Output that the socket has not accepted yet.
     unsent: Vec<u8>,
     /// An error that the next `read` returns.
@@ -27,12 +39,33 @@ pub(super) struct PrimarySocket {
 
 impl PrimarySocket {
     /// Closes the connection, and begins a new one if the store wants that.
-    pub fn follow(&mut self, request: LinkRequest, waker: &Arc<Waker>) -> io::Result<()> {
+    pub fn follow(
+        &mut self,
+        request: LinkRequest,
+        waker: &Arc<Waker>,
+        node: Option<&NodeMail>,
+    ) -> io::Result<()> {
         // Dropping the receiver also drops the result of an earlier attempt.
         *self = Self::default();
-        if let LinkRequest::Connect(host, port) = request {
-            self.connecting = Some(connect(host, port, waker.clone())?);
+        let ((sender, result), waker) = (mpsc::channel(), waker.clone());
+        let report = move |opened: Opened| {
+            // Sending fails if the store has meanwhile switched to another primary, or stopped replicating.
+            let _ = sender.send(opened);
+            let _ = waker.wake();
+        };
+        match request {
+            LinkRequest::Close => return Ok(()),
+            // On a thread of its own, because the resolution of a name can take seconds.
+            LinkRequest::Connect(host, port) => {
+                let thread = std::thread::Builder::new().name("store-connect".to_owned());
+                thread.spawn(move || report(connect(&host, port)))?;
+            }
+            LinkRequest::ConnectStore(store) => {
+                let wrap = |socket| Box::new(UnixStream::from_std(socket)) as _;
+                node.expect("only a node names stores").dial(store, move |it| report(it.map(wrap)));
+            }
         }
+        self.connecting = Some(result);
         Ok(())
     }
 
@@ -41,13 +74,10 @@ impl PrimarySocket {
         let result = match self.connecting.as_ref().map(mpsc::Receiver::try_recv) {
             None | Some(Err(mpsc::TryRecvError::Empty)) => return Ok(false),
             Some(Ok(result)) => result,
-            Some(Err(mpsc::TryRecvError::Disconnected)) => Err(io::Error::other("a bug in Trine")),
+            Some(Err(mpsc::TryRecvError::Disconnected)) => Err(io::Error::other("the node stops")),
         };
         self.connecting = None;
-        let socket = result?;
-        socket.set_nonblocking(true)?;
-        socket.set_nodelay(true)?;
-        let mut socket = TcpStream::from_std(socket);
+        let mut socket = result?;
         registry.register(&mut socket, token, Interest::READABLE | Interest::WRITABLE)?;
         self.socket = Some(socket);
         Ok(true)
@@ -90,28 +120,17 @@ impl PrimarySocket {
     }
 }
 
-/// Connects on a thread of its own, because the resolution of a name can take seconds.
-fn connect(
-    host: String,
-    port: u16,
-    waker: Arc<Waker>,
-) -> io::Result<mpsc::Receiver<io::Result<std::net::TcpStream>>> {
-    let (sender, result) = mpsc::channel();
-    let connect = move || {
-        let mut last = io::Error::other("the host has no address");
-        for address in (host.as_str(), port).to_socket_addrs()? {
-            match std::net::TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
-                Ok(socket) => return Ok(socket),
-                Err(error) => last = error,
+fn connect(host: &str, port: u16) -> Opened {
+    let mut last = io::Error::other("the host has no address");
+    for address in (host, port).to_socket_addrs()? {
+        match std::net::TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
+            Ok(socket) => {
+                socket.set_nonblocking(true)?;
+                socket.set_nodelay(true)?;
+                return Ok(Box::new(TcpStream::from_std(socket)));
             }
+            Err(error) => last = error,
         }
-        Err(last)
-    };
-    std::thread::Builder::new().name("store-connect".to_owned()).spawn(move || {
-        // Sending fails if the store has meanwhile switched to another primary, or stopped
-        // replicating.
-        let _ = sender.send(connect());
-        let _ = waker.wake();
-    })?;
-    Ok(result)
+    }
+    Err(last)
 }

@@ -1,6 +1,6 @@
 //! Socket of one client, with or without TLS.
 
-use mio::net::TcpStream;
+use mio::net::{TcpStream, UnixStream};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use std::{
     io::{self, Read, Write},
@@ -15,6 +15,8 @@ pub(super) enum Socket {
     New(TcpStream),
     Plain(TcpStream),
     Tls(Box<StreamOwned<ServerConnection, TcpStream>>),
+    /// Leads to a task with a connection from another store.
+    Store(UnixStream),
     /// Placeholder while `New` is replaced by another variant.
     Closed,
 }
@@ -54,6 +56,7 @@ impl Read for Socket {
         match self {
             Self::New(socket) | Self::Plain(socket) => socket.read(buffer),
             Self::Tls(stream) => stream.read(buffer),
+            Self::Store(socket) => socket.read(buffer),
             Self::Closed => Ok(0),
         }
     }
@@ -64,6 +67,7 @@ impl Write for Socket {
         match self {
             Self::New(socket) | Self::Plain(socket) => socket.write(bytes),
             Self::Tls(stream) => stream.write(bytes),
+            Self::Store(socket) => socket.write(bytes),
             Self::Closed => Err(io::ErrorKind::NotConnected.into()),
         }
     }

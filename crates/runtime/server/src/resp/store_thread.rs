@@ -11,8 +11,8 @@ mod slow_clients;
 mod stop;
 
 use super::{
-    CacheState, ClusterMember, Mail, Mailbox, StoreSettings, connection::Connection,
-    metrics::CacheMetrics, notices::NoticeLog, primary::PrimarySocket, turn_meter::TurnMeter,
+    CacheState, Mail, Mailbox, StoreSettings, connection::Connection, metrics::CacheMetrics,
+    node_mail::NodeMail, notices::NoticeLog, primary::PrimarySocket, turn_meter::TurnMeter,
 };
 use crate::{
     CachePersist,
@@ -40,8 +40,8 @@ use std::{
 };
 use stop::Shared;
 use store::{
-    AccountRequest, DiskReport, Facts, Input, MigrationRequest, ResourceUsage, Setup, Source,
-    StoreHost,
+    AccountRequest, ClusterBus, DiskReport, Facts, Input, Membership, MigrationRequest,
+    PreferredEndpoint, ResourceUsage, Setup, Source, StoreHost,
 };
 use tokio::sync::oneshot;
 
@@ -106,8 +106,11 @@ pub(crate) struct StoreContext {
     /// Time for which the client of a closing connection may make no progress with the remaining output.
     pub(crate) close_timeout: base::Duration,
     pub(crate) metrics: Arc<CacheMetrics>,
-    /// `None` if the store is not a member of a Redis Cluster, and therefore owns all slots.
-    pub(crate) cluster: Option<ClusterMember>,
+    /// `None` outside of the mode `manual`.
+    pub(crate) cluster: Option<Arc<ClusterBus>>,
+    /// `None` outside of the mode `auto`.
+    pub(crate) node: Option<NodeMail>,
+    pub(crate) endpoint: PreferredEndpoint,
     /// `None` if the keys are only in memory.
     pub(crate) files: Option<FileSettings>,
     /// User and password for the primary, if the store becomes a replica.
@@ -359,13 +362,15 @@ fn create_store(context: &mut StoreContext) -> Option<StoreHost> {
         );
     }
     let (clock, connections_max) = (context.clock, context.permits.total_max);
+    let bus = context.cluster.clone().map(Membership::Bus);
+    let node = context.node.as_ref().map(|node| Membership::Shards(node.name));
     let setup = Setup {
         facts: context.facts.clone(),
         settings: context.settings.store,
         output_budget: context.host.output_budget().clone(),
         primary_login: context.primary_login.clone(),
         files,
-        cluster: context.cluster.clone().map(|member| (member.bus, member.endpoint)),
+        cluster: bus.or(node).map(|membership| (membership, context.endpoint)),
         stopwatch: Rc::new(move || clock.instant()),
         read_usage: Rc::new(move || {
             let (user_time, system_time) = process::thread_cpu_times().unwrap_or_default();

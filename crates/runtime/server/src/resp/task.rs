@@ -3,12 +3,15 @@
 
 use super::{
     CacheListener, Mail, Mailbox, StoreContext, StoreSettings, StoreThread, accounts,
-    bus::PreparedBus, migrations, store_thread::Requests,
+    bus::PreparedBus, migrations, node_mail::NodeMail, store_thread::Requests,
 };
-use crate::{BusSettings, phase::Phase, settings::stores::StoreNumber, spawn::spawn_in, waker};
+use crate::{
+    BusSettings, peer::PeerContext, phase::Phase, settings::stores::StoreNumber, spawn::spawn_in,
+    waker,
+};
 use base::NodeId;
 use edge::{CacheReply, CacheRequest};
-use std::{net::SocketAddr, time::Duration};
+use std::{net::SocketAddr, sync::Arc, task::Waker, time::Duration};
 use tokio::{
     sync::{
         mpsc::{self, unbounded_channel},
@@ -55,6 +58,8 @@ pub(crate) struct CacheTask {
     /// Whether the store is a member of a Redis Cluster. It then runs regardless of the caches of
     /// other nodes.
     is_member: bool,
+    /// The way to the stores of other nodes, in the mode `auto`.
+    peers: Option<PeerContext>,
     store: Option<RunningStore>,
     /// Mailbox of the running store, for requests of operators.
     mailbox: watch::Sender<Option<Mailbox>>,
@@ -75,8 +80,9 @@ impl CacheTask {
         context: StoreContext,
         settings: watch::Receiver<StoreSettings>,
         bus: BusSettings,
+        peers: Option<PeerContext>,
     ) -> (Self, StoreAccess) {
-        let (address, is_member) = (listener.address, listener.bus.is_some());
+        let (address, is_member) = (listener.address, listener.bus.is_some() || peers.is_some());
         let listener = Some(listener);
         let mailbox = watch::Sender::new(None);
         let (sender, restarts) = mpsc::channel(1);
@@ -90,6 +96,7 @@ impl CacheTask {
             settings,
             bus,
             is_member,
+            peers,
             store: None,
             mailbox,
             closing: None,
@@ -155,7 +162,7 @@ impl CacheTask {
             Some(listener) => listener,
             None => CacheListener::bind(self.address)?,
         };
-        if self.is_member && listener.bus.is_none() {
+        if self.is_member && self.peers.is_none() && listener.bus.is_none() {
             listener = listener.with_bus(self.bus.port)?;
         }
         let bus = listener.bus.take().map(|bus| self.prepare_bus(bus)).transpose()?;
@@ -164,15 +171,27 @@ impl CacheTask {
         let requests = Requests { accounts, migrations };
         let (host, clock) = (self.context.host.clone(), self.context.clock);
         self.context.settings = *self.settings.borrow_and_update();
-        let cluster = bus.as_ref().map(|bus| bus.member.clone());
+        let cluster = bus.as_ref().map(|bus| bus.shared().clone());
+        let (number, mut tasks) = (self.number.get(), JoinSet::new());
+        let node = self.peers.clone().map(|peers| {
+            let (node, task) = NodeMail::new(host.clone(), clock, peers, number);
+            spawn_in(&mut tasks, task);
+            node
+        });
         let context =
-            StoreContext { rng: self.context.rng.fork(), cluster, ..self.context.clone() };
+            StoreContext { rng: self.context.rng.fork(), cluster, node, ..self.context.clone() };
         // Set before the thread starts, because the thread changes the state to `Closed` if it
         // cannot use its files.
         self.context.state.send_replace(CacheState::Running);
         let thread = StoreThread::start(listener, context, requests, self.closing.take())?;
+        if let Some(peers) = &self.peers {
+            peers.stores.register(number, thread.mailbox.clone());
+            let waker = Waker::from(Arc::new(thread.mailbox.clone()));
+            host.listen_store(number, waker.clone());
+            // An order may have come before.
+            waker.wake();
+        }
         let accounts = accounts::accounts(host, clock, self.address, thread.mailbox.clone());
-        let mut tasks = JoinSet::new();
         spawn_in(&mut tasks, accounts.run(account_requests, phase.clone()));
         let mailbox = thread.mailbox.clone();
         spawn_in(&mut tasks, migrations::run(migration_requests, mailbox, phase.clone()));

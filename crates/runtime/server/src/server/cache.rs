@@ -2,8 +2,9 @@
 
 use super::RunningServer;
 use crate::{
-    Settings,
+    CacheCluster, Settings,
     accept::ConnectionPermits,
+    peer::PeerContext,
     phase::Phase,
     resp::{
         CacheListener, CacheMetrics, CacheState, CacheTask, FileSettings, StoreContext,
@@ -39,8 +40,8 @@ impl RunningServer {
         &mut self,
         listeners: Vec<CacheListener>,
         settings: &Settings,
-        tls: &Option<Arc<ClientTls>>,
-        permits: &Arc<ConnectionPermits>,
+        (tls, permits): (&Option<Arc<ClientTls>>, &Arc<ConnectionPermits>),
+        peers: &PeerContext,
         phase: &watch::Receiver<Phase>,
     ) -> watch::Sender<StoreSettings> {
         let (settings_sender, store_settings) = watch::channel(StoreSettings::of(settings));
@@ -51,8 +52,9 @@ impl RunningServer {
             let context = self.store_context(number, address.port(), settings, tls, permits);
             let (state, metrics) = (context.state.subscribe(), context.metrics.clone());
             let bus = settings.cache.bus.of_store(number);
+            let peers = (settings.cache.cluster == CacheCluster::Auto).then(|| peers.clone());
             let (task, access) =
-                CacheTask::new(number, listener, context, store_settings.clone(), bus);
+                CacheTask::new(number, listener, context, store_settings.clone(), bus, peers);
             stores.push(access);
             let span = match settings.cache.stores {
                 1 => self.span.clone(),
@@ -96,6 +98,8 @@ impl RunningServer {
             close_timeout: settings.limits.close_timeout,
             metrics: Arc::default(),
             cluster: None,
+            node: None,
+            endpoint: settings.cache.bus.endpoint,
             files: directory.map(|directory| FileSettings { directory, persist }),
             primary_login: settings.cache.primary_login.clone(),
             state: watch::Sender::new(CacheState::Undecided),

@@ -74,7 +74,7 @@ impl BusSettings {
         flags: &Flags,
         cluster: &ClusterSettings,
     ) -> Result<Self, SettingsError> {
-        if cache.cluster != CacheCluster::Manual {
+        if !matches!(cache.cluster, CacheCluster::Manual | CacheCluster::Auto) {
             return Ok(Self::default());
         }
         let node_timeout = time("cache-node-timeout", &flags.cache_node_timeout())?;
@@ -89,7 +89,10 @@ impl BusSettings {
         let hostname = flags.cache_announce_hostname.clone();
         Ok(Self {
             node_timeout,
-            port: port(flags.cache_bus_port, cache.listen)?,
+            port: port(
+                flags.cache_bus_port,
+                cache.listen.filter(|_| cache.cluster == CacheCluster::Manual),
+            )?,
             allow: parse_all("cache.bus_allow", flags.cache_bus_allow())?,
             announced_ip: flags
                 .cache_announce_ip

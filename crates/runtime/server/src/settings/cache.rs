@@ -2,7 +2,7 @@
 
 use super::{
     Flags, SettingsError, bus::BusSettings, cluster::ClusterSettings, limit_table::parse_size,
-    row::Needs, stores, table::ROWS, time,
+    row::Needs, shards::ShardSettings, stores, table::ROWS, time,
 };
 use keyspace::EvictionPolicy;
 use serde::Deserialize;
@@ -21,6 +21,8 @@ pub enum CacheCluster {
     Off,
     /// This node owns all slots. One node of a cluster can run such a cache.
     Single,
+    /// The stores of all nodes share the slots. Trine places the shards and their replicas, and fails over.
+    Auto,
     /// This node is a member of a Redis Cluster, which may contain servers of Redis and Valkey. Operators assign the
     /// slots, for example with `redis-cli --cluster`.
     Manual,
@@ -102,8 +104,10 @@ pub struct CacheSettings {
     /// Whether the node starts without a cache if the address cannot be opened. Otherwise the start
     /// fails.
     pub is_optional: bool,
-    /// Settings of the cluster bus. Only used with `CacheCluster::Manual`.
+    /// Settings of the cluster bus. `CacheCluster::Auto` uses only the announced addresses.
     pub bus: BusSettings,
+    /// Only used with `CacheCluster::Auto`.
+    pub shards: ShardSettings,
 }
 
 impl Default for CacheSettings {
@@ -116,6 +120,7 @@ impl Default for CacheSettings {
             primary_login: None,
             is_optional: false,
             bus: BusSettings::default(),
+            shards: ShardSettings::default(),
         }
     }
 }
@@ -157,11 +162,15 @@ fn check_effect(mode: CacheCluster, flags: &Flags) -> Result<(), SettingsError> 
         let (section, key) = row.key();
         Some(format!("{section}.{key}"))
     };
-    match (given(Needs::RedisCluster), given(Needs::Cache)) {
-        (Some(key), _) if mode != CacheCluster::Manual => Err(no_effect(&key, "manual")),
-        (_, Some(key)) if mode == CacheCluster::Off => Err(no_effect(&key, "single or manual")),
-        _ => Ok(()),
-    }
+    let is_sharded = matches!(mode, CacheCluster::Auto | CacheCluster::Manual);
+    let rules = [
+        (Needs::RedisCluster, mode == CacheCluster::Manual, "manual"),
+        (Needs::Auto, mode == CacheCluster::Auto, "auto"),
+        (Needs::Shards, is_sharded, "auto or manual"),
+        (Needs::Cache, mode != CacheCluster::Off, "single, auto or manual"),
+    ];
+    let mut broken = rules.into_iter().filter(|(_, has_effect, _)| !has_effect);
+    broken.find_map(|(needs, _, modes)| Some(no_effect(&given(needs)?, modes))).map_or(Ok(()), Err)
 }
 
 /// Error for a setting that has an effect only in other modes of the cache.
@@ -185,7 +194,7 @@ impl CacheSettings {
         if cluster == CacheCluster::Off
             && flags.listen_redis.as_ref().is_some_and(|text| !text.is_empty())
         {
-            return Err(no_effect("listen.redis", "single or manual"));
+            return Err(no_effect("listen.redis", "single, auto or manual"));
         }
         let listen = super::address("listen-redis", &flags.listen_redis())?;
         let has_data = data.is_some();
@@ -202,7 +211,8 @@ impl CacheSettings {
         };
         let mut settings = Self {
             cluster,
-            stores: flags.cache_stores(),
+            stores: flags.cache_stores.unwrap_or(if cluster == CacheCluster::Auto { 2 } else { 1 }),
+            shards: ShardSettings::resolve(flags)?,
             persist,
             listen,
             primary_login: read_primary_login(flags)?,

@@ -10,7 +10,10 @@ pub(super) const SECTIONS: [&str; 6] = ["listen", "cache", "dns", "tls", "log", 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Needs {
     Cache,
+    /// `manual` or `auto`.
+    Shards,
     RedisCluster,
+    Auto,
 }
 
 /// The parts of a row that do not depend on the type of its value.

@@ -22,6 +22,10 @@ impl StoreNumber {
         (1..=stores).map(Self)
     }
 
+    pub(crate) fn get(self) -> u8 {
+        u8::try_from(self.0).expect("a node has few stores")
+    }
+
     /// Port of this store, where `first` is the port of the first store. If `first` is 0, each store takes a free port.
     pub(crate) fn port(self, first: u16) -> u16 {
         if first == 0 { 0 } else { first + (self.0 - 1) }
@@ -45,12 +49,14 @@ impl fmt::Display for StoreNumber {
 pub(super) fn check(cache: &CacheSettings, data: Option<&Path>) -> Result<(), SettingsError> {
     let invalid = |problem| Err(SettingsError::Value { name: "cache-stores", problem });
     let CacheSettings { stores, bus, .. } = cache;
-    if !(1..=STORES_MAX).contains(stores) {
-        return invalid(format!("it is out of range: choose 1 to {STORES_MAX}"));
+    let max =
+        if cache.cluster == CacheCluster::Auto { shards::STORES_MAX.into() } else { STORES_MAX };
+    if !(1..=max).contains(stores) {
+        return invalid(format!("it is out of range: choose 1 to {max}"));
     }
-    if *stores > 1 && cache.cluster != CacheCluster::Manual {
+    if *stores > 1 && !matches!(cache.cluster, CacheCluster::Manual | CacheCluster::Auto) {
         return invalid(
-            "several stores share the keys only in a Redis Cluster: set --cache-cluster manual"
+            "several stores share the keys only in a sharded cache: set --cache-cluster auto"
                 .to_owned(),
         );
     }
@@ -64,8 +70,8 @@ pub(super) fn check(cache: &CacheSettings, data: Option<&Path>) -> Result<(), Se
     let data = data.filter(|_| cache.cluster != CacheCluster::Off);
     if let Some((store, directory)) = data.and_then(|data| last_dropped(*stores, data)) {
         return invalid(format!(
-            "{} has the files of store {store}, whose keys would be missing: run {store} stores with --cache-cluster manual, \
-             or delete this directory after `redis-cli --cluster` has moved its slots and removed it",
+            "{} has the files of store {store}, whose keys would be missing: run {store} stores in the former mode, \
+             or delete this directory once other stores have its slots",
             directory.display()
         ));
     }
@@ -113,7 +119,7 @@ mod tests {
         let little_memory = Flags { cache_max_memory: Some("1MiB".to_owned()), ..in_memory() };
         for (stores, cluster, flags, expected) in [
             (0, CacheCluster::Manual, in_memory(), "choose 1 to 64"),
-            (2, CacheCluster::Single, in_memory(), "set --cache-cluster manual"),
+            (2, CacheCluster::Single, in_memory(), "set --cache-cluster auto"),
             (2, CacheCluster::Manual, high_port, "2 ports from 65535 on"),
             (2, CacheCluster::Manual, little_memory, "cache-max-memory"),
         ] {

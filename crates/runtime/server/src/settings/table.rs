@@ -18,6 +18,7 @@ use super::{
     bus::Endpoint,
     cache::{CacheCluster, CachePersist},
     row::settings,
+    shards::CacheAcks,
 };
 use crate::{ForwardedHeader, Plaintext};
 use base::Engine;
@@ -62,8 +63,20 @@ settings! {
     listen_redis: String = "0.0.0.0:6379", flag "ADDR";
     /// Run a cache for Redis clients on this node
     cache_cluster: CacheCluster = "off", flag "CACHE_CLUSTER";
-    /// Run this many stores, each with a thread and a port; several need Redis Cluster
-    cache_stores: u16 = 1, flag "COUNT", needs Cache;
+    /// Run this many stores, each with a thread and a port; several need the mode auto or manual
+    cache_stores: u16, flag "COUNT", shown "1; with auto: 2", needs Cache;
+    /// Keep this many replicas of each shard, on other nodes
+    cache_replicas: u8 = 1, flag "COUNT", needs Auto;
+    /// Choose who must have a write to the cache before it is acknowledged
+    cache_acks: CacheAcks = "primary", flag "WHO", needs Auto;
+    /// Keep the stores of a shard apart from other nodes of this zone
+    cache_zone: String, flag "NAME", needs Auto;
+    /// Form one cache with the nodes that have the same name here
+    #[arg(skip)]
+    cache_name: String = "default", needs Auto;
+    /// Give the places of a node to spare stores after it has been down for this time
+    #[arg(skip)]
+    cache_replace_after: String = "10m", needs Auto;
     /// Suspect another store of a Redis Cluster after this time without an answer
     cache_node_timeout: String = "15s", flag "TIME", needs RedisCluster;
     /// Choose when writes to the cache become durable
@@ -90,19 +103,19 @@ settings! {
     cache_bus_allow: Vec<String> = ["127.0.0.0/8", "::1"], needs RedisCluster;
     /// Announce this IP address to other stores and to clients
     #[arg(skip)]
-    cache_announce_ip: IpAddr, needs RedisCluster;
+    cache_announce_ip: IpAddr, needs Shards;
     /// Announce this host name to clients
     #[arg(skip)]
-    cache_announce_hostname: String, needs RedisCluster;
+    cache_announce_hostname: String, needs Shards;
     /// Announce this client port instead of that of the listener
     #[arg(skip)]
-    cache_announce_port: u16, needs RedisCluster;
+    cache_announce_port: u16, needs Shards;
     /// Announce this bus port instead of that of the listener
     #[arg(skip)]
     cache_announce_bus_port: u16, needs RedisCluster;
     /// Name other stores in redirects by this kind of address
     #[arg(skip)]
-    cache_endpoint: Endpoint = "ip", needs RedisCluster;
+    cache_endpoint: Endpoint = "ip", needs Shards;
 
     /// Join the cluster of the node at this address; can be repeated
     #[arg(value_delimiter = ',')]

@@ -1,7 +1,7 @@
 //! `CLUSTER` commands that change the cluster. A change takes effect at once, but the client receives its reply only when the
 //! change is durable.
 
-use super::{Context, member, parse_id, parse_slot, refuse};
+use super::{Context, member, parse_id, parse_slot};
 use keyspace::{Arguments, CommandError};
 use slots::{Command, FailoverMode, Keys, SlotChange, SlotSet};
 use std::net::IpAddr;
@@ -20,11 +20,11 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
     // An import brings the present keys of a slot. Those that the store has kept after a refused claim are outdated.
     let outdated = match command {
         Command::SetSlot(slot, SlotChange::Importing(_)) => {
-            member.bus.read(|bus| bus.keeps_keys_of(slot)).then_some(slot)
+            member.bus()?.read(|bus| bus.keeps_keys_of(slot)).then_some(slot)
         }
         _ => None,
     };
-    let changed = member.run(client, now, command, keys).map_err(refuse)?;
+    let changed = member.run(client, now, command, keys)?;
     member.lost_slots = &member.lost_slots | &SlotSet::from_iter(outdated);
     if is_reset {
         // `CLUSTER RESET` on a replica deletes all keys. They are deleted at once, because a
@@ -169,6 +169,11 @@ pub(super) fn fail_over(context: &mut Context<'_, '_>) -> Result<(), CommandErro
         3 if context.is_word(2, "takeover") => FailoverMode::Takeover,
         _ => return Err(CommandError::Syntax),
     };
+    if mode == FailoverMode::Coordinated && context.state.shard().is_some() {
+        context.state.request_handover()?;
+        context.reply.ok();
+        return Ok(());
+    }
     confirm(context, Command::Failover(mode))
 }
 
@@ -195,7 +200,7 @@ pub(super) fn set_epoch(context: &mut Context<'_, '_>) -> Result<(), CommandErro
 /// `CLUSTER BUMPEPOCH`
 pub(super) fn bump_epoch(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let word = if run(context, Command::BumpEpoch)? { "BUMPED" } else { "STILL" };
-    let epoch = member(context)?.bus.read(|bus| bus.info().my_epoch);
+    let epoch = member(context)?.info().my_epoch;
     context.reply.status(&format!("{word} {epoch}"));
     Ok(())
 }

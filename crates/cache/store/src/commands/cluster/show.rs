@@ -1,7 +1,7 @@
 //! `CLUSTER` commands that describe the cluster.
 
 use super::{Context, member, parse_id, refuse, single};
-use crate::cluster::{PreferredEndpoint, ip};
+use crate::cluster::{Authority, PreferredEndpoint, ip};
 use keyspace::{CommandError, Reply};
 use slots::{ClusterInfo, MessageCount, NodeDescription, Shard, ShardNode};
 use std::fmt::Write as _;
@@ -9,7 +9,7 @@ use std::fmt::Write as _;
 /// `CLUSTER INFO`
 pub(super) fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let Some(member) = &context.state.cluster else { return single::info(context) };
-    let info = member.bus.read(slots::Bus::info);
+    let info = member.info();
     let mut text = format!("cluster_state:{}\r\n", if info.cluster_ok { "ok" } else { "fail" });
     for (name, value) in numbers(&info) {
         let _ = write!(text, "cluster_{name}:{value}\r\n");
@@ -21,7 +21,7 @@ pub(super) fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         let total: u64 = counts.iter().map(|message| message.count).sum();
         let _ = write!(text, "cluster_stats_messages_{direction}:{total}\r\n");
     }
-    let exceeded = member.bus.traffic.links_over_limit();
+    let exceeded = member.bus().map_or(0, |bus| bus.traffic.links_over_limit());
     let _ = write!(text, "total_cluster_links_buffer_limit_exceeded:{exceeded}\r\n");
     context.reply.verbatim(&text);
     Ok(())
@@ -43,7 +43,7 @@ fn numbers(info: &ClusterInfo) -> [(&'static str, u64); 8] {
 /// `CLUSTER NODES`
 pub(super) fn nodes(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let Some(member) = &context.state.cluster else { return single::nodes(context) };
-    let nodes = member.bus.read(slots::Bus::nodes);
+    let nodes = member.nodes();
     let text: String = nodes.iter().map(|node| format!("{node}\n")).collect();
     context.reply.verbatim(&text);
     Ok(())
@@ -52,7 +52,10 @@ pub(super) fn nodes(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// `CLUSTER REPLICAS ID`
 pub(super) fn replicas(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let id = parse_id(&context.args[2])?;
-    let nodes = member(context)?.bus.read(|bus| bus.replicas(id)).map_err(refuse)?;
+    let nodes = match &member(context)?.authority {
+        Authority::Bus(bus) => bus.read(|bus| bus.replicas(id)).map_err(refuse)?,
+        Authority::Node(shard) => shard.topology.replicas(id)?,
+    };
     context.reply.array(nodes.len());
     let lines = nodes.iter().map(NodeDescription::to_string);
     lines.for_each(|line| context.reply.bulk(line.as_bytes()));
@@ -62,7 +65,10 @@ pub(super) fn replicas(context: &mut Context<'_, '_>) -> Result<(), CommandError
 /// `CLUSTER COUNT-FAILURE-REPORTS ID`
 pub(super) fn failure_reports(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let id = parse_id(&context.args[2])?;
-    let count = member(context)?.bus.read(|bus| bus.count_failure_reports(id)).map_err(refuse)?;
+    let count = match &member(context)?.authority {
+        Authority::Bus(bus) => bus.read(|bus| bus.count_failure_reports(id)).map_err(refuse)?,
+        Authority::Node(shard) => shard.topology.failure_reports(id)?,
+    };
     context.reply.integer(count as i64);
     Ok(())
 }
@@ -77,14 +83,14 @@ pub(super) fn my_id(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// `CLUSTER LINKS`
 pub(super) fn links(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let Context { state, reply, .. } = context;
-    let Some(member) = &state.cluster else {
+    let Some(bus) = state.bus() else {
         reply.array(0);
         return Ok(());
     };
-    let links = member.bus.read(slots::Bus::links);
+    let links = bus.read(slots::Bus::links);
     reply.array(links.len());
     for link in links {
-        let unsent = member.bus.traffic.unsent_bytes(link.link) as i64;
+        let unsent = bus.traffic.unsent_bytes(link.link) as i64;
         reply.map(6);
         for (name, value) in [
             ("direction", if link.inbound { "from" } else { "to" }),
@@ -143,7 +149,7 @@ fn show_endpoint(node: &ShardNode, preferred: PreferredEndpoint, reply: &mut Rep
 /// `CLUSTER SHARDS`
 pub(super) fn shards(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let Some(member) = &context.state.cluster else { return single::shards(context) };
-    let shards = member.bus.read(slots::Bus::shards);
+    let shards = member.shards();
     let reply = &mut context.reply;
     reply.array(shards.len());
     for Shard { slots, nodes, .. } in shards {
@@ -165,7 +171,7 @@ pub(super) fn shards(context: &mut Context<'_, '_>) -> Result<(), CommandError> 
 fn show_node(node: &ShardNode, endpoint: PreferredEndpoint, reply: &mut Reply<'_>) {
     let health = match node {
         _ if node.failed => "fail",
-        _ if node.is_replica && node.offset == 0 => "loading",
+        _ if node.is_loading => "loading",
         _ => "online",
     };
     let mut texts = vec![

@@ -15,8 +15,7 @@ const UNKNOWN_FORM: &str =
 pub(super) fn run(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let Context { state, args, reply, .. } = context;
     let member = state.cluster.as_ref();
-    let slots =
-        member.map_or_else(SlotSet::all, |member| member.bus.read(|bus| bus.shard_slots().clone()));
+    let slots = member.map_or_else(SlotSet::all, |member| member.view.map.shard_slots());
     let mut counts: Vec<(u16, usize)> =
         slots.iter().map(|slot| (slot, state.keyspace.slot_len(slot))).collect();
     let words: Vec<&[u8]> = (2..args.len()).map(|number| &args[number]).collect();

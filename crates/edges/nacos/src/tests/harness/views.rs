@@ -155,6 +155,10 @@ impl Views for TestViews {
     fn access(&self) -> Arc<View> {
         Arc::new(self.access.clone())
     }
+    fn shards(&self) -> Arc<shards::View> {
+        Arc::default()
+    }
+
     fn cluster(&self) -> Option<Arc<membership::View>> {
         self.cluster.clone()
     }

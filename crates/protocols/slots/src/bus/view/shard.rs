@@ -26,8 +26,10 @@ pub struct ShardNode {
     pub hostname: String,
     /// Whether the store is a replica.
     pub is_replica: bool,
-    /// Last known replication offset. A replica with offset 0 is loading.
+    /// Last known replication offset.
     pub offset: u64,
+    /// Whether it is a replica that lacks the keys of its primary.
+    pub is_loading: bool,
     /// Whether the store has failed.
     pub failed: bool,
 }
@@ -49,13 +51,14 @@ impl Bus {
     }
 
     pub(super) fn shard_node(&self, member: &Member) -> ShardNode {
-        let is_me = member.id == self.id();
+        let offset = if member.id == self.id() { self.report.offset } else { member.offset };
         ShardNode {
             id: member.id,
             address: member.address,
             hostname: member.hostname.clone(),
             is_replica: member.is_replica(),
-            offset: if is_me { self.report.offset } else { member.offset },
+            offset,
+            is_loading: member.is_replica() && offset == 0,
             failed: member.has_failed(),
         }
     }

@@ -52,6 +52,38 @@ pub struct SlotRange<'a> {
 }
 
 impl SlotMap {
+    /// Creates the map of an available cluster in which no slot moves.
+    #[must_use]
+    pub fn new(me: StoreId, primary: Option<StoreId>, owners: Vec<SlotOwner>) -> Self {
+        let mut owner_positions = vec![NO_OWNER; SLOTS];
+        for (position, owner) in owners.iter().enumerate() {
+            for slot in owner.slots.iter() {
+                owner_positions[usize::from(slot)] = position as u16;
+            }
+        }
+        let own = owners.iter().find(|owner| owner.primary.id == me);
+        let served = own.map(|owner| owner.slots.clone()).unwrap_or_default();
+        let (migrating, importing) = Default::default();
+        Self {
+            me,
+            primary,
+            cluster_ok: true,
+            owners,
+            migrating,
+            importing,
+            owner_positions,
+            served,
+        }
+    }
+
+    /// Slots of this store or, for a replica, of its primary.
+    #[must_use]
+    pub fn shard_slots(&self) -> SlotSet {
+        let primary = self.primary.unwrap_or(self.me);
+        let own = self.owners.iter().find(|owner| owner.primary.id == primary);
+        own.map(|owner| owner.slots.clone()).unwrap_or_default()
+    }
+
     /// Returns the owner of a slot.
     #[must_use]
     pub fn owner(&self, slot: u16) -> Option<&SlotOwner> {
@@ -102,28 +134,18 @@ impl Bus {
                 .members
                 .replicas(member.id)
                 .map(|replica| self.shard_node(replica))
-                .filter(|replica| !replica.failed && replica.offset > 0)
+                .filter(|replica| !replica.failed && !replica.is_loading)
                 .collect(),
         };
         let target = |(slot, id): (&u16, &StoreId)| (*slot, self.shard_node(&self.members[*id]));
-        let owners: Vec<SlotOwner> = owners.map(owner).collect();
-        let mut owner_positions = vec![NO_OWNER; SLOTS];
-        for (position, owner) in owners.iter().enumerate() {
-            for slot in owner.slots.iter() {
-                owner_positions[usize::from(slot)] = position as u16;
-            }
-        }
         let cluster_ok = self.availability.is_ok();
         let moving: SlotSet = self.migrating.keys().copied().collect();
         SlotMap {
-            me: me.id,
-            primary: me.primary,
             cluster_ok,
-            owners,
             migrating: self.migrating.iter().map(target).collect(),
             importing: self.importing.keys().copied().collect(),
-            owner_positions,
             served: if cluster_ok { &me.slots - &moving } else { SlotSet::default() },
+            ..SlotMap::new(me.id, me.primary, owners.map(owner).collect())
         }
     }
 

@@ -25,7 +25,9 @@ fn kind(message: &PeerPayload) -> String {
             let kind = message.clone().as_raft_mut().expect("the group runs Raft").kind();
             return format!("consensus-{kind:?}");
         }
-        PeerPayload::Cluster(_) => text.split_once("body: ").expect("it has one").1,
+        PeerPayload::Cluster(_) | PeerPayload::Shards(_) => {
+            text.split_once("body: ").expect("it has one").1
+        }
         PeerPayload::Naming(_) | PeerPayload::Query(_) | PeerPayload::Proposal(_) => &text,
     };
     let words = output.split(|c: char| !c.is_ascii_alphanumeric());
@@ -33,6 +35,7 @@ fn kind(message: &PeerPayload) -> String {
     let names: Vec<&str> = names.filter(|name| *name != "PeerMessage").take(3).collect();
     match message {
         PeerPayload::Cluster(_) => format!("cluster-{}", names[..names.len().min(2)].join("-")),
+        PeerPayload::Shards(_) => format!("shards-{}", names[0]),
         PeerPayload::Query(_) | PeerPayload::Proposal(_) => names[..2].join("-"),
         PeerPayload::Naming(_) | PeerPayload::Consensus(_) => names.join("-"),
     }

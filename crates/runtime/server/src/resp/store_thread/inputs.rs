@@ -7,7 +7,12 @@ use super::{
 use crate::accept::{ACCEPT_BACKOFF, ConnectionPermit};
 use base::RequestId;
 use keyspace::ClientId;
-use mio::{Events, Interest, Token, event::Event, net::TcpStream};
+use mio::{
+    Events, Interest, Token,
+    event::Event,
+    net::{TcpStream, UnixStream},
+};
+use shards::StoreName;
 use std::{
     io::{self, ErrorKind, Read, Write},
     mem,
@@ -28,7 +33,11 @@ impl Loop {
             if !self.store.wants(Source::Mail) {
                 break;
             }
-            match self.inbox.try_recv() {
+            let from_node = || self.context.node.as_ref()?.take().map(Mail::Input);
+            match self.inbox.try_recv().or_else(|error| from_node().ok_or(error)) {
+                Ok(Mail::Store(store, remote, socket)) => {
+                    self.open_store(store, remote, UnixStream::from_std(socket));
+                }
                 Ok(Mail::Input(input)) => self.step(input),
                 Ok(Mail::Settings(settings)) => self.apply(settings),
                 Ok(Mail::Request(request, receiver)) => {
@@ -137,7 +146,17 @@ impl Loop {
         }
         let needs_tls =
             self.context.tls.is_some() && !self.context.settings.plaintext.accepts(remote.ip());
-        self.connections.insert(client, Connection::new(Socket::New(socket), needs_tls, permit));
+        self.connections
+            .insert(client, Connection::new(Socket::New(socket), needs_tls, Some(permit)));
+    }
+
+    fn open_store(&mut self, store: StoreName, remote: SocketAddr, mut socket: UnixStream) {
+        let client = self.store.connect_store(self.now, store, &remote.to_string());
+        let interest = Interest::READABLE | Interest::WRITABLE;
+        if self.poll.registry().register(&mut socket, Token(client.0 as usize), interest).is_err() {
+            return self.step(Input::Closed { client, is_too_slow: false });
+        }
+        self.connections.insert(client, Connection::new(Socket::Store(socket), false, None));
     }
 
     /// Reads from a connection once. `reads_all` is true if the client has closed its side. The socket then reports no more

@@ -32,7 +32,11 @@ impl Loop {
                 }
                 Output::Abort(client) => self.close(client),
                 Output::Primary(request) => {
-                    primary = self.primary.follow(request, &self.mailbox.waker)
+                    primary = self.primary.follow(
+                        request,
+                        &self.mailbox.waker,
+                        self.context.node.as_ref(),
+                    )
                 }
                 Output::ToPrimary(bytes) => {
                     primary = primary.and_then(|()| self.primary.send(&bytes))
@@ -40,6 +44,7 @@ impl Loop {
                 // These fail only when the server stops, or when the operator has given up.
                 Output::Account(request) => drop(self.requests.accounts.send(request)),
                 Output::Migrate(request) => drop(self.requests.migrations.send(request)),
+                Output::Node(mail) => self.context.node.as_ref().expect("it has orders").send(mail),
                 Output::Answer(id, reply) => {
                     drop(self.operators.remove(&id).map(|it| it.send(reply)))
                 }

@@ -29,6 +29,8 @@ fn context(server: &RunningServer) -> StoreContext {
         close_timeout: Limits::default().close_timeout,
         metrics: Arc::default(),
         cluster: None,
+        node: None,
+        endpoint: PreferredEndpoint::Ip,
         files: None,
         primary_login: None,
         state: tokio::sync::watch::channel(CacheState::Undecided).0,

@@ -1,0 +1,394 @@
+//! A store of the mode `auto`: it obeys the orders of its node, and reports its position.
+//!
+//! The id of a replication stream contains the lineage of its shard and the epoch of its primary. So the id and offset of
+//! `PSYNC` are the store's [`Position`].
+//!
+//! # Invariants
+//!
+//! * The keys change only with the stream. A store that does not lead is a replica, even if it has no primary, so it
+//!   neither expires nor evicts keys.
+//! * A lease takes effect after the map of the same order, and only while the store leads its epoch.
+
+use super::{Authority, ClusterView, topology::Topology};
+use crate::{
+    Store, ToNode,
+    pause::{Pause, PauseSource},
+    replication::{ReplicaState, Replication, Upstream},
+    state::StoreState,
+};
+use base::{Duration, Instant, LogIndex};
+use keyspace::{CommandError, Subscription};
+use shards::{
+    Acks, Duty, Epoch, Leading, Order, PUBLISHED_BYTES_MAX, Position, Publication, ReplicaReport,
+    Report, Request, Run, Standing, StoreName,
+};
+use std::{collections::VecDeque, fmt, mem, sync::Arc};
+
+/// Commands wait this long for a lease, before they are refused.
+const LEASE_WAIT: Duration = Duration::from_secs(1);
+/// The backlog takes up to this part of the memory limit, so that a replica can restart under load without a full sync.
+const BACKLOG_SHARE: usize = 16;
+const BACKLOG_BYTES: (usize, usize) = (1 << 20, 64 << 20);
+/// End of the id of every stream, which tells it from a random one.
+const ID_SUFFIX: &str = "00000000";
+
+fn stream_id(Position { lineage, epoch, .. }: Position) -> String {
+    format!("{lineage:016x}{:016x}{ID_SUFFIX}", epoch.0)
+}
+
+/// Lineage and epoch in the id of a stream.
+fn parse_stream_id(id: &str) -> Option<(u64, Epoch)> {
+    let (lineage, epoch) = id.strip_suffix(ID_SUFFIX)?.split_at_checked(16)?;
+    let number = |digits| u64::from_str_radix(digits, 16).ok();
+    Some((number(lineage)?, LogIndex(number(epoch)?)))
+}
+
+/// The position of the keys, as the files record it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Mark(pub Option<Position>);
+
+impl Mark {
+    pub fn parse(text: &str) -> Option<Self> {
+        let Some((id, offset)) = text.split_once(' ') else {
+            return (text == "none").then_some(Self(None));
+        };
+        let (lineage, epoch) = parse_stream_id(id)?;
+        Some(Self(Some(Position { lineage, epoch, offset: offset.parse().ok()? })))
+    }
+}
+
+impl fmt::Display for Mark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            Some(position) => write!(f, "{} {}", stream_id(position), position.offset),
+            None => f.write_str("none"),
+        }
+    }
+}
+
+pub(crate) struct ShardMember {
+    pub run: Run,
+    pub topology: Topology,
+    /// Number and duty of the last order.
+    order: (u64, Duty),
+    /// The terms on which the store leads.
+    leading: Option<Leading>,
+    /// The last epoch that it has refused to lead.
+    refused: Option<Epoch>,
+    is_loaded: bool,
+    /// Whether it has written or received a stream in this run.
+    has_run: bool,
+    /// Whether the slot map lets this store serve reads as a replica.
+    has_keys: bool,
+    /// Whether it has led, and has not reached its successor yet.
+    awaits_successor: bool,
+    /// Time since which commands wait for a lease or a successor.
+    waiting_since: Option<Instant>,
+    pub wants_report: bool,
+    last_report: Report,
+    /// Published messages of this turn, and their size.
+    publications: (VecDeque<Publication>, usize),
+    request: Option<Request>,
+}
+
+impl ShardMember {
+    /// `run_id` is the random id of this run, in hexadecimal digits.
+    pub fn new(me: StoreName, run_id: &str) -> Self {
+        Self {
+            run: run_id.get(..16).and_then(|it| u64::from_str_radix(it, 16).ok()).expect("an id"),
+            topology: Topology { me, view: Arc::default() },
+            order: Default::default(),
+            leading: None,
+            refused: None,
+            is_loaded: false,
+            has_run: false,
+            has_keys: false,
+            awaits_successor: false,
+            waiting_since: None,
+            wants_report: true,
+            last_report: Report::default(),
+            publications: Default::default(),
+            request: None,
+        }
+    }
+
+    fn shard(&self) -> Option<(shards::ShardId, &Arc<shards::Shard>)> {
+        self.topology.view.map.shard_of(self.topology.me)
+    }
+
+    /// Whether this store leads the epoch, and the other one belongs to its shard.
+    pub fn admits(&self, replica: StoreName, epoch: Epoch) -> bool {
+        self.leading.as_ref().is_some_and(|leading| leading.epoch == epoch)
+            && self.shard().is_some_and(|(_, shard)| shard.stores.contains(&replica))
+    }
+
+    pub fn lease(&self) -> Option<(Epoch, Instant)> {
+        self.leading.as_ref().map(|leading| (leading.epoch, leading.lease_end))
+    }
+
+    pub fn awaits_replicas(&self) -> bool {
+        self.leading.as_ref().is_some_and(|leading| leading.acks == Acks::Replica)
+    }
+
+    pub fn lacks_replica(&self) -> bool {
+        self.leading.as_ref().is_some_and(|it| it.acks == Acks::Replica && !it.has_replica)
+    }
+
+    /// Offset that all awaited replicas have confirmed.
+    pub fn replicated(&self, replication: &Replication) -> u64 {
+        let awaited = self.leading.iter().flat_map(|leading| &leading.awaited);
+        let offset = |store: &StoreName| {
+            online(replication).find(|(other, _)| other == store).map_or(0, |(_, it)| it.offset)
+        };
+        awaited.map(offset).min().unwrap_or(0)
+    }
+
+    /// Queues a message for the other stores. The size of a turn's requests limits the queue.
+    pub fn publish(&mut self, channel: &[u8], message: &[u8]) {
+        let publication = Publication { channel: channel.into(), message: message.into() };
+        self.publications.1 += publication.bytes();
+        if self.publications.1 <= 4 * PUBLISHED_BYTES_MAX {
+            self.publications.0.push_back(publication);
+        }
+    }
+
+    /// The next published messages that fit into one message between nodes.
+    fn take_publications(&mut self) -> Option<Arc<[Publication]>> {
+        let (queue, queued_bytes) = &mut self.publications;
+        let mut bytes = 0;
+        let fits = |publication: &&Publication| {
+            bytes += publication.bytes();
+            bytes <= PUBLISHED_BYTES_MAX / 8
+        };
+        let count = queue.iter().take_while(fits).count().max(1);
+        *queued_bytes = 0;
+        (!queue.is_empty()).then(|| queue.drain(..count).collect())
+    }
+}
+
+/// The stores that receive the stream.
+fn online(replication: &Replication) -> impl Iterator<Item = (StoreName, ReplicaReport)> {
+    let online = replication.replicas.values().filter(|it| it.state == ReplicaState::Online);
+    online.filter_map(|it| {
+        it.store.map(|(name, run)| (name, ReplicaReport { run, offset: it.offset }))
+    })
+}
+
+impl StoreState {
+    /// The state of the mode `auto`.
+    pub fn shard(&self) -> Option<&ShardMember> {
+        self.cluster.as_ref()?.shard()
+    }
+
+    pub fn shard_mut(&mut self) -> Option<&mut ShardMember> {
+        match &mut self.cluster.as_mut()?.authority {
+            Authority::Bus(_) => None,
+            Authority::Node(shard) => Some(shard),
+        }
+    }
+
+    fn position(&self) -> Option<Position> {
+        let replication = &self.replication;
+        let (lineage, epoch) = parse_stream_id(&replication.id)?;
+        let fits = replication.fits_stream(self.keyspace.is_loading);
+        fits.then_some(Position { lineage, epoch, offset: replication.backlog.end })
+    }
+
+    /// `None` outside of the mode `auto`.
+    pub fn mark(&self) -> Option<Mark> {
+        self.shard().map(|_| Mark(self.position()))
+    }
+
+    /// Begins to wait for orders, with the keys of this position.
+    pub fn begin_at(&mut self, position: Option<Position>) {
+        let Some(shard) = self.shard_mut() else { return };
+        (shard.is_loaded, shard.wants_report) = (true, true);
+        if let Some(position) = position {
+            self.replication.id = stream_id(position);
+            self.replication.backlog.restart(position.offset);
+        }
+        let share = self.keyspace.memory_limit().0.unwrap_or(usize::MAX) / BACKLOG_SHARE;
+        self.replication.backlog.bytes_max = share.clamp(BACKLOG_BYTES.0, BACKLOG_BYTES.1);
+        self.change_role(Some((String::new(), 0, Upstream::None)));
+    }
+
+    /// Holds commands for a moment while this store is named as primary but has no lease. It does the same until its
+    /// successor leads, or the two would send clients back and forth.
+    pub fn follow_lease(&mut self) {
+        let (now, link) = (self.now.instant, self.replication.link.as_ref());
+        let is_online = link.is_some_and(|link| link.is_online());
+        let Some(member) = &mut self.cluster else { return };
+        let Authority::Node(shard) = &mut member.authority else { return };
+        shard.has_run |= is_online;
+        shard.awaits_successor &= !is_online;
+        let waits =
+            member.view.slots_len > 0 && !member.view.has_lease(now) || shard.awaits_successor;
+        if waits != shard.waiting_since.is_some() {
+            shard.waiting_since = waits.then_some(now);
+            let pause = Pause { until: now.after(LEASE_WAIT), only_writes: false };
+            self.set_pause(PauseSource::Lease, waits.then_some(pause));
+        }
+    }
+
+    /// `CLUSTER FAILOVER`: asks the node to make this store the primary.
+    pub fn request_handover(&mut self) -> Result<(), CommandError> {
+        let Some(member) = self.shard_mut() else { return Ok(()) };
+        let me = member.topology.me;
+        let shard = match member.shard() {
+            Some((id, shard)) if shard.in_sync.contains(&me) => id,
+            Some((_, shard)) if !shard.is_primary(me) => {
+                return Err("ERR this replica is not in sync with its master".into());
+            }
+            Some(_) | None => {
+                return Err("ERR You should send CLUSTER FAILOVER to a replica".into());
+            }
+        };
+        member.request = Some(Request::HandOver { shard, to: Some(me) });
+        Ok(())
+    }
+
+    /// Becomes the primary of a new epoch. Returns false if keys are missing that the store had when it was chosen.
+    fn begin_epoch(&mut self, &Leading { lineage, epoch, start, .. }: &Leading) -> bool {
+        self.flush_log();
+        let position = self.position().filter(|position| position.lineage == lineage);
+        if start.is_some_and(|start| !position.is_some_and(|position| position.reaches(start))) {
+            return false;
+        }
+        self.change_role(None);
+        self.replication.id = stream_id(Position { lineage, epoch, offset: 0 });
+        if position.is_none() {
+            self.replication.former = None;
+            self.replication.backlog.restart(0);
+            self.update_recording();
+            // These are keys of another shard.
+            if self.keyspace.len() > 0 {
+                self.run_internally(&[b"flushall", b"async"]);
+            }
+        }
+        true
+    }
+
+    /// Follows the terms of a primary, or ends those of a former one.
+    fn set_terms(&mut self, leading: Option<Leading>) {
+        let (is_idle, Some(member)) = (self.scripts.running.is_none(), &mut self.cluster) else {
+            return;
+        };
+        let Authority::Node(shard) = &mut member.authority else { return };
+        let holds = |terms: &Option<Leading>| terms.as_ref().is_some_and(|it| it.holds_writes);
+        let (held, holds) = (holds(&shard.leading), holds(&leading));
+        member.view.set_lease(leading.as_ref().map_or(Instant::START, |it| it.lease_end));
+        shard.awaits_successor = leading.is_none() && (shard.awaits_successor || held);
+        shard.has_run |= leading.is_some();
+        shard.leading = leading;
+        // A new hold asks the replicas even if nothing has changed, so that only a live one becomes the successor.
+        let asked = self.replication.asked_offset.filter(|_| held || !holds).unwrap_or(u64::MAX);
+        self.replication.asked_offset = (holds || shard.awaits_replicas()).then_some(asked);
+        if is_idle {
+            // Expiry and eviction would move the position.
+            self.keyspace.is_replica = holds || self.replication.link.is_some();
+        }
+        let pause = Pause { until: Instant::from_nanos(u64::MAX), only_writes: true };
+        self.set_pause(PauseSource::Failover, holds.then_some(pause));
+    }
+}
+
+impl Store {
+    /// Carries out an order of the node.
+    pub fn obey_node(&mut self, Order { number, run, view, duty }: Order) {
+        let position = self.state.position();
+        let Some(member) = &mut self.state.cluster else { return };
+        let Authority::Node(shard) = &mut member.authority else { return };
+        if run != shard.run {
+            return;
+        }
+        (shard.order, shard.wants_report) = ((number, duty), true);
+        let is_new =
+            !Arc::ptr_eq(&mem::replace(&mut shard.topology.view, view), &shard.topology.view);
+        let lineage = shard.shard().map(|(_, shard)| shard.lineage);
+        let has_keys = position.is_some_and(|position| Some(position.lineage) == lineage);
+        if mem::replace(&mut shard.has_keys, has_keys) != has_keys || is_new {
+            let view =
+                ClusterView::of_map(shard.topology.slot_map(has_keys), member.view.number + 1);
+            self.follow_slot_map(view);
+        }
+        self.do_duty();
+        self.deliver();
+    }
+
+    /// Takes the role of the last order. While the files load or a script runs, only the lease can change.
+    pub(crate) fn do_duty(&mut self) {
+        let Some(shard) = self.state.shard() else { return };
+        let may_change = shard.is_loaded && !self.is_running_script();
+        let (led, refused) = (shard.lease().map(|(epoch, _)| epoch), shard.refused);
+        let (mut terms, mut upstream) = (None, (String::new(), 0, Upstream::None));
+        match shard.order.1.clone() {
+            Duty::Wait => {}
+            Duty::Follow(store, epoch) => {
+                let node = shard.topology.node(store);
+                upstream = (super::ip(&node), node.address.port, Upstream::Store(store, epoch));
+            }
+            Duty::Lead(leading) if led == Some(leading.epoch) => terms = Some(leading),
+            Duty::Lead(leading) if !may_change || refused == Some(leading.epoch) => {}
+            Duty::Lead(leading) if self.state.begin_epoch(&leading) => terms = Some(leading),
+            Duty::Lead(Leading { epoch, .. }) => {
+                self.state.shard_mut().into_iter().for_each(|shard| shard.refused = Some(epoch));
+            }
+        }
+        match &mut self.state.replication.link {
+            Some(link) if link.upstream == upstream.2 => (link.host, link.port, _) = upstream,
+            Some(_) | None if terms.is_none() && may_change => {
+                self.state.change_role(Some(upstream))
+            }
+            Some(_) | None => {}
+        }
+        self.state.set_terms(terms);
+        self.state.follow_lease();
+    }
+
+    /// Sends the messages of other stores to the subscribers.
+    pub fn deliver_publications(&mut self, publications: &[Publication]) {
+        for Publication { channel, message } in publications {
+            self.state.keyspace.pubsub.publish(Subscription::Channel, channel, message);
+        }
+        self.deliver();
+    }
+
+    /// The next message for the node, at the end of a turn. `holds_replies` says whether any reply is still waiting.
+    pub fn take_node_mail(&mut self, holds_replies: bool) -> Option<ToNode> {
+        let shard = self.state.shard_mut()?;
+        let mail = shard.take_publications().map(ToNode::Publish);
+        if let Some(mail) = mail.or_else(|| shard.request.take().map(ToNode::Request)) {
+            return Some(mail);
+        }
+        let holds_writes = shard.leading.as_ref().is_some_and(|leading| leading.holds_writes);
+        if !shard.wants_report && !holds_writes {
+            return None;
+        }
+        let is_busy = holds_replies || self.is_running_script() || self.state.migration.is_some();
+        let report = self.report(holds_writes && !is_busy)?;
+        let shard = self.state.shard_mut()?;
+        let is_due = mem::take(&mut shard.wants_report) || report != shard.last_report;
+        shard.last_report = report;
+        is_due.then(|| ToNode::Report(shard.last_report.clone()))
+    }
+
+    fn report(&self, is_final: bool) -> Option<Report> {
+        let (shard, replication) = (self.state.shard()?, &self.state.replication);
+        let standing = match self.state.position() {
+            _ if !shard.is_loaded => Standing::Loading,
+            Some(position) if shard.has_run => Standing::Running(position),
+            Some(position) => Standing::Restarted(position),
+            None => Standing::Empty,
+        };
+        let is_online = replication.link.as_ref().is_some_and(|link| link.is_online());
+        Some(Report {
+            run: shard.run,
+            order: shard.order.0,
+            standing,
+            is_on_duty: shard.leading.is_some() || is_online,
+            has_refused: matches!(&shard.order.1, Duty::Lead(it) if Some(it.epoch) == shard.refused),
+            is_final,
+            replicas: online(replication).collect(),
+        })
+    }
+}

@@ -1,0 +1,181 @@
+//! The mode `auto`: the mail between a node and its stores, and the checks of leases and successions.
+
+use super::{
+    SimDirectory,
+    laws::{Content, is_same_shard},
+    links::End,
+    process::Thread,
+};
+use crate::{Fault, world::World};
+use base::{Duration, Instant};
+use host::Host;
+use shards::{Acks, Cause, NodeStores, Policy, Shard, StoreName, View};
+use std::sync::Arc;
+use store::Input;
+
+/// Longest time that a node may take to prepare its stop.
+const LEAVE_TIME_MAX: Duration = Duration::from_secs(9);
+
+impl World {
+    /// Changes the settings of all machines, from their next start on.
+    pub fn set_cache_policy(&mut self, policy: Policy) {
+        self.cache.layout.auto = Some(policy);
+        for machine in 0..self.cache.layout.machines {
+            let addresses =
+                self.stores_on(machine).into_iter().map(|it| self.cache.layout.address(it));
+            let stores = NodeStores {
+                cache: "default".into(),
+                zone: "".into(),
+                ip: Some(self.cache.layout.address(machine).ip()),
+                hostname: "".into(),
+                ports: addresses.map(|address| address.port()).collect(),
+                policy,
+            };
+            self.machines[machine].set_stores(stores);
+        }
+    }
+
+    /// Number of a store on its node.
+    pub(super) fn store_number(&self, store: usize) -> u8 {
+        (store / self.cache.layout.machines + 1) as u8
+    }
+
+    /// The store with this name; `None` if its node has a new id since.
+    #[must_use]
+    pub fn store_named(&self, name: StoreName) -> Option<usize> {
+        self.cache.stores.iter().position(|store| store.name == Some(name))
+    }
+
+    /// Name of the store that has opened a connection through the peer port.
+    pub(super) fn dialing_store(&self, link: u64) -> Option<StoreName> {
+        let End::Store(store) = self.cache.links.get(&link)?.ends[0] else { return None };
+        self.cache.layout.auto.and(self.cache.stores[store].name)
+    }
+
+    pub(crate) fn pass_orders(&mut self, machine: usize, host: &Host) {
+        for store in self.cache.layout.auto.map_or(Vec::new(), |_| self.stores_on(machine)) {
+            while let Some(input) = host.take_store_mail(self.store_number(store)) {
+                // A real store takes its mail from the host, which keeps only the newest order.
+                if matches!(input, Input::Order(_)) {
+                    self.process(store).mail.retain(|older| !matches!(older, Input::Order(_)));
+                }
+                self.mail(store, input);
+            }
+        }
+    }
+
+    pub(super) fn pass_to_node(&mut self, store: usize) {
+        let machine = self.cache.stores[store].machine;
+        let host = self.machines[machine].host().cloned().expect("a store runs beside its node");
+        while let Some(mail) = self.process(store).to_node.pop_front() {
+            let now = self.machines[machine].now(self.now);
+            host.deliver_store_mail(now, self.store_number(store), mail);
+        }
+        self.process_host_outputs(machine);
+    }
+
+    /// The newest view of the shards that any running node has; `None` outside of the mode `auto`.
+    #[must_use]
+    pub fn shards(&self) -> Option<Arc<View>> {
+        let views = (0..self.machines.len()).filter_map(|machine| self.shards_at(machine));
+        self.cache.layout.auto.and(views.max_by_key(|view| view.map.version))
+    }
+
+    /// The view of one node; `None` if it does not run.
+    #[must_use]
+    pub fn shards_at(&self, machine: usize) -> Option<Arc<View>> {
+        Some(self.machines[machine].host()?.shards())
+    }
+
+    fn shard_of(&self, store: usize) -> Option<Arc<Shard>> {
+        Some(self.shards()?.map.shard_of(self.cache.stores[store].name?)?.1.clone())
+    }
+
+    /// The primary of the shard that a store belongs to.
+    #[must_use]
+    pub fn shard_primary(&self, store: usize) -> Option<usize> {
+        self.store_named(self.shard_of(store)?.primary?.store)
+    }
+
+    /// Whether all nodes run and have the same map, each primary has its lease, and each replica is in sync.
+    pub(super) fn are_shards_settled(&self) -> bool {
+        let Some(newest) = self.shards().filter(|view| !view.map.shards.is_empty()) else {
+            return false;
+        };
+        let agrees = |view: Arc<View>| {
+            view.map == newest.map && view.reports.is_empty() && !view.is_starting
+        };
+        let is_whole = |shard: &Arc<Shard>| {
+            let primary = shard.primary.and_then(|primary| self.store_named(primary.store));
+            primary.is_some_and(|primary| self.leased_stream(primary).is_some())
+                && shard.replicas().all(|replica| shard.in_sync.contains(&replica))
+        };
+        (0..self.machines.len()).all(|machine| self.shards_at(machine).is_some_and(agrees))
+            && newest.map.shards.values().all(is_whole)
+    }
+
+    /// The stream of a store, if it has a lease now.
+    fn leased_stream(&self, store: usize) -> Option<&str> {
+        let probe = self.probe_store(store)?;
+        let machine = &self.machines[self.cache.stores[store].machine];
+        (self.now < machine.world_time(probe.lease?.1)).then_some(probe.stream)
+    }
+
+    /// Checks the laws of a store that leads.
+    pub(super) fn check_lease(&mut self, store: usize) {
+        let Some((epoch, _)) = self.probe_store(store).and_then(|probe| probe.lease) else {
+            return;
+        };
+        if let Some(stream) = self.leased_stream(store) {
+            let mut others = (0..self.cache.stores.len()).filter(|other| *other != store);
+            let rival = others
+                .find(|it| self.leased_stream(*it).is_some_and(|it| is_same_shard(it, stream)));
+            self.check_law(
+                rival.map_or(Ok(()), |it| Err(format!("one lease: stores {store} and {it}"))),
+            );
+        }
+        if !self.cache.laws.epochs.insert(epoch) {
+            return;
+        }
+        self.cache.laws.promotions.insert(store, self.now);
+        let primary = self.shard_of(store).filter(|it| it.epoch == epoch).and_then(|it| it.primary);
+        let awaits_replicas = self.cache.layout.auto.is_some_and(|it| it.acks == Acks::Replica);
+        let since = match primary.map(|primary| primary.cause) {
+            Some(Cause::Handover) => Some(Instant::START),
+            Some(Cause::Failover) if awaits_replicas => Some(self.cache.laws.started[&store]),
+            Some(Cause::First | Cause::Failover | Cause::Loss) | None => None,
+        };
+        self.trace.line(self.now, format_args!("s{store} leads epoch {epoch}: {primary:?}"));
+        let host = &self.cache.stores[store].process.as_ref().expect("it leads").host;
+        let result =
+            self.cache.laws.begin_epoch((store, host.probe().stream), &Content::of(host), since);
+        self.check_law(result);
+    }
+
+    /// Stops a machine as `SIGTERM` does. It stays off until `power_on`.
+    pub fn stop_in_order(&mut self, machine: usize) {
+        self.inject(machine, Fault::Leave);
+        self.process_host_outputs(machine);
+        self.run_until(LEAVE_TIME_MAX, |world| {
+            world.machines[machine].host().is_none_or(|it| it.has_left())
+        });
+        self.stop_machine(machine, Fault::Stop);
+    }
+
+    /// Deletes the files of a store that does not run.
+    pub fn wipe_store(&mut self, store: usize) {
+        self.cache.stores[store].directory = SimDirectory::new(self.rng.fork());
+        self.cache.laws.forget_files(store);
+    }
+
+    /// Makes the thread of a store stand still, while its node goes on.
+    pub fn hang_store(&mut self, store: usize, duration: Duration) {
+        self.hang(store, Thread::Store, duration);
+    }
+
+    /// Number of error replies and lost connections of all clients so far.
+    #[must_use]
+    pub fn cache_errors(&self) -> usize {
+        self.cache.clients.iter().map(|client| client.errors).sum()
+    }
+}

@@ -1,0 +1,253 @@
+//! The cache in the mode `auto` under faults: nodes and stores in one world. `sim::cache` has the laws that every run checks.
+//!
+//! Unless a test says otherwise, three machines run two stores each, which form three shards. Store `n` is on machine `n % 3`.
+#![allow(missing_docs)]
+
+use base::Duration;
+use shards::{Acks, Cause, Policy};
+use sim::{CacheLayout, CacheTotals, Endpoint, Fault, Suspension, World};
+use storage::Survivors;
+use store::Persist;
+
+const POWER_LOSS: Fault = Fault::PowerLoss(Survivors::None);
+
+fn seconds(count: u64) -> Duration {
+    Duration::from_secs(count)
+}
+
+fn layout(acks: Acks) -> CacheLayout {
+    let (auto, persist) = (Some(Policy { acks, ..Policy::default() }), Persist::Everysec);
+    CacheLayout { machines: 3, stores_per_machine: 2, auto, persist, ..CacheLayout::default() }
+}
+
+/// Starts a cache, and waits until it serves. With `TRACE=1`, a failed run prints all its events.
+#[allow(clippy::disallowed_methods)]
+fn start(seed: u64, layout: CacheLayout) -> World {
+    let mut world = World::with_cache(seed, layout, std::env::var("TRACE").is_ok());
+    world.heal_cache();
+    world
+}
+
+#[track_caller]
+fn finish(mut world: World) -> CacheTotals {
+    world.heal_cache();
+    let totals = world.finish_cache();
+    println!("{totals:?}");
+    let (trace, violations) = (world.trace().lines().join("\n"), world.violations());
+    assert!(violations.is_empty(), "{trace}\nviolation: {}", violations[0]);
+    totals
+}
+
+/// The primary and the replica of the shard of store 0.
+fn pair(world: &World) -> (usize, usize) {
+    let primary = world.shard_primary(0).expect("it has one");
+    (primary, (0..6).find(|store| world.primary_of(*store) == Some(primary)).expect("a replica"))
+}
+
+fn causes(world: &World) -> Vec<Cause> {
+    let view = world.shards().expect("a node runs");
+    view.map.shards.values().filter_map(|shard| Some(shard.primary?.cause)).collect()
+}
+
+/// Time until this store acknowledges a write.
+fn await_write(world: &mut World, store: usize) -> Duration {
+    let since = world.now();
+    world.await_cache("a write", |world| world.writers_since(since).contains(&store));
+    world.now().since(since)
+}
+
+#[test]
+fn new_nodes_form_a_cache() {
+    for (machines, shards) in [(1, 2), (2, 2), (3, 3)] {
+        let world = start(1, CacheLayout { machines, login: true, ..layout(Acks::Primary) });
+        assert_eq!(causes(&world), vec![Cause::First; shards]);
+        assert_eq!(finish(world).lost, 0);
+    }
+}
+
+#[test]
+fn replica_takes_over_within_the_silence() {
+    let mut world = start(2, layout(Acks::Replica));
+    let (primary, replica) = pair(&world);
+    world.stop_machine(primary % 3, POWER_LOSS);
+    let since = world.now();
+    world.await_cache("a promotion", |world| world.promoted_since(since).contains(&replica));
+    assert!(world.now().since(since) < Duration::from_millis(4500));
+    assert_eq!(finish(world).lost, 0);
+}
+
+#[test]
+fn rolling_restart_loses_nothing() {
+    for acks in [Acks::Primary, Acks::Replica] {
+        let mut world = start(3, layout(acks));
+        for machine in 0..3 {
+            world.stop_in_order(machine);
+            world.run(seconds(1));
+            world.heal_cache();
+        }
+        assert_eq!(causes(&world), [Cause::Handover; 3]);
+        assert_eq!(finish(world).lost, 0);
+    }
+}
+
+#[test]
+fn handover_causes_no_error() {
+    let mut world = start(4, CacheLayout { persist: Persist::Always, ..layout(Acks::Replica) });
+    let errors = world.cache_errors();
+    for _ in 0..4 {
+        let (_, replica) = pair(&world);
+        world.command_store(replica, "CLUSTER FAILOVER");
+        assert!(await_write(&mut world, replica) < Duration::from_millis(500));
+        world.run(seconds(1));
+    }
+    assert_eq!(world.cache_errors(), errors);
+    assert_eq!(finish(world).lost, 0);
+}
+
+/// Its own node, its replica and the voters all see a restarted primary differently.
+#[test]
+fn empty_primary_does_not_replace_its_replica() {
+    for has_files in [false, true] {
+        let mut world = start(5, CacheLayout { has_files, ..layout(Acks::Replica) });
+        let (primary, replica) = pair(&world);
+        world.stop_machine(primary % 3, Fault::Kill);
+        world.wipe_store(primary);
+        world.power_on(primary % 3);
+        await_write(&mut world, replica);
+        assert_eq!(finish(world).lost, 0);
+    }
+}
+
+#[test]
+fn empty_store_waits_for_the_silent_one() {
+    let mut world = start(6, layout(Acks::Replica));
+    let (primary, replica) = pair(&world);
+    world.hang_store(replica, seconds(15));
+    world.stop_machine(primary % 3, Fault::Kill);
+    world.wipe_store(primary);
+    world.power_on(primary % 3);
+    world.run(seconds(12));
+    assert_eq!(world.shards_at(primary % 3).expect("it runs").waiting.len(), 1);
+    assert_eq!(finish(world).lost, 0);
+}
+
+#[test]
+fn outdated_replica_is_not_promoted() {
+    let mut world = start(7, CacheLayout { persist: Persist::Always, ..layout(Acks::Primary) });
+    let (primary, replica) = pair(&world);
+    world.stop_in_order(replica % 3);
+    world.run(seconds(6));
+    world.stop_machine(primary % 3, Fault::Kill);
+    world.power_on(replica % 3);
+    world.run(seconds(15));
+    assert_eq!(world.shard_primary(replica), Some(primary));
+    assert_eq!(finish(world).lost, 0);
+}
+
+#[test]
+fn restarted_replica_needs_no_full_sync() {
+    let mut world = start(8, layout(Acks::Primary));
+    let (_, replica) = pair(&world);
+    for fault in [Fault::Kill, POWER_LOSS] {
+        world.stop_machine(replica % 3, fault);
+        world.run(seconds(1));
+        world.power_on(replica % 3);
+        let copies = |world: &World| world.probe_store(replica).is_some_and(|it| it.replaces_files);
+        assert!(!world.run_until(seconds(8), copies));
+    }
+    finish(world);
+}
+
+#[test]
+fn power_loss_of_all_nodes_loses_nothing_durable() {
+    let mut world = start(9, CacheLayout { persist: Persist::Always, ..layout(Acks::Primary) });
+    for _ in 0..2 {
+        (0..3).for_each(|machine| world.stop_machine(machine, POWER_LOSS));
+        world.heal_cache();
+    }
+    assert_eq!(finish(world).lost, 0);
+}
+
+#[test]
+fn suspended_or_hung_primary_acknowledges_nothing() {
+    let mut world = start(10, layout(Acks::Replica));
+    for moment in [Some(Suspension::BeforeConfirmation), Some(Suspension::AfterConfirmation), None]
+    {
+        let (primary, replica) = pair(&world);
+        match moment {
+            Some(moment) => world.suspend_store(primary, moment, seconds(7)),
+            None => world.hang_store(primary, seconds(7)),
+        }
+        await_write(&mut world, replica);
+        world.heal_cache();
+    }
+    assert_eq!(finish(world).lost, 0);
+}
+
+#[test]
+fn cut_off_primary_stops_before_its_successor_starts() {
+    let mut world = start(11, layout(Acks::Primary));
+    let (primary, replica) = pair(&world);
+    world
+        .split_cache(|it| [Endpoint::Machine(primary % 3), Endpoint::CacheClient(0)].contains(&it));
+    await_write(&mut world, replica);
+    finish(world);
+}
+
+#[test]
+fn each_of_two_nodes_keeps_its_shard() {
+    let mut world = start(13, CacheLayout { machines: 2, ..layout(Acks::Primary) });
+    world.stop_machine(1, POWER_LOSS);
+    world.run(seconds(6));
+    let since = world.now();
+    world.run(seconds(10));
+    assert!(world.writers_since(since).iter().map(|store| store % 2).eq([0]));
+    finish(world);
+}
+
+/// Kills a node, starts it again, and waits until each node has one primary again.
+fn kill_in_rounds(rounds: u64) {
+    let (mut world, mut rng) = (start(14, layout(Acks::Replica)), sim::seeded(14));
+    for _ in 0..rounds {
+        let machine = rng.below(3) as usize;
+        world.stop_machine(machine, Fault::Kill);
+        world.run(seconds(rng.below(8)));
+        world.heal_cache();
+        world.await_cache("one primary on each node", |world| {
+            let mut primaries = (0..6).filter(|store| world.shard_primary(*store) == Some(*store));
+            primaries.try_fold(0, |seen, store| {
+                (seen & 1 << (store % 3) == 0).then_some(seen | 1 << (store % 3))
+            }) == Some(7)
+        });
+        world.heal_cache();
+    }
+    assert_eq!(finish(world).lost, 0);
+}
+
+#[test]
+fn placement_is_restored_after_a_failure() {
+    kill_in_rounds(1);
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn placement_is_restored_after_50_failures() {
+    kill_in_rounds(50);
+}
+
+#[test]
+fn laws_hold_under_random_faults() {
+    for seed in testkit::seeds(0..4) {
+        let (machines, stores_per_machine, replicas) =
+            [(3, 2, 1), (5, 1, 1), (3, 3, 2)][seed as usize % 3];
+        let acks = [Acks::Replica, Acks::Primary][seed as usize % 2];
+        let persist = [Persist::Everysec, Persist::Always][seed as usize / 2 % 2];
+        let auto = Some(Policy { acks, replicas, replace_after: seconds(10) });
+        let mut world = start(
+            seed,
+            CacheLayout { machines, stores_per_machine, auto, persist, ..layout(acks) },
+        );
+        world.shake_cache(16);
+        finish(world);
+    }
+}

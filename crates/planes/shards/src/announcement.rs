@@ -1,0 +1,96 @@
+//! What a node says in its gossip record: its stores, and the primaries that it considers failed.
+
+use crate::{Policy, SHARDS_MAX, ShardId, StoreName};
+use base::{LogIndex, NodeId};
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
+
+/// Maximum size of an encoded announcement. It must fit into a gossip record.
+pub const ANNOUNCEMENT_BYTES_MAX: usize = 384;
+/// Maximum number of stores of a node.
+pub const STORES_MAX: u8 = 32;
+
+/// The stores of one node. Addresses are only here, so a new address needs no entry in the log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeStores {
+    /// Name of the cache that they belong to.
+    pub cache: Arc<str>,
+    /// Nodes of one zone can fail together. May be empty.
+    pub zone: Arc<str>,
+    /// Address for clients, if it is known.
+    pub ip: Option<IpAddr>,
+    /// Host name for clients. May be empty.
+    pub hostname: Arc<str>,
+    /// The port of each store for clients.
+    pub ports: Vec<u16>,
+    /// The settings of this node. The map takes them once all nodes of the cache agree.
+    pub policy: Policy,
+}
+
+impl NodeStores {
+    /// The names of the stores, if they run on `node`.
+    pub fn names(&self, node: NodeId) -> impl Iterator<Item = StoreName> + use<> {
+        (1..=self.ports.len() as u8).map(move |number| StoreName { node, number })
+    }
+
+    /// The port of the store with this number.
+    #[must_use]
+    pub fn port(&self, number: u8) -> Option<u16> {
+        self.ports.get(usize::from(number).checked_sub(1)?).copied()
+    }
+
+    /// Whether the stores fit into an announcement, together with the longest failure report.
+    #[must_use]
+    pub fn fit(&self) -> bool {
+        let failures = Failures::new(LogIndex(u64::MAX), &BTreeSet::from([SHARDS_MAX - 1]));
+        let longest = Announcement { stores: Some(self.clone()), is_leaving: true, failures };
+        self.ports.len() <= STORES_MAX.into() && longest.encode().len() <= ANNOUNCEMENT_BYTES_MAX
+    }
+}
+
+/// The failure reports of one voter.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Failures {
+    /// Version of the voter's map. The reports are about the epochs in that map.
+    version: LogIndex,
+    /// One bit for each shard.
+    bits: Vec<u8>,
+}
+
+impl Failures {
+    pub(crate) fn new(version: LogIndex, shards: &BTreeSet<ShardId>) -> Self {
+        let Some(last) = shards.last() else { return Self::default() };
+        let mut bits = vec![0; usize::from(last / 8) + 1];
+        shards.iter().for_each(|id| bits[usize::from(id / 8)] |= 1 << (id % 8));
+        Self { version, bits }
+    }
+
+    /// Whether the voter reports this epoch of the shard, or a later one.
+    pub(crate) fn contains(&self, id: ShardId, epoch: LogIndex) -> bool {
+        let byte = self.bits.get(usize::from(id / 8));
+        self.version >= epoch && byte.is_some_and(|byte| byte & 1 << (id % 8) != 0)
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Announcement {
+    pub(crate) stores: Option<NodeStores>,
+    pub(crate) is_leaving: bool,
+    pub(crate) failures: Failures,
+}
+
+impl Announcement {
+    /// A node that has nothing to say announces no bytes.
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        if *self == Self::default() {
+            return Vec::new();
+        }
+        postcard::to_extend(self, Vec::new()).expect("an announcement is plain data")
+    }
+
+    /// Later versions may append fields. Bytes that cannot be read count as a node without stores.
+    pub(crate) fn decode(bytes: &[u8]) -> Self {
+        let fits = |it: &Self| it.stores.as_ref().is_none_or(NodeStores::fit);
+        postcard::from_bytes(bytes).ok().filter(fits).unwrap_or_default()
+    }
+}

@@ -1,0 +1,184 @@
+//! The entries that change the map. An entry that does not fit the map any more changes nothing.
+
+use crate::{
+    Cause, Lineage, Map, Policy, Position, Primary, SHARDS_MAX, Shard, ShardId, StoreName, Voters,
+};
+use base::{LogIndex, NodeId};
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeSet, mem, sync::Arc};
+
+/// An entry of the consensus log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Creates a cache, unless one has this name.
+    Create {
+        /// Its name.
+        cache: Arc<str>,
+        /// Its settings.
+        policy: Policy,
+        /// Its shards, which have all slots together.
+        shards: Vec<NewShard>,
+    },
+    /// Changes the settings of a cache.
+    SetPolicy {
+        /// Name of the cache.
+        cache: Arc<str>,
+        /// Version of the map.
+        expected: LogIndex,
+        /// The new settings.
+        policy: Policy,
+    },
+    /// Begins a change of the voters. Both lists count until [`Self::DropFormerVoters`].
+    SetVoters {
+        /// Version of the voters.
+        expected: LogIndex,
+        /// The new list.
+        voters: BTreeSet<NodeId>,
+    },
+    /// Ends a change of the voters.
+    DropFormerVoters {
+        /// Version of the voters.
+        expected: LogIndex,
+    },
+    /// Changes one shard.
+    Change {
+        /// The shard.
+        shard: ShardId,
+        /// Its version.
+        expected: LogIndex,
+        /// The change.
+        change: ShardChange,
+    },
+}
+
+/// A shard of a new cache.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewShard {
+    /// A random number.
+    pub lineage: Lineage,
+    /// First and last slot.
+    pub slots: (u16, u16),
+    /// Its stores. The first one becomes the primary, if it answers.
+    pub stores: Vec<StoreName>,
+}
+
+/// Change of one shard.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ShardChange {
+    /// Replaces the stores. The primary must be among them.
+    Place(Vec<StoreName>),
+    /// Replaces the list of the replicas that are in sync. Only the primary proposes this.
+    SetInSync(BTreeSet<StoreName>),
+    /// Begins a new epoch.
+    Promote(Primary),
+}
+
+impl Map {
+    /// Applies the entry at `index`. Returns whether the map has changed.
+    pub(crate) fn apply(&mut self, index: LogIndex, command: Command) -> bool {
+        let result = match command {
+            Command::Create { cache, policy, shards } => self.create(index, cache, policy, shards),
+            Command::SetPolicy { cache, expected, policy } => {
+                let present = self.caches.get_mut(&cache).filter(|_| expected == self.version);
+                present.map(|present| *present = policy)
+            }
+            Command::SetVoters { expected, voters } => self.voters.set(index, expected, voters),
+            Command::DropFormerVoters { expected } => {
+                let former = self.voters.former.take_if(|_| expected == self.voters.version);
+                former.map(|_| self.voters.version = index)
+            }
+            Command::Change { shard, expected, change } => {
+                self.change(index, shard, expected, change)
+            }
+        };
+        result.map(|()| self.version = index).is_some()
+    }
+
+    fn create(
+        &mut self,
+        index: LogIndex,
+        cache: Arc<str>,
+        policy: Policy,
+        new: Vec<NewShard>,
+    ) -> Option<()> {
+        let mut next = self.clone();
+        let mut ids = (0..SHARDS_MAX).filter(|id| !self.shards.contains_key(id));
+        for NewShard { lineage, slots, stores } in new {
+            let shard = Shard {
+                cache: cache.clone(),
+                lineage,
+                version: index,
+                slots: vec![slots],
+                stores,
+                epoch: LogIndex(0),
+                primary: None,
+                former_primary: None,
+                in_sync: BTreeSet::new(),
+                floor: None,
+            };
+            next.put(ids.next()?, shard)?;
+        }
+        next.caches.insert(cache, policy).is_none().then(|| *self = next)
+    }
+
+    fn change(
+        &mut self,
+        index: LogIndex,
+        id: ShardId,
+        expected: LogIndex,
+        change: ShardChange,
+    ) -> Option<()> {
+        let present = self.shards.get(&id).filter(|shard| shard.version == expected)?;
+        let mut shard = Shard { version: index, ..Shard::clone(present) };
+        match change {
+            ShardChange::Place(stores) => {
+                shard.in_sync.retain(|store| stores.contains(store));
+                shard.stores = stores;
+            }
+            ShardChange::SetInSync(in_sync) => shard.in_sync = in_sync,
+            ShardChange::Promote(primary) => shard.promote(index, primary)?,
+        }
+        self.put(id, shard)
+    }
+
+    /// Stores a shard, unless it is malformed or takes a store of another shard.
+    fn put(&mut self, id: ShardId, shard: Shard) -> Option<()> {
+        let is_free =
+            |store: &StoreName| self.shard_of(*store).is_none_or(|(other, _)| other == id);
+        let fits = shard.is_valid() && shard.stores.iter().all(is_free);
+        fits.then(|| drop(self.shards.insert(id, Arc::new(shard))))
+    }
+}
+
+impl Voters {
+    fn set(&mut self, index: LogIndex, expected: LogIndex, voters: BTreeSet<NodeId>) -> Option<()> {
+        if expected != self.version || self.former.is_some() || voters.is_empty() {
+            return None;
+        }
+        self.former = Some(mem::replace(&mut self.current, voters)).filter(|it| !it.is_empty());
+        self.version = index;
+        Some(())
+    }
+}
+
+impl Shard {
+    fn promote(&mut self, epoch: LogIndex, primary: Primary) -> Option<()> {
+        if primary.cause != Cause::Loss && !self.is_eligible(primary.store, primary.position) {
+            return None;
+        }
+        self.former_primary = self.primary.replace(primary).map(|former| former.store);
+        self.in_sync.extend(self.former_primary);
+        self.in_sync.remove(&primary.store);
+        self.epoch = epoch;
+        match primary.cause {
+            Cause::Failover => {}
+            Cause::Handover => self.floor = primary.position,
+            // The history begins anew. A store that returns with more keys must not undo the writes since.
+            Cause::First | Cause::Loss => {
+                self.floor = Some(Position { lineage: self.lineage, epoch, offset: 0 });
+                self.in_sync.clear();
+            }
+        }
+        Some(())
+    }
+}

@@ -1,0 +1,137 @@
+//! Chooses the next primary of a shard, from the positions of its stores.
+//!
+//! Several nodes may do so at once. Their entries expect the same version, so only the first has an effect.
+
+use crate::{Cause, Primary, Run, SILENCE, Shard, Standing, StoreName, primary::PROPOSE_AGAIN};
+use base::{Duration, Instant, LogIndex, Now};
+use std::{cmp::Reverse, collections::BTreeMap};
+
+/// Time for the stores to answer.
+const ANSWER_TIME: Duration = Duration::from_millis(200);
+
+#[derive(Debug)]
+pub(crate) struct Election {
+    /// Version of the shard that it is for.
+    pub(crate) version: LogIndex,
+    since: Instant,
+    /// Whether an operator has allowed the loss of acknowledged writes.
+    pub(crate) accepts_loss: bool,
+    round: Option<Round>,
+    /// The stores without which no choice is safe.
+    pub(crate) awaited: Vec<StoreName>,
+}
+
+/// One question to all stores.
+#[derive(Debug)]
+struct Round {
+    id: u64,
+    asked: Instant,
+    answers: BTreeMap<StoreName, (Run, Standing)>,
+    is_decided: bool,
+}
+
+impl Round {
+    fn ends(&self) -> Instant {
+        self.asked.after(PROPOSE_AGAIN)
+    }
+}
+
+impl Election {
+    pub(crate) fn new(now: Instant, shard: &Shard) -> Self {
+        let (accepts_loss, round, awaited) = Default::default();
+        Self { version: shard.version, since: now, accepts_loss, round, awaited }
+    }
+
+    /// Begins a round if one is due, and returns its id. The caller must then ask all stores.
+    pub(crate) fn ask(&mut self, now: Instant, new_id: impl FnOnce() -> u64) -> Option<u64> {
+        if self.round.as_ref().is_some_and(|round| now < round.ends()) {
+            return None;
+        }
+        let round = Round { id: new_id(), asked: now, answers: BTreeMap::new(), is_decided: false };
+        Some(self.round.insert(round).id)
+    }
+
+    pub(crate) fn answer(&mut self, id: u64, store: StoreName, run: Run, standing: Standing) {
+        if let Some(round) = self.round.as_mut().filter(|round| round.id == id) {
+            round.answers.insert(store, (run, standing));
+        }
+    }
+
+    /// The primary to propose, once in a round. `is_gone` says whether a store will never answer again.
+    pub(crate) fn decide(
+        &mut self,
+        now: Now,
+        shard: &Shard,
+        is_gone: impl Fn(StoreName) -> bool,
+    ) -> Option<Primary> {
+        let round = self.round.as_mut().filter(|round| !round.is_decided)?;
+        let stores = || shard.stores.iter().copied();
+        let standing = |store| round.answers.get(&store).map(|(_, standing)| *standing);
+        let is_silent = |store: &StoreName| standing(*store).is_none() && !is_gone(*store);
+        let is_loading = |store: &StoreName| standing(*store) == Some(Standing::Loading);
+        let has_silent = stores().any(|store| is_silent(&store));
+        if has_silent && now.instant.since(round.asked) < ANSWER_TIME {
+            return None;
+        }
+        let all = candidates(shard, &round.answers);
+        let eligible = || all.iter().filter(|it| shard.is_eligible(it.store, it.position));
+        // The files of a restarted store can lack writes that a slower store has. Waiting costs nothing at first,
+        // because the voters wait as long.
+        let may_find_better = !eligible().any(|it| it.has_stream)
+            && (stores().any(|store| is_loading(&store))
+                || has_silent && now.instant.since(self.since) < SILENCE);
+        self.awaited = stores().filter(|store| is_silent(store) || is_loading(store)).collect();
+        let (best, cause) = match eligible().max() {
+            Some(_) if may_find_better => return None,
+            Some(best) if shard.primary.is_none() => (best, Cause::First),
+            Some(best) => (best, Cause::Failover),
+            None if self.awaited.is_empty() || self.accepts_loss => {
+                (all.iter().max()?, Cause::Loss)
+            }
+            None => return None,
+        };
+        self.awaited.clear();
+        round.is_decided = true;
+        let Candidate { store, run, position, .. } = *best;
+        Some(Primary { store, run, position, cause, unix_ms: now.unix_ms })
+    }
+
+    /// Whether the election has lasted so long that an operator should know.
+    pub(crate) fn is_stuck(&self, now: Instant) -> bool {
+        !self.awaited.is_empty() && now.since(self.since) > SILENCE
+    }
+
+    pub(crate) fn deadline(&self, now: Instant) -> Option<Instant> {
+        let round = self.round.as_ref()?;
+        [round.asked.after(ANSWER_TIME), round.ends()].into_iter().find(|at| *at > now)
+    }
+}
+
+/// A store that has answered. The greatest is the best.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Candidate {
+    /// False for the run that has just failed. It is the last resort, because it would probably fail again.
+    is_new: bool,
+    position: Option<crate::Position>,
+    has_stream: bool,
+    rank: Reverse<usize>,
+    store: StoreName,
+    run: Run,
+}
+
+fn candidates(shard: &Shard, answers: &BTreeMap<StoreName, (Run, Standing)>) -> Vec<Candidate> {
+    let candidate = |(rank, store): (usize, &StoreName)| {
+        let (run, standing) = *answers.get(store).filter(|(_, it)| *it != Standing::Loading)?;
+        let position = standing.position().filter(|position| position.lineage == shard.lineage);
+        let has_failed = shard.primary.is_some_and(|it| (it.store, it.run) == (*store, run));
+        Some(Candidate {
+            is_new: !has_failed && position.is_some(),
+            position,
+            has_stream: position.is_some() && matches!(standing, Standing::Running(_)),
+            rank: Reverse(rank),
+            store: *store,
+            run,
+        })
+    };
+    shard.stores.iter().enumerate().filter_map(candidate).collect()
+}

@@ -1,0 +1,74 @@
+//! The primary's judgement of its replicas: which of them keep up, and may therefore replace it.
+//!
+//! The primary awaits a replica *before* it proposes to list it, and until an entry has taken it off the list. So with
+//! [`crate::Acks::Replica`], a listed replica has every acknowledged write.
+
+use crate::{Report, Shard, StoreName};
+use base::{Duration, Instant};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A replica is late if it has not confirmed an offset after this time. It confirms at least once a second.
+const LAG_MAX: Duration = Duration::from_secs(3);
+
+#[derive(Debug, Default)]
+pub(crate) struct InSync(BTreeMap<StoreName, Progress>);
+
+#[derive(Debug)]
+struct Progress {
+    state: State,
+    /// The offset of the primary at the time `since`.
+    target: u64,
+    since: Instant,
+    /// Whether the writes after `target` wait for the replica.
+    is_awaited: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    Late,
+    /// It keeps up, but may lack a write that has not waited for it.
+    Joining,
+    Current,
+}
+
+impl InSync {
+    /// Takes a report of the primary at `offset`, whose order has listed the replicas in `awaited`.
+    pub(crate) fn observe(
+        &mut self,
+        now: Instant,
+        shard: &Shard,
+        (report, offset): (&Report, u64),
+        awaited: &BTreeSet<StoreName>,
+    ) {
+        self.0.retain(|store, _| shard.stores.contains(store));
+        for store in shard.replicas() {
+            let is_awaited = awaited.contains(&store);
+            let next = |state| Progress { state, target: offset, since: now, is_awaited };
+            let first = if shard.in_sync.contains(&store) { State::Current } else { State::Late };
+            let progress = self.0.entry(store).or_insert_with(|| next(first));
+            progress.is_awaited &= is_awaited;
+            if report.replicas.get(&store).is_some_and(|it| it.offset >= progress.target) {
+                *progress = next(if progress.is_awaited { State::Current } else { State::Joining });
+            } else if now.since(progress.since) > LAG_MAX {
+                *progress = next(State::Late);
+            }
+        }
+    }
+
+    /// The list that the map should have.
+    pub(crate) fn wanted(&self, shard: &Shard) -> BTreeSet<StoreName> {
+        let state = |store| self.0.get(&store).map(|progress| progress.state);
+        let belongs = |store: &StoreName| match state(*store) {
+            Some(State::Current) => true,
+            Some(State::Late) => false,
+            Some(State::Joining) | None => shard.in_sync.contains(store),
+        };
+        shard.replicas().filter(belongs).collect()
+    }
+
+    /// The replicas that are not late.
+    pub(crate) fn keeping_up(&self) -> impl Iterator<Item = StoreName> {
+        let on_time = self.0.iter().filter(|(_, progress)| progress.state != State::Late);
+        on_time.map(|(store, _)| *store)
+    }
+}

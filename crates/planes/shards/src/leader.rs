@@ -1,0 +1,129 @@
+//! The duties of the consensus leader: it keeps the list of voters current, and carries out the planner's steps.
+
+use crate::{
+    Action, Command, Effect, NewShard, Notice, SILENCE, SLOTS, ShardChange, Shards, Step,
+    map::is_majority,
+    planner::{self, Cluster, Node},
+    primary::PROPOSE_AGAIN,
+};
+use base::{Duration, Instant, LogIndex};
+use std::collections::BTreeMap;
+
+/// Without a known number of nodes, a new cache is placed when no node has come or gone for this long.
+const QUIET_TIME: Duration = Duration::from_secs(10);
+
+/// What a leader remembers. A new leader starts without it.
+#[derive(Debug, Default)]
+pub(crate) struct Leader {
+    /// Time of the last plan, and the version of its map.
+    planned: Option<(Instant, LogIndex)>,
+    /// The steps of the last plan.
+    steps: Vec<Step>,
+    /// Time at which a majority of the former voters knew this version of the list.
+    change_known: Option<(Instant, LogIndex)>,
+}
+
+impl Shards {
+    pub(crate) fn plan(&mut self) {
+        let (now, version) = (self.now.instant, self.map.version);
+        let is_used = !self.view.nodes.is_empty() || !self.map.shards.is_empty();
+        let Some(mut leader) = self.leading.take_if(|leader| {
+            let is_due = |(at, old)| old != version || now.since(at) >= PROPOSE_AGAIN;
+            is_used && self.is_caught_up && leader.planned.is_none_or(is_due)
+        }) else {
+            return;
+        };
+        leader.planned = Some((now, version));
+        if let Some(command) = self.change_voters(&mut leader) {
+            self.propose(command);
+        }
+        let steps = self.steps();
+        for step in &steps {
+            if !leader.steps.contains(step) {
+                self.effect(Effect::Notice(Notice::Planned(step.clone())));
+            }
+            self.carry_out(step.action.clone());
+        }
+        self.leading = Some(Leader { steps, ..leader });
+    }
+
+    /// The list changes in two entries. Between them, a primary needs both lists.
+    ///
+    /// A voter that knows the first entry no longer counts for a primary that does not. So [`SILENCE`] after a majority
+    /// knows it, no lease rests on the former list alone.
+    fn change_voters(&self, leader: &mut Leader) -> Option<Command> {
+        let (now, voters, expected) = (self.now.instant, &self.map.voters, self.map.voters.version);
+        let Some(former) = &voters.former else {
+            let differs = !self.members.voters.is_empty() && voters.current != self.members.voters;
+            return differs
+                .then(|| Command::SetVoters { expected, voters: self.members.voters.clone() });
+        };
+        // After `trine cluster recover`, the majority will never answer. The operator has declared it dead.
+        let is_lost = !is_majority(former, |node| !self.members.removed.contains(&node));
+        let knows = |node| {
+            node == self.me
+                || is_lost && self.members.removed.contains(&node)
+                || self.peers.get(&node).is_some_and(|peer| peer.version >= expected)
+        };
+        leader.change_known.take_if(|(_, version)| *version != expected);
+        if is_majority(former, knows) {
+            leader.change_known.get_or_insert((now, expected));
+        }
+        let (known, _) = leader.change_known?;
+        (now.since(known) > SILENCE).then_some(Command::DropFormerVoters { expected })
+    }
+
+    pub(crate) fn steps(&self) -> Vec<Step> {
+        let now = self.now.instant;
+        let nodes = self.peers.iter().map(|(id, peer)| {
+            let stores = peer.announcement.stores.as_ref();
+            let is_up = peer.is_up && !peer.announcement.is_leaving;
+            (*id, Node { stores, is_up, age: now.since(peer.since) })
+        });
+        let nodes: BTreeMap<_, _> = nodes.collect();
+        let up = nodes.values().filter(|node| node.is_up).count();
+        let is_complete = self.settings.expect.is_some_and(|expect| up >= expect as usize)
+            || nodes.values().all(|node| node.age >= QUIET_TIME);
+        planner::plan(&Cluster {
+            map: &self.map,
+            nodes,
+            removed: &self.members.removed,
+            failed: self
+                .map
+                .shards
+                .keys()
+                .copied()
+                .filter(|id| self.view.has_failed(*id))
+                .collect(),
+            is_complete: is_complete && !self.map.voters.current.is_empty(),
+        })
+    }
+
+    fn carry_out(&mut self, action: Action) {
+        let command = match action {
+            Action::Create { cache, policy, groups } => {
+                let count = groups.len();
+                let start = |number: usize| (number * usize::from(SLOTS) / count) as u16;
+                let shard = |(number, stores)| {
+                    let slots = (start(number), start(number + 1) - 1);
+                    NewShard { lineage: self.rng.next_u64(), slots, stores }
+                };
+                let shards = groups.into_iter().enumerate().map(shard).collect();
+                Command::Create { cache, policy, shards }
+            }
+            Action::SetPolicy { cache, policy } => {
+                Command::SetPolicy { cache, expected: self.map.version, policy }
+            }
+            Action::Place { shard, stores } => {
+                let expected = self.map.shards[&shard].version;
+                Command::Change { shard, expected, change: ShardChange::Place(stores) }
+            }
+            // The next plan tries again if this is refused.
+            Action::HandOver { shard, to } => {
+                let _ = self.request_handover(shard, Some(to));
+                return;
+            }
+        };
+        self.propose(command);
+    }
+}

@@ -1,0 +1,75 @@
+//! The cache mode `auto`: places shards on the stores of all nodes, and replaces a primary that fails or stops.
+//!
+//! **Gossip spreads failure reports and the map. A majority of nodes grants leases, without a leader. The consensus log
+//! only puts the changes of the map in order.**
+//!
+//! | file | runs on | decides |
+//! |---|---|---|
+//! | `map.rs`, `command.rs` | every node | the replicated map: slots → shard, shard → stores |
+//! | `voter.rs` | voters | which epochs are confirmed, when a new primary may start, which primaries have failed |
+//! | `lease.rs` | the node of a primary | until when it may acknowledge writes |
+//! | `in_sync.rs` | the node of a primary | which replicas may replace it |
+//! | `primary.rs` | the node of a primary | the handover to a replica |
+//! | `election.rs` | the nodes of a failed shard | its next primary |
+//! | `stores.rs` | every node with stores | the [`Order`] for each of them |
+//! | `planner.rs`, `placement.rs` | the consensus leader | where the stores of a shard are. No failover depends on it |
+//!
+//! # A failover
+//!
+//! 1. A voter that has received no request for a shard's lease for [`SILENCE`] says so in its gossip record.
+//! 2. When a majority does, the nodes of the shard ask its stores for their [`Position`]s, and propose the best one.
+//! 3. The entry gives the shard a new *epoch*. Voters no longer confirm the old one.
+//! 4. The new primary starts once a majority is sure that the old lease has ended.
+//!
+//! A false report costs a needless failover, but never causes a second writer.
+//!
+//! # Invariants
+//!
+//! 1. An epoch belongs to one run of one store. A restarted store is a candidate like the others.
+//! 2. At any instant, at most one store has the lease of a shard, if the rates of the clocks differ by less than 5 %.
+//! 3. A store becomes primary only if it is in sync and has reached the floor. The exceptions are recorded as
+//!    [`Cause::Loss`].
+//! 4. With [`Acks::Replica`], each replica that is in sync has received every acknowledged write.
+//! 5. Each command names the version that it expects. So it may be lost, late or repeated.
+#![forbid(unsafe_code)]
+
+mod announcement;
+mod command;
+mod election;
+mod in_sync;
+mod leader;
+mod lease;
+mod map;
+mod message;
+mod order;
+mod peers;
+mod placement;
+mod planner;
+mod primary;
+mod publications;
+mod request;
+mod rows;
+mod shards;
+mod stores;
+mod surface;
+#[cfg(test)]
+mod tests;
+mod view;
+mod voter;
+
+pub use announcement::{ANNOUNCEMENT_BYTES_MAX, NodeStores, STORES_MAX};
+pub use command::{Command, NewShard, ShardChange};
+pub use lease::LEASE;
+pub use map::{
+    Acks, Cause, Epoch, Lineage, Map, Policy, Position, Primary, Run, SHARDS_MAX, SLOTS, Shard,
+    ShardId, StoreName, Voters,
+};
+pub use message::Message;
+pub use order::{Duty, Leading, Order, ReplicaReport, Report, Standing};
+pub use planner::{Action, Reason, Step};
+pub use publications::{PUBLISHED_BYTES_MAX, Publication};
+pub use request::{Refusal, Reply, Request};
+pub use shards::{Settings, Shards};
+pub use surface::{Effect, Input, Member, Members, Notice, Output};
+pub use view::{NodeView, View};
+pub use voter::SILENCE;

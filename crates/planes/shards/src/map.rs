@@ -1,0 +1,243 @@
+//! The map: which shard has which slots, and which stores hold it.
+
+use base::{Duration, LogIndex, NodeId};
+use serde::{Deserialize, Serialize};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    sync::Arc,
+};
+
+/// Number of hash slots of one cache.
+pub const SLOTS: u16 = 16_384;
+/// Maximum number of shards of all caches together. A failure report has one bit for each.
+pub const SHARDS_MAX: u16 = 512;
+
+/// Number of a shard, below [`SHARDS_MAX`]. It is unique among all caches of a cluster.
+pub type ShardId = u16;
+/// Log index of the entry that has named a primary. So no two primaries have the same epoch.
+pub type Epoch = LogIndex;
+/// Random number of a shard. It tells its keys from those of another shard, or of an earlier cluster.
+pub type Lineage = u64;
+/// Random number that a store draws at each start.
+pub type Run = u64;
+
+/// A store. Its name does not depend on an address.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct StoreName {
+    /// The node that runs it.
+    pub node: NodeId,
+    /// Number on its node, from 1.
+    pub number: u8,
+}
+
+impl StoreName {
+    /// The name for operators, such as `n1/2`. `name` gives that of a node.
+    pub fn describe<N: fmt::Display>(self, name: impl Fn(NodeId) -> N) -> String {
+        format!("{}/{}", name(self.node), self.number)
+    }
+}
+
+/// The point of a replication stream whose keys a store has. Within a lineage, a greater position is newer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Position {
+    /// The shard of the stream.
+    pub lineage: Lineage,
+    /// The primary that has written the stream up to here.
+    pub epoch: Epoch,
+    /// Bytes of the stream. A new primary continues the count.
+    pub offset: u64,
+}
+
+impl Position {
+    /// Whether a store at this position has everything up to `other`, as far as later primaries have kept it.
+    #[must_use]
+    pub fn reaches(self, other: Self) -> bool {
+        self.lineage == other.lineage && self >= other
+    }
+}
+
+/// Who must have a write before it is acknowledged.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Acks {
+    /// The primary. A failover loses the writes that its replicas have not received yet.
+    #[default]
+    Primary,
+    /// Also every replica that is in sync. Without such a replica, writes are refused.
+    Replica,
+}
+
+/// Settings that are the same for all nodes of a cache.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Policy {
+    /// Wanted number of replicas of each shard.
+    pub replicas: u8,
+    /// Who must have a write before it is acknowledged.
+    pub acks: Acks,
+    /// Time for which a node that is down keeps its places.
+    pub replace_after: Duration,
+}
+
+impl Default for Policy {
+    fn default() -> Self {
+        Self { replicas: 1, acks: Acks::Primary, replace_after: Duration::from_secs(600) }
+    }
+}
+
+/// Reason why a store has become primary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Cause {
+    /// The shard is new.
+    First,
+    /// The former primary has failed or restarted.
+    Failover,
+    /// The former primary has handed over, and the store has all its writes.
+    Handover,
+    /// No store was in sync and at the floor, so acknowledged writes may be missing.
+    Loss,
+}
+
+/// The store that may lead a shard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Primary {
+    /// The store.
+    pub store: StoreName,
+    /// Only this run of the store may lead.
+    pub run: Run,
+    /// Its position when it was chosen. It starts only if it still has these keys.
+    pub position: Option<Position>,
+    /// Why it was chosen.
+    pub cause: Cause,
+    /// Wall clock of the proposing node, in milliseconds since 1970.
+    pub unix_ms: u64,
+}
+
+/// Slots, and the stores that hold their keys.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Shard {
+    /// Name of its cache.
+    pub cache: Arc<str>,
+    /// Marks the positions of this shard.
+    pub lineage: Lineage,
+    /// Log index of its last change.
+    pub version: LogIndex,
+    /// First and last slot of each range, ascending.
+    pub slots: Vec<(u16, u16)>,
+    /// Its stores, on different nodes. An earlier one wins a tie in an election.
+    pub stores: Vec<StoreName>,
+    /// Epoch of the primary; 0 before the first one.
+    pub epoch: Epoch,
+    /// `None` while the shard is new.
+    pub primary: Option<Primary>,
+    /// The store that was primary in the epoch before.
+    pub former_primary: Option<StoreName>,
+    /// The replicas that keep up with the primary, as in Kafka's list of in-sync replicas.
+    pub in_sync: BTreeSet<StoreName>,
+    /// A store below this position must not become primary. `None` while the shard is new.
+    pub floor: Option<Position>,
+}
+
+impl Shard {
+    /// Whether a store may become primary without a loss.
+    #[must_use]
+    pub fn is_eligible(&self, store: StoreName, position: Option<Position>) -> bool {
+        let Some(floor) = self.floor else { return self.stores.contains(&store) };
+        (self.in_sync.contains(&store) || self.is_primary(store))
+            && position.is_some_and(|position| position.reaches(floor))
+    }
+
+    /// Whether the map names this store as the primary.
+    #[must_use]
+    pub fn is_primary(&self, store: StoreName) -> bool {
+        self.primary.is_some_and(|primary| primary.store == store)
+    }
+
+    /// All stores except the primary.
+    pub fn replicas(&self) -> impl Iterator<Item = StoreName> {
+        self.stores.iter().copied().filter(|store| !self.is_primary(*store))
+    }
+
+    /// Whether the shard can come from a correct node.
+    pub(crate) fn is_valid(&self) -> bool {
+        let nodes: BTreeSet<NodeId> = self.stores.iter().map(|store| store.node).collect();
+        self.slots.iter().all(|(first, last)| first <= last && *last < SLOTS)
+            && self.slots.is_sorted_by(|earlier, later| earlier.1 < later.0)
+            && !self.stores.is_empty()
+            && nodes.len() == self.stores.len()
+            && self.primary.is_none_or(|primary| self.stores.contains(&primary.store))
+            && self.in_sync.iter().all(|store| self.replicas().any(|replica| replica == *store))
+    }
+}
+
+/// The nodes that grant leases: the voters of the consensus log, as the map has last recorded them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Voters {
+    /// Log index of the last change.
+    pub version: LogIndex,
+    /// The present list.
+    pub current: BTreeSet<NodeId>,
+    /// The list before, until every lease that it has granted alone has ended. Meanwhile, each quorum is needed in both.
+    pub former: Option<BTreeSet<NodeId>>,
+}
+
+impl Voters {
+    pub(crate) fn lists(&self) -> impl Iterator<Item = &BTreeSet<NodeId>> {
+        [&self.current].into_iter().chain(&self.former)
+    }
+
+    /// The nodes of both lists.
+    #[must_use]
+    pub fn all(&self) -> BTreeSet<NodeId> {
+        self.lists().flatten().copied().collect()
+    }
+}
+
+/// Whether more than half of a list agree.
+pub(crate) fn is_majority(list: &BTreeSet<NodeId>, agrees: impl Fn(NodeId) -> bool) -> bool {
+    list.iter().filter(|node| agrees(**node)).count() * 2 > list.len()
+}
+
+/// The replicated state of all caches of a cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Map {
+    /// Log index of the last change.
+    pub version: LogIndex,
+    /// The nodes that grant leases.
+    pub voters: Voters,
+    /// The caches by name.
+    pub caches: BTreeMap<Arc<str>, Policy>,
+    /// The shards of all caches.
+    pub shards: BTreeMap<ShardId, Arc<Shard>>,
+}
+
+impl Map {
+    /// The shard that a store belongs to. `None` for a spare.
+    #[must_use]
+    pub fn shard_of(&self, store: StoreName) -> Option<(ShardId, &Arc<Shard>)> {
+        let mut shards = self.shards.iter();
+        shards.find(|(_, shard)| shard.stores.contains(&store)).map(|(id, shard)| (*id, shard))
+    }
+
+    /// The shards of one cache.
+    pub fn shards_of(&self, cache: &str) -> impl Iterator<Item = (ShardId, &Shard)> {
+        let shards = self.shards.iter().map(|(id, shard)| (*id, &**shard));
+        shards.filter(move |(_, shard)| *shard.cache == *cache)
+    }
+
+    /// The policy of a shard's cache.
+    #[must_use]
+    pub fn policy(&self, shard: &Shard) -> Policy {
+        self.caches.get(&shard.cache).copied().unwrap_or_default()
+    }
+
+    /// This map without the shards that a node with the map `version` has already.
+    pub(crate) fn changes_since(&self, version: LogIndex) -> Self {
+        let mut changes = self.clone();
+        changes.shards.retain(|_, shard| shard.version > version);
+        changes
+    }
+
+    pub(crate) fn is_valid(&self) -> bool {
+        self.shards.iter().all(|(id, shard)| *id < SHARDS_MAX && shard.is_valid())
+    }
+}

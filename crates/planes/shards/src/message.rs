@@ -1,0 +1,81 @@
+//! Messages between the nodes. Any of them may be lost.
+
+use crate::{Epoch, Map, Publication, Run, ShardId, Standing, StoreName};
+use base::{Lane, LogIndex};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// A message of this plane.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Message {
+    /// Version of the sender's map. A receiver with an older one asks for the changes.
+    pub(crate) version: LogIndex,
+    pub(crate) body: Body,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Body {
+    /// Only the version.
+    Version,
+    /// Asks for the changes of the map after the sender's version.
+    Fetch,
+    /// A map, without the shards that have not changed after `since`.
+    Changes { since: LogIndex, map: Map },
+    /// Asks a voter to confirm the primaries of the sender. `sent` is the sender's clock in nanoseconds.
+    Renew { sent: u64, claims: Vec<Claim> },
+    /// Answers `Renew`. `voters` is the version of the voter's list.
+    Confirm { sent: u64, voters: LogIndex, grants: Vec<Grant> },
+    /// The primary of this epoch will never acknowledge a write again.
+    Release { shard: ShardId, epoch: Epoch },
+    /// Asks a store for its position.
+    Ask { shard: ShardId, round: u64, store: u8 },
+    /// Answers `Ask`, from a report that the store has made after the question has arrived.
+    Answer { shard: ShardId, round: u64, store: u8, run: Run, standing: Standing },
+    /// Asks the primary of this epoch to hand over.
+    HandOver { shard: ShardId, epoch: Epoch, to: Option<StoreName> },
+    /// Messages of `PUBLISH`.
+    Publish(Arc<[Publication]>),
+    /// Confirms a `Publish` of this size.
+    Published { bytes: usize },
+}
+
+/// A primary whose store is responsive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Claim {
+    pub(crate) shard: ShardId,
+    pub(crate) epoch: Epoch,
+    pub(crate) has_lease: bool,
+}
+
+/// The confirmation of a [`Claim`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Grant {
+    pub(crate) epoch: Epoch,
+    /// Whether the voter supports no lease of an earlier epoch any more.
+    pub(crate) is_vote: bool,
+}
+
+impl Message {
+    /// Whether it contains shards of the map, which compress well.
+    #[must_use]
+    pub fn is_map(&self) -> bool {
+        matches!(self.body, Body::Changes { .. })
+    }
+
+    /// The lane for this message. Leases must not wait behind published messages.
+    #[must_use]
+    pub fn lane(&self) -> Lane {
+        match self.body {
+            Body::Changes { .. } | Body::Publish(_) => Lane::Bulk,
+            Body::Version
+            | Body::Fetch
+            | Body::Renew { .. }
+            | Body::Confirm { .. }
+            | Body::Release { .. }
+            | Body::Ask { .. }
+            | Body::Answer { .. }
+            | Body::HandOver { .. }
+            | Body::Published { .. } => Lane::Urgent,
+        }
+    }
+}

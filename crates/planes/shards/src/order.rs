@@ -1,0 +1,108 @@
+//! What a node and one of its stores tell each other. An order describes the whole wanted state, so only the newest counts.
+
+use crate::{Acks, Epoch, Lineage, Position, Run, StoreName, View};
+use base::Instant;
+use serde::{Deserialize, Serialize};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+/// Map, lease and role in one value, so that a store never has a new lease with an old map. A [`Report`] follows.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Order {
+    /// Increases with each order to this store.
+    pub number: u64,
+    /// The run of the store that it is for. Another run ignores it.
+    pub run: Run,
+    /// The map, and the addresses of all stores.
+    pub view: Arc<View>,
+    /// The role of the store.
+    pub duty: Duty,
+}
+
+/// Role of a store.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Duty {
+    /// Keep the keys as they are.
+    #[default]
+    Wait,
+    /// Replicate this store, as long as it leads this epoch.
+    Follow(StoreName, Epoch),
+    /// Be the primary.
+    Lead(Leading),
+}
+
+/// The terms on which a store leads.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Leading {
+    /// The shard of the stream.
+    pub lineage: Lineage,
+    /// The epoch of the stream.
+    pub epoch: Epoch,
+    /// The store must refuse to start unless it has reached this position.
+    pub start: Option<Position>,
+    /// The store may acknowledge writes until this time.
+    pub lease_end: Instant,
+    /// Whether writes wait for the replicas in `awaited`.
+    pub acks: Acks,
+    /// The replicas that are in sync, and those that may become so by an entry that is not applied yet.
+    pub awaited: BTreeSet<StoreName>,
+    /// Whether the map lists any replica as in sync.
+    pub has_replica: bool,
+    /// Whether writes must wait, so that a successor can reach the final position.
+    pub holds_writes: bool,
+}
+
+/// The keys of a store, as far as an election depends on them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Standing {
+    /// It is reading its files.
+    #[default]
+    Loading,
+    /// It belongs to no stream: it is empty, or a full sync has not ended.
+    Empty,
+    /// It has only what it has read from its files, which can lack the last writes.
+    Restarted(Position),
+    /// It has written or received the stream in this run.
+    Running(Position),
+}
+
+impl Standing {
+    /// The position, if the store has one.
+    #[must_use]
+    pub fn position(self) -> Option<Position> {
+        match self {
+            Self::Loading | Self::Empty => None,
+            Self::Restarted(position) | Self::Running(position) => Some(position),
+        }
+    }
+}
+
+/// State of a store. It reports at its start, after each order, and when a handover makes progress.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Report {
+    /// The present run of the store.
+    pub run: Run,
+    /// Number of the last order that it has obeyed; 0 if there was none.
+    pub order: u64,
+    /// Its keys.
+    pub standing: Standing,
+    /// Whether it leads, or receives the stream of its primary.
+    pub is_on_duty: bool,
+    /// Whether it has refused to lead, because it has lost keys since it was chosen.
+    pub has_refused: bool,
+    /// Whether it holds writes, and has replied to all earlier ones.
+    pub is_final: bool,
+    /// The replicas that receive its stream.
+    pub replicas: BTreeMap<StoreName, ReplicaReport>,
+}
+
+/// A replica, as its primary sees it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReplicaReport {
+    /// The present run of the replica.
+    pub run: Run,
+    /// Offset up to which it has confirmed the stream.
+    pub offset: u64,
+}

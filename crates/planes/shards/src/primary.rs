@@ -1,0 +1,170 @@
+//! One epoch of a primary on this node: its lease, its replicas, and its handover.
+//!
+//! # Handover
+//!
+//! 1. The primary holds new writes, and replies to the earlier ones. Its position is then *final*.
+//! 2. When a replica has confirmed that position, the primary proposes it as the successor. If none does in time, it resumes.
+//! 3. After proposing, it resumes only when an entry has changed the shard. A timeout would not do: the proposal could
+//!    still be applied, and the writes since would be lost.
+
+use crate::{
+    Cause, Command, Epoch, Leading, Map, Primary, Report, Shard, ShardChange, ShardId, StoreName,
+    in_sync::InSync, lease::Lease,
+};
+use base::{Duration, Instant, LogIndex, Now};
+use std::collections::BTreeSet;
+
+/// Longest time for which writes are held before a successor is proposed.
+const HOLD_MAX: Duration = Duration::from_secs(1);
+/// A proposal without effect is repeated after this time.
+pub(crate) const PROPOSE_AGAIN: Duration = Duration::from_secs(1);
+
+#[derive(Debug)]
+pub(crate) struct Leadership {
+    pub(crate) shard: ShardId,
+    pub(crate) epoch: Epoch,
+    /// Time at which this node has learned of the epoch.
+    pub(crate) since: Instant,
+    pub(crate) lease: Lease,
+    in_sync: InSync,
+    handover: Option<Handover>,
+    proposals: Proposals,
+}
+
+#[derive(Debug)]
+struct Handover {
+    /// `None` if any replica will do.
+    to: Option<StoreName>,
+    until: Instant,
+    /// Whether the node stops. The primary then never resumes.
+    is_last: bool,
+}
+
+/// What was proposed for one version of the shard. Any of it can be applied as long as the shard has that version.
+#[derive(Debug, Default)]
+struct Proposals {
+    version: LogIndex,
+    /// Time of the last one.
+    at: Option<Instant>,
+    /// The replicas in all proposed lists.
+    listed: BTreeSet<StoreName>,
+    successor: Option<Primary>,
+}
+
+impl Leadership {
+    pub(crate) fn new(now: Instant, shard: ShardId, epoch: Epoch) -> Self {
+        let (lease, in_sync, handover, proposals) = Default::default();
+        Self { shard, epoch, since: now, lease, in_sync, handover, proposals }
+    }
+
+    /// Begins a handover, unless one is running.
+    pub(crate) fn hand_over(&mut self, now: Instant, to: Option<StoreName>, is_last: bool) {
+        if self.handover.as_ref().is_none_or(|running| is_last && !running.is_last) {
+            self.handover = Some(Handover { to, until: now.after(HOLD_MAX), is_last });
+        }
+    }
+
+    /// Takes a report that answers the order `leading`.
+    pub(crate) fn observe(&mut self, now: Instant, shard: &Shard, leading: &Leading, it: &Report) {
+        if let Some(position) = it.standing.position().filter(|_| it.is_on_duty) {
+            self.in_sync.observe(now, shard, (it, position.offset), &leading.awaited);
+        }
+    }
+
+    /// The entry to propose now, if any. `last` is the report of the store if its position is final. `is_available` says
+    /// whether a store can take over.
+    pub(crate) fn propose(
+        &mut self,
+        now: Now,
+        shard: &Shard,
+        last: Option<&Report>,
+        is_available: impl Fn(StoreName) -> bool,
+    ) -> Option<Command> {
+        if self.proposals.version != shard.version {
+            self.proposals = Proposals { version: shard.version, ..Proposals::default() };
+        }
+        if self.proposals.successor.is_none() {
+            self.proposals.successor = self.successor(now, shard, last, is_available);
+            self.proposals.at.take_if(|_| self.proposals.successor.is_some());
+        }
+        self.handover.take_if(|it| it.until <= now.instant && !it.is_last);
+        if self.proposals.at.is_some_and(|at| now.instant.since(at) < PROPOSE_AGAIN) {
+            return None;
+        }
+        let change = match self.proposals.successor {
+            Some(successor) => ShardChange::Promote(successor),
+            None => ShardChange::SetInSync(self.next_list(now.instant, shard, last)?),
+        };
+        self.proposals.at = Some(now.instant);
+        Some(Command::Change { shard: self.shard, expected: shard.version, change })
+    }
+
+    fn successor(
+        &self,
+        now: Now,
+        shard: &Shard,
+        last: Option<&Report>,
+        is_available: impl Fn(StoreName) -> bool,
+    ) -> Option<Primary> {
+        let (handover, last) = (self.handover.as_ref()?, last?);
+        let mut complete = complete_replicas(shard, last).filter(|store| is_available(*store));
+        let store = complete.find(|store| handover.to.is_none_or(|to| to == *store))?;
+        let (run, position) = (last.replicas[&store].run, last.standing.position());
+        Some(Primary { store, run, position, cause: Cause::Handover, unix_ms: now.unix_ms })
+    }
+
+    /// The list of replicas to propose, if one is due.
+    fn next_list(
+        &mut self,
+        now: Instant,
+        shard: &Shard,
+        last: Option<&Report>,
+    ) -> Option<BTreeSet<StoreName>> {
+        let list = match (&self.handover, last) {
+            // It stops without a successor. No replica that lacks its last writes may replace it meanwhile.
+            (Some(handover), Some(last)) if handover.until <= now => {
+                complete_replicas(shard, last).collect()
+            }
+            (Some(_), _) => return None,
+            (None, _) => self.in_sync.wanted(shard),
+        };
+        // An unchanged list still changes the version, which ends the earlier proposals.
+        if list == shard.in_sync && self.proposals.at.is_none() {
+            return None;
+        }
+        self.proposals.listed.extend(&list);
+        Some(list)
+    }
+
+    /// The terms for the store. `None` until the lease has begun.
+    pub(crate) fn terms(&self, map: &Map, shard: &Shard) -> Option<Leading> {
+        let listed = shard.in_sync.iter().chain(&self.proposals.listed).copied();
+        Some(Leading {
+            lineage: shard.lineage,
+            epoch: self.epoch,
+            start: shard.primary?.position,
+            lease_end: self.lease.end()?,
+            acks: map.policy(shard).acks,
+            awaited: listed.chain(self.in_sync.keeping_up()).collect(),
+            has_replica: !shard.in_sync.is_empty(),
+            holds_writes: self.handover.is_some() || self.proposals.successor.is_some(),
+        })
+    }
+
+    /// Whether a stopping node still has something to do for this shard.
+    pub(crate) fn delays_stop(&self, now: Instant, shard: &Shard) -> bool {
+        let waits = self.handover.as_ref().is_some_and(|handover| now < handover.until);
+        !shard.in_sync.is_empty() && (waits || self.proposals.at.is_some())
+    }
+
+    pub(crate) fn deadline(&self, now: Instant) -> Option<Instant> {
+        self.handover.as_ref().map(|handover| handover.until).filter(|until| *until > now)
+    }
+}
+
+/// The replicas that are in sync, and have confirmed the final position.
+fn complete_replicas(shard: &Shard, last: &Report) -> impl Iterator<Item = StoreName> {
+    let end = last.standing.position().map_or(u64::MAX, |position| position.offset);
+    let is_complete = move |store: &_| last.replicas.get(store).is_some_and(|it| it.offset >= end);
+    shard.in_sync.iter().copied().filter(is_complete)
+}

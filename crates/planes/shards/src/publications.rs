@@ -1,0 +1,63 @@
+//! `PUBLISH` across the stores of a cache. A message travels once to each node, and is lost if that node is slow or away.
+
+use crate::{Effect, Notice, Shards, message::Body};
+use base::NodeId;
+use serde::{Deserialize, Serialize};
+use std::{mem, sync::Arc};
+
+/// A node receives no more messages while it has not confirmed this many bytes. So they cannot fill its link.
+pub const PUBLISHED_BYTES_MAX: usize = 8 << 20;
+
+/// A message for the subscribers of a channel.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Publication {
+    /// Name of the channel.
+    pub channel: Vec<u8>,
+    /// The content.
+    pub message: Vec<u8>,
+}
+
+impl Publication {
+    /// Memory that it takes, in bytes.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        size_of::<Self>() + self.channel.len() + self.message.len()
+    }
+}
+
+impl Shards {
+    pub(crate) fn publish(&mut self, store: u8, publications: Arc<[Publication]>) {
+        let bytes: usize = publications.iter().map(Publication::bytes).sum();
+        let view = self.view.clone();
+        let cache = self.settings.stores.as_ref().map(|own| own.cache.clone());
+        for (node, other) in &view.nodes {
+            let receives = *node != self.me && Some(&other.stores.cache) == cache.as_ref();
+            let Some(peer) = self.peers.get_mut(node).filter(|it| receives && it.is_up) else {
+                continue;
+            };
+            if peer.published_bytes < PUBLISHED_BYTES_MAX {
+                (peer.published_bytes, peer.is_congested) = (peer.published_bytes + bytes, false);
+                self.send(*node, Body::Publish(publications.clone()));
+            } else if !mem::replace(&mut peer.is_congested, true) {
+                self.effect(Effect::Notice(Notice::PublicationsDropped(*node)));
+            }
+        }
+        self.effect(Effect::Deliver { except: Some(store), publications });
+    }
+
+    pub(crate) fn deliver(&mut self, from: NodeId, publications: Arc<[Publication]>) {
+        let bytes = publications.iter().map(Publication::bytes).sum();
+        self.send(from, Body::Published { bytes });
+        self.effect(Effect::Deliver { except: None, publications });
+    }
+
+    pub(crate) fn confirm_publications(&mut self, from: NodeId, bytes: usize) {
+        if let Some(peer) = self.peers.get_mut(&from) {
+            peer.published_bytes = peer.published_bytes.saturating_sub(bytes);
+        }
+    }
+
+    pub(crate) fn forget_publications(&mut self, node: NodeId) {
+        self.confirm_publications(node, usize::MAX);
+    }
+}

@@ -1,0 +1,46 @@
+//! The map as rows of the state tables.
+
+use crate::{Map, Shard, ShardId};
+use base::{LogIndex, Row};
+use serde::{Serialize, de::DeserializeOwned};
+use std::sync::Arc;
+
+/// One row with everything except the shards.
+const HEAD: u8 = 0;
+const SHARDS: u8 = 1;
+/// First byte of each value.
+const VERSION: u8 = 1;
+
+fn row(table: u8, key: &[u8], value: &impl Serialize) -> Row {
+    let value = postcard::to_extend(value, vec![VERSION]).expect("the map is plain data");
+    Row { table, key: key.to_vec(), value: Some(value) }
+}
+
+fn decode<T: DeserializeOwned>(row: &Row) -> Result<T, String> {
+    match row.value.as_deref() {
+        Some([VERSION, bytes @ ..]) => postcard::from_bytes(bytes).map_err(|it| it.to_string()),
+        Some(_) | None => Err("its version is unknown: start the build that wrote it".to_owned()),
+    }
+}
+
+impl Map {
+    /// The rows that the entry at `index` has changed.
+    pub(crate) fn rows_of(&self, index: LogIndex) -> Vec<Row> {
+        let shards = self.shards.iter().filter(|(_, shard)| shard.version == index);
+        let shards = shards.map(|(id, shard)| row(SHARDS, &id.to_be_bytes(), &(id, shard)));
+        let head = row(HEAD, b"map", &(self.version, &self.voters, &self.caches));
+        [head].into_iter().chain(shards).collect()
+    }
+
+    pub(crate) fn restore(&mut self, row: &Row) -> Result<(), String> {
+        match row.table {
+            HEAD => (self.version, self.voters, self.caches) = decode(row)?,
+            SHARDS => {
+                let (id, shard): (ShardId, Arc<Shard>) = decode(row)?;
+                self.shards.insert(id, shard);
+            }
+            _ => return Err("the table is unknown: start the build that wrote it".to_owned()),
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,375 @@
+//! The plane of one node. Each input changes a little state; `settle` then derives everything that follows from it.
+
+use crate::{
+    Command, Effect, Input, Map, Members, NodeStores, NodeView, Notice, Output, Reply, SILENCE,
+    ShardId, View,
+    announcement::{Announcement, Failures},
+    election::Election,
+    leader::Leader,
+    message::Body,
+    stores::LocalStore,
+    voter::Voter,
+};
+use base::{Duration, HybridTime, Instant, LogIndex, NodeId, Now, Rng, Row};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    mem,
+    sync::Arc,
+};
+
+/// Interval at which leases are renewed and stores must report.
+pub(crate) const TICK: Duration = Duration::from_millis(500);
+/// A tick that is this late means that the process was paused.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+/// Longest time for which the handovers delay a stop.
+const LEAVE_TIME_MAX: Duration = Duration::from_secs(2);
+
+/// Settings of the plane on one node.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Settings {
+    /// `None` if the node has no stores in this mode. It can still be a voter.
+    pub stores: Option<NodeStores>,
+    /// Number of nodes with which the cluster starts, if it is known. A new cache waits for no more.
+    pub expect: Option<u32>,
+}
+
+/// A member of the cluster.
+#[derive(Debug)]
+pub(crate) struct Peer {
+    pub(crate) generation: Option<HybridTime>,
+    pub(crate) is_up: bool,
+    /// Time of its last start or end, as this node has seen it.
+    pub(crate) since: Instant,
+    pub(crate) announcement: Announcement,
+    /// Version of the map in its last message.
+    pub(crate) version: LogIndex,
+    /// Size of the published messages that it has not confirmed.
+    pub(crate) published_bytes: usize,
+    /// Whether the last published messages for it were dropped.
+    pub(crate) is_congested: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// The node cannot vote yet, or its replicas are not in sync.
+    Starting,
+    Running,
+    /// The primaries hand over, until this time at most.
+    Leaving(Instant),
+    Left,
+}
+
+/// The plane, as a state machine.
+pub struct Shards {
+    pub(crate) me: NodeId,
+    pub(crate) settings: Settings,
+    pub(crate) now: Now,
+    pub(crate) rng: Rng,
+    started: Instant,
+    pub(crate) phase: Phase,
+    /// Whether the map is at least as new as that of any earlier run of this node.
+    pub(crate) is_caught_up: bool,
+    /// The map as of the last applied entry.
+    applied: Map,
+    /// The newest known map. Other nodes can be ahead of the log.
+    pub(crate) map: Arc<Map>,
+    pub(crate) view: Arc<View>,
+    /// Whether something that the view shows may have changed.
+    pub(crate) view_is_old: bool,
+    pub(crate) members: Members,
+    pub(crate) peers: BTreeMap<NodeId, Peer>,
+    announced: Announcement,
+    pub(crate) voter: Voter,
+    /// The stores of this node that have reported, by number.
+    pub(crate) stores: BTreeMap<u8, LocalStore>,
+    pub(crate) elections: BTreeMap<ShardId, Election>,
+    pub(crate) leader: Option<NodeId>,
+    /// `None` unless this node is the consensus leader.
+    pub(crate) leading: Option<Leader>,
+    /// `None` while the cluster has no cache in this mode.
+    next_tick: Option<Instant>,
+    pub(crate) last_renewal: Instant,
+    pub(crate) last_gossip: Instant,
+    pub(crate) next_fetch: Instant,
+    /// Messages of this node to itself.
+    pub(crate) loopback: VecDeque<Body>,
+    pub(crate) outputs: VecDeque<Output>,
+}
+
+impl Shards {
+    /// Creates the plane of a starting node.
+    #[must_use]
+    pub fn new(me: NodeId, settings: Settings, now: Now, rng: Rng) -> Self {
+        let view = Arc::new(View { is_starting: settings.stores.is_some(), ..View::default() });
+        Self {
+            me,
+            phase: if view.is_starting { Phase::Starting } else { Phase::Running },
+            outputs: view.is_starting.then(|| Output::Publish(view.clone())).into_iter().collect(),
+            settings,
+            now,
+            rng,
+            started: now.instant,
+            is_caught_up: false,
+            applied: Map::default(),
+            map: Arc::default(),
+            view,
+            view_is_old: false,
+            members: Members::default(),
+            peers: BTreeMap::new(),
+            announced: Announcement::default(),
+            voter: Voter::new(now.instant),
+            stores: BTreeMap::new(),
+            elections: BTreeMap::new(),
+            leader: None,
+            leading: None,
+            next_tick: None,
+            last_renewal: now.instant,
+            last_gossip: now.instant,
+            next_fetch: now.instant,
+            loopback: VecDeque::new(),
+        }
+    }
+
+    /// Handles an input.
+    pub fn step(&mut self, now: Now, input: Input) {
+        self.now = now;
+        match input {
+            Input::Restore(rows) => return self.restore(&rows),
+            Input::Reset => return self.applied = Map::default(),
+            Input::Applied if self.applied.version <= self.map.version => return,
+            Input::Restored | Input::Applied => self.adopt(self.applied.clone()),
+            Input::CaughtUp => {
+                self.adopt(self.applied.clone());
+                self.is_caught_up = true;
+            }
+            Input::Leader(leader) => {
+                self.leader = leader;
+                self.leading = (leader == Some(self.me)).then(Leader::default);
+            }
+            Input::Members(members) => self.set_members(members),
+            Input::Peer(from, message) => self.receive(from, message),
+            Input::PeerUp(node) => return self.forget_publications(node),
+            Input::Report(store, report) => self.take_report(store, report),
+            Input::Publish(store, publications) => return self.publish(store, publications),
+            Input::Request { from, id, request } => {
+                let reply = self.answer(request);
+                self.outputs.push_back(Output::Reply { to: from, id, reply });
+            }
+            Input::Leave => self.phase = Phase::Leaving(now.instant.after(LEAVE_TIME_MAX)),
+            Input::Wake => {}
+        }
+        self.settle();
+    }
+
+    /// Applies a committed entry. [`Input::Applied`] must follow.
+    pub fn apply(&mut self, index: LogIndex, command: Command) -> plane::Applied<Reply> {
+        let has_changed = self.applied.apply(index, command);
+        let rows = if has_changed { self.applied.rows_of(index) } else { Vec::new() };
+        plane::Applied { outcome: Reply::Applied, rows }
+    }
+
+    /// Next output.
+    pub fn poll(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
+    }
+
+    /// Time at which [`Input::Wake`] is due.
+    #[must_use]
+    pub fn deadline(&self) -> Option<Instant> {
+        let (now, tick) = (self.now.instant, self.next_tick?);
+        let leaderships = self.stores.values().filter_map(|store| store.leadership.as_ref());
+        let handovers = leaderships.map(|leadership| leadership.deadline(now));
+        let elections = self.elections.values().map(|election| election.deadline(now));
+        let own = [Some(tick), self.voter.deadline(now), self.next_renewal()];
+        own.into_iter().chain(handovers).chain(elections).flatten().min()
+    }
+
+    /// The view of the present state. For checkers: it equals the published one.
+    #[must_use]
+    pub fn view_from_scratch(&self) -> View {
+        let mut view = View { map: self.map.clone(), ..View::default() };
+        for (node, Peer { is_up, announcement, .. }) in &self.peers {
+            let Announcement { stores, is_leaving, failures } = announcement;
+            if let Some(stores) = stores.clone() {
+                view.nodes
+                    .insert(*node, NodeView { stores, is_up: *is_up, is_leaving: *is_leaving });
+            }
+            for (id, shard) in self.map.shards.iter().filter(|_| *is_up) {
+                if failures.contains(*id, shard.epoch) {
+                    view.reports.entry(*id).or_default().insert(*node);
+                }
+            }
+        }
+        let stuck = self.elections.iter().filter(|(_, it)| it.is_stuck(self.now.instant));
+        view.waiting = stuck.map(|(id, election)| (*id, election.awaited.clone())).collect();
+        view.is_starting = self.phase == Phase::Starting;
+        view
+    }
+
+    fn restore(&mut self, rows: &[Row]) {
+        for row in rows {
+            if let Err(reason) = self.applied.restore(row) {
+                let reason = format!("a row of the cache's map cannot be read: {reason}");
+                return self.outputs.push_back(Output::Halt(reason));
+            }
+        }
+    }
+
+    /// Switches to a map, if it is newer.
+    pub(crate) fn adopt(&mut self, map: Map) {
+        if map.version <= self.map.version {
+            return;
+        }
+        let before = mem::replace(&mut self.map, Arc::new(map));
+        self.view_is_old = true;
+        for (id, shard) in &self.map.shards {
+            let is_new = before.shards.get(id).is_some_and(|old| old.epoch != shard.epoch);
+            let is_local = shard.stores.iter().any(|store| store.node == self.me);
+            if let Some(primary) = shard.primary.filter(|_| is_new && is_local && self.is_caught_up)
+            {
+                let (epoch, former) = (shard.epoch, shard.former_primary);
+                let notice = Notice::Promoted { shard: *id, epoch, primary, former };
+                self.outputs.push_back(Output::Effect(Effect::Notice(notice)));
+            }
+        }
+    }
+
+    fn set_members(&mut self, members: Members) {
+        let mut before = mem::take(&mut self.peers);
+        for (node, member) in &members.nodes {
+            let (generation, is_up) = (member.generation, member.is_up);
+            let announcement = Announcement::decode(&member.announcement);
+            let peer = match before.remove(node) {
+                Some(peer) if (peer.generation, peer.is_up) == (generation, is_up) => {
+                    Peer { announcement, ..peer }
+                }
+                Some(_) | None => {
+                    let (version, published_bytes, is_congested) = Default::default();
+                    let since = self.now.instant;
+                    Peer {
+                        generation,
+                        is_up,
+                        since,
+                        announcement,
+                        version,
+                        published_bytes,
+                        is_congested,
+                    }
+                }
+            };
+            self.peers.insert(*node, peer);
+        }
+        (self.members, self.view_is_old) = (members, true);
+    }
+
+    /// Does everything that the present state asks for.
+    fn settle(&mut self) {
+        self.tick();
+        loop {
+            self.watch_primaries();
+            self.refresh_view();
+            self.plan();
+            self.run_elections();
+            self.direct_stores();
+            self.renew_leases_if_due();
+            if self.loopback.is_empty() {
+                break;
+            }
+            for body in mem::take(&mut self.loopback) {
+                self.handle(self.me, self.map.version, body);
+            }
+        }
+        self.advance_phase();
+        self.view_is_old |= !self.elections.is_empty() || !self.view.waiting.is_empty();
+        self.refresh_view();
+    }
+
+    fn tick(&mut self) {
+        let now = self.now.instant;
+        let is_used = self.map.version > LogIndex(0)
+            || self.settings.stores.is_some()
+            || self.peers.values().any(|peer| peer.announcement.stores.is_some());
+        let Some(due) = self.next_tick.or(is_used.then_some(now)).filter(|due| *due <= now) else {
+            return;
+        };
+        self.next_tick = Some(now.after(TICK));
+        // The requests of that time are still unread. If all nodes were paused, all primaries would be replaced.
+        if now.since(due) > PAUSE_MIN {
+            self.voter.stop_watching();
+        }
+        self.stores.values_mut().for_each(LocalStore::probe);
+        self.renew_leases();
+        self.spread_version();
+    }
+
+    /// Brings the failure reports of this node up to date, and announces them.
+    fn watch_primaries(&mut self) {
+        if self.is_caught_up && self.map.voters.current.contains(&self.me) {
+            self.voter.watch(self.now.instant, &self.map);
+        } else {
+            self.voter.stop_watching();
+        }
+        let failures = Failures::new(self.map.version, &self.voter.failed(self.now.instant));
+        let stores = self.settings.stores.clone();
+        let is_leaving = stores.is_some() && matches!(self.phase, Phase::Leaving(_) | Phase::Left);
+        let announcement = Announcement { stores, is_leaving, failures };
+        if announcement != self.announced {
+            self.effect(Effect::Announce(announcement.encode()));
+            self.announced = announcement;
+        }
+    }
+
+    fn advance_phase(&mut self) {
+        let now = self.now.instant;
+        let next = match self.phase {
+            Phase::Starting if self.can_vote() && self.are_stores_ready() => Phase::Running,
+            Phase::Leaving(until) if until <= now || !self.has_handovers() => {
+                self.effect(Effect::Left);
+                Phase::Left
+            }
+            Phase::Starting | Phase::Running | Phase::Leaving(_) | Phase::Left => self.phase,
+        };
+        self.view_is_old |= self.view.is_starting != (next == Phase::Starting);
+        self.phase = next;
+    }
+
+    fn can_vote(&self) -> bool {
+        let has_waited = self.now.instant.since(self.started) > SILENCE;
+        self.is_caught_up && (has_waited || self.is_alone())
+    }
+
+    /// Whether no other node has a part in any lease.
+    pub(crate) fn is_alone(&self) -> bool {
+        let stores = self.map.shards.values().flat_map(|shard| &shard.stores);
+        let mut nodes = stores.map(|store| store.node).chain(self.map.voters.all());
+        self.members.nodes.len() == 1 && nodes.all(|node| node == self.me)
+    }
+
+    fn refresh_view(&mut self) {
+        if !mem::take(&mut self.view_is_old) {
+            return;
+        }
+        let view = self.view_from_scratch();
+        if view == *self.view {
+            return;
+        }
+        for (shard, stores) in view.waiting.clone() {
+            if !self.view.waiting.contains_key(&shard) {
+                self.effect(Effect::Notice(Notice::Waiting { shard, stores }));
+            }
+        }
+        self.view = Arc::new(view);
+        self.outputs.push_back(Output::Publish(self.view.clone()));
+    }
+
+    pub(crate) fn effect(&mut self, effect: Effect) {
+        self.outputs.push_back(Output::Effect(effect));
+    }
+
+    /// Proposes an entry. Without a leader it would only wait in a queue, and its sender repeats it anyway.
+    pub(crate) fn propose(&mut self, command: Command) {
+        if self.leader.is_some() {
+            self.outputs.push_back(Output::ProposeInternal(command));
+        }
+    }
+}

@@ -1,0 +1,203 @@
+//! The stores of this node: their reports, and their orders.
+
+use crate::{
+    Duty, Effect, Epoch, Order, Report, Shard, ShardId, Shards, StoreName,
+    message::{Body, Claim},
+    primary::Leadership,
+    shards::Phase,
+};
+use base::{Duration, Instant, NodeId};
+use std::{collections::BTreeMap, sync::Arc};
+
+/// A store whose last report is older than this is hung.
+const REPORT_AGE_MAX: Duration = Duration::from_millis(1500);
+
+/// One run of a store.
+#[derive(Debug, Default)]
+pub(crate) struct LocalStore {
+    report: Report,
+    reported: Instant,
+    /// Its newest order.
+    order: Option<Order>,
+    /// Whether the store must report again, even if its order stays the same.
+    needs_report: bool,
+    /// Number of the first order that holds its writes, while they are held.
+    held_from: Option<u64>,
+    pub(crate) leadership: Option<Leadership>,
+    /// Epochs that it has led. Each is released once the store has obeyed the order with this number.
+    ended: Vec<(ShardId, Epoch, u64)>,
+    /// The open question of each node, with the number of the order whose report answers it.
+    questions: BTreeMap<NodeId, (ShardId, u64, u64)>,
+}
+
+impl LocalStore {
+    fn next_order(&self) -> u64 {
+        self.order.as_ref().map_or(1, |order| order.number + 1)
+    }
+
+    /// Asks for a sign of life.
+    pub(crate) fn probe(&mut self) {
+        self.needs_report = true;
+    }
+
+    pub(crate) fn claim(&self, now: Instant) -> Option<Claim> {
+        let Leadership { shard, epoch, lease, .. } = self.leadership.as_ref()?;
+        let has_lease = lease.end().is_some_and(|end| now < end) && !self.report.has_refused;
+        let claim = Claim { shard: *shard, epoch: *epoch, has_lease };
+        (now.since(self.reported) <= REPORT_AGE_MAX).then_some(claim)
+    }
+
+    /// Begins or ends the leadership, as the map says.
+    fn follow_map(&mut self, now: Instant, name: StoreName, shard: Option<(ShardId, &Shard)>) {
+        let is_mine = |it: crate::Primary| (it.store, it.run) == (name, self.report.run);
+        let led = shard.filter(|(_, shard)| shard.primary.is_some_and(is_mine));
+        let epoch = led.map(|(_, shard)| shard.epoch);
+        if let Some(ended) = self.leadership.take_if(|it| Some(it.epoch) != epoch) {
+            self.ended.push((ended.shard, ended.epoch, self.next_order()));
+            (self.needs_report, self.held_from) = (true, None);
+        }
+        if let Some((id, shard)) = led {
+            self.leadership.get_or_insert_with(|| Leadership::new(now, id, shard.epoch));
+        }
+    }
+
+    /// The duty of a store that does not lead.
+    fn replica_duty(&self, name: StoreName, shard: &Shard) -> Duty {
+        match shard.primary {
+            Some(primary) if primary.store != name => Duty::Follow(primary.store, shard.epoch),
+            // Until it has its votes, the old primary may acknowledge writes that wait for this store.
+            Some(_) => match self.order.as_ref().map(|order| &order.duty) {
+                Some(duty @ Duty::Follow(..)) if self.leadership.is_some() => duty.clone(),
+                Some(_) | None => Duty::Wait,
+            },
+            None => Duty::Wait,
+        }
+    }
+}
+
+impl Shards {
+    fn name(&self, number: u8) -> StoreName {
+        StoreName { node: self.me, number }
+    }
+
+    pub(crate) fn take_report(&mut self, number: u8, report: Report) {
+        let (now, name) = (self.now.instant, self.name(number));
+        let store = self.stores.entry(number).or_default();
+        if store.report.run != report.run {
+            *store = LocalStore::default();
+        }
+        let answered = store.order.as_ref().filter(|order| order.number == report.order);
+        if let Some(Duty::Lead(leading)) = answered.map(|order| &order.duty)
+            && let (Some(leadership), Some((_, shard))) =
+                (&mut store.leadership, self.map.shard_of(name))
+        {
+            leadership.observe(now, shard, leading, &report);
+        }
+        let Report { run, standing, order: obeyed, .. } = report;
+        (store.report, store.reported) = (report, now);
+        let released: Vec<_> = store.ended.extract_if(.., |(.., order)| *order <= obeyed).collect();
+        let questions = store.questions.extract_if(.., |_, (.., order)| *order <= obeyed);
+        for (node, (shard, round, _)) in questions.collect::<Vec<_>>() {
+            self.send(node, Body::Answer { shard, round, store: number, run, standing });
+        }
+        for (shard, epoch, _) in released {
+            self.send_to_voters(&Body::Release { shard, epoch });
+        }
+    }
+
+    /// The last report will not do for an election: a replica may have received acknowledged writes since.
+    pub(crate) fn ask_store(&mut self, number: u8, from: NodeId, shard: ShardId, round: u64) {
+        if let Some(store) = self.stores.get_mut(&number) {
+            store.questions.insert(from, (shard, round, store.next_order()));
+            store.needs_report = true;
+        }
+    }
+
+    pub(crate) fn hand_over(&mut self, shard: ShardId, epoch: Epoch, to: Option<StoreName>) {
+        let mut leaderships = self.stores.values_mut().filter_map(|it| it.leadership.as_mut());
+        // Without a leader, the writes would be held until there is one.
+        if let Some(leadership) = leaderships.find(|it| (it.shard, it.epoch) == (shard, epoch))
+            && self.leader.is_some()
+        {
+            leadership.hand_over(self.now.instant, to, false);
+        }
+    }
+
+    /// The shards of this node's stores that need a new primary.
+    pub(crate) fn failed_local_shards(&self) -> Vec<ShardId> {
+        let failed = |(number, store): (&u8, &LocalStore)| {
+            let name = self.name(*number);
+            let (id, shard) = self.map.shard_of(name).filter(|_| self.is_caught_up)?;
+            let has_restarted =
+                shard.primary.is_some_and(|it| it.store == name && it.run != store.report.run);
+            (has_restarted || self.view.has_failed(id)).then_some(id)
+        };
+        self.stores.iter().filter_map(failed).collect()
+    }
+
+    pub(crate) fn direct_stores(&mut self) {
+        let mut stores = std::mem::take(&mut self.stores);
+        for (number, store) in &mut stores {
+            let duty = self.duty(self.name(*number), store);
+            let is_known =
+                |order: &Order| order.duty == duty && Arc::ptr_eq(&order.view, &self.view);
+            if !store.needs_report && store.order.as_ref().is_some_and(is_known) {
+                continue;
+            }
+            let next = store.next_order();
+            let holds_writes = matches!(&duty, Duty::Lead(leading) if leading.holds_writes);
+            store.held_from = store.held_from.or(Some(next)).filter(|_| holds_writes);
+            let order =
+                Order { number: next, run: store.report.run, view: self.view.clone(), duty };
+            self.effect(Effect::Order(*number, Box::new(order.clone())));
+            (store.order, store.needs_report) = (Some(order), false);
+        }
+        self.stores = stores;
+    }
+
+    fn duty(&mut self, name: StoreName, store: &mut LocalStore) -> Duty {
+        let (map, now) = (self.map.clone(), self.now);
+        // With an old map, the store could follow a replaced primary, whose keys would then replace newer ones.
+        let shard = map.shard_of(name).filter(|_| self.is_caught_up).map(|(id, it)| (id, &**it));
+        store.follow_map(now.instant, name, shard);
+        let Some((_, shard)) = shard else { return Duty::Wait };
+        if let Some(leadership) = &mut store.leadership {
+            if matches!(self.phase, Phase::Leaving(_)) && !shard.in_sync.is_empty() {
+                leadership.hand_over(now.instant, None, true);
+            }
+            let is_held = store.held_from.is_some_and(|first| first <= store.report.order);
+            let last = Some(&store.report).filter(|report| is_held && report.is_final);
+            let is_available = |store| self.view.is_available(store);
+            if let Some(command) = leadership.propose(now, shard, last, is_available) {
+                self.propose(command);
+            }
+            if let Some(leading) = leadership.terms(&map, shard) {
+                return Duty::Lead(leading);
+            }
+        }
+        store.replica_duty(name, shard)
+    }
+
+    /// Whether a stopping node must still wait for one of its primaries.
+    pub(crate) fn has_handovers(&self) -> bool {
+        let delays =
+            |it: &Leadership| it.delays_stop(self.now.instant, &self.map.shards[&it.shard]);
+        let is_busy = |store: &LocalStore| {
+            !store.ended.is_empty() || store.leadership.as_ref().is_some_and(delays)
+        };
+        self.leader.is_some() && self.stores.values().any(is_busy)
+    }
+
+    /// Whether each store of this node is in sync or leads. A store that waits for another node does not count, because
+    /// that would keep the registry and the configs of this node out of service, too.
+    pub(crate) fn are_stores_ready(&self) -> bool {
+        let Some(own) = &self.settings.stores else { return true };
+        let is_ready = |name: StoreName| {
+            let Some((id, shard)) = self.map.shard_of(name) else { return true };
+            let is_on_duty = self.stores.get(&name.number).is_some_and(|it| it.report.is_on_duty);
+            self.view.waiting.contains_key(&id)
+                || is_on_duty && (shard.is_primary(name) || shard.in_sync.contains(&name))
+        };
+        self.map.caches.contains_key(&own.cache) && own.names(self.me).all(is_ready)
+    }
+}

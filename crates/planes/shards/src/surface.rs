@@ -1,0 +1,125 @@
+//! Inputs and outputs of the plane.
+
+use crate::{
+    Command, Epoch, Message, Order, Primary, Publication, Reply, Report, Request, ShardId, Step,
+    StoreName, View,
+};
+use base::{ConnectionId, HybridTime, NodeId, RequestId, Row};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+/// Input of the plane.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Input {
+    /// Part of the state tables.
+    Restore(Vec<Row>),
+    /// All rows are restored.
+    Restored,
+    /// Clear the replicated state. The rows of a snapshot follow.
+    Reset,
+    /// Entries were applied.
+    Applied,
+    /// The leader has confirmed that this node has every entry from before its start.
+    CaughtUp,
+    /// The consensus leader has changed. `None` while none is known.
+    Leader(Option<NodeId>),
+    /// The members have changed.
+    Members(Members),
+    /// A message of another node.
+    Peer(NodeId, Message),
+    /// A link to this node is new, so earlier messages may be lost.
+    PeerUp(NodeId),
+    /// A report of the store with this number.
+    Report(u8, Report),
+    /// Clients of the store with this number have published these messages.
+    Publish(u8, Arc<[Publication]>),
+    /// A request of an operator.
+    Request {
+        /// Connection of the client.
+        from: ConnectionId,
+        /// Unique within the connection.
+        id: RequestId,
+        /// The request.
+        request: Request,
+    },
+    /// The node stops. [`Effect::Left`] follows.
+    Leave,
+    /// The deadline has passed.
+    Wake,
+}
+
+/// The cluster as the membership plane knows it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Members {
+    /// The members of the consensus group.
+    pub nodes: BTreeMap<NodeId, Member>,
+    /// Those that vote.
+    pub voters: BTreeSet<NodeId>,
+    /// Former members that can never return.
+    pub removed: BTreeSet<NodeId>,
+}
+
+/// One member, by gossip.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Member {
+    /// Differs after each restart. `None` while gossip has no record of the node.
+    pub generation: Option<HybridTime>,
+    /// Whether it is alive, or only suspected.
+    pub is_up: bool,
+    /// Its last [`Effect::Announce`].
+    pub announcement: Vec<u8>,
+}
+
+/// Output of the plane, see [`plane::Output`]. `Publish` replaces the whole view.
+pub type Output = plane::Output<Command, Reply, Arc<View>, Effect>;
+
+/// Output that only this plane has.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Effect {
+    /// Send a message to another node.
+    Peer(NodeId, Message),
+    /// Put these bytes into the gossip record of this node.
+    Announce(Vec<u8>),
+    /// Pass an order to the store with this number. It replaces an earlier one that has not reached the store.
+    Order(u8, Box<Order>),
+    /// Pass published messages to the stores of this node.
+    Deliver {
+        /// The store that has them already.
+        except: Option<u8>,
+        /// The messages.
+        publications: Arc<[Publication]>,
+    },
+    /// Tell the operator.
+    Notice(Notice),
+    /// The primaries of this node have handed over, or cannot.
+    Left,
+}
+
+/// Event for the log and the journal.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Notice {
+    /// A shard with a store on this node has a new primary.
+    Promoted {
+        /// The shard.
+        shard: ShardId,
+        /// The new epoch.
+        epoch: Epoch,
+        /// The new primary.
+        primary: Primary,
+        /// The primary before it.
+        former: Option<StoreName>,
+    },
+    /// A shard stays without a primary, because only these stores can have its keys.
+    Waiting {
+        /// The shard.
+        shard: ShardId,
+        /// The stores that are silent or loading.
+        stores: Vec<StoreName>,
+    },
+    /// The planner on this node has begun a step.
+    Planned(Step),
+    /// Published messages were not sent to this node, because it has not confirmed the earlier ones.
+    PublicationsDropped(NodeId),
+}

@@ -1,0 +1,53 @@
+//! Published state of the plane.
+
+use crate::{Map, NodeStores, ShardId, StoreName, map::is_majority};
+use base::NodeId;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+/// The caches of the cluster, as one node sees them. Immutable; replaced as a whole.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct View {
+    /// The newest map that this node knows, from the log or from another node.
+    pub map: Arc<Map>,
+    /// The nodes that have announced stores.
+    pub nodes: BTreeMap<NodeId, NodeView>,
+    /// For each reported primary, the voters that report it.
+    pub reports: BTreeMap<ShardId, BTreeSet<NodeId>>,
+    /// The shards of this node that stay without a primary, each with the stores that it waits for.
+    pub waiting: BTreeMap<ShardId, Vec<StoreName>>,
+    /// True from the start of a node with stores until it can vote and its replicas are in sync. Stopping another node
+    /// meanwhile can interrupt the cache.
+    pub is_starting: bool,
+}
+
+/// A node with stores.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeView {
+    /// Its stores and their addresses.
+    pub stores: NodeStores,
+    /// Whether gossip considers it alive.
+    pub is_up: bool,
+    /// Whether it is stopping.
+    pub is_leaving: bool,
+}
+
+impl View {
+    /// Whether a shard has no primary yet, or a majority of the voters reports it.
+    #[must_use]
+    pub fn has_failed(&self, shard: ShardId) -> bool {
+        let is_reported = |reporters: &BTreeSet<NodeId>| {
+            is_majority(&self.map.voters.current, |voter| reporters.contains(&voter))
+        };
+        self.map.shards.get(&shard).is_some_and(|shard| shard.primary.is_none())
+            || self.reports.get(&shard).is_some_and(is_reported)
+    }
+
+    /// Whether the node of a store is up and does not stop.
+    #[must_use]
+    pub fn is_available(&self, store: StoreName) -> bool {
+        self.nodes.get(&store.node).is_some_and(|node| node.is_up && !node.is_leaving)
+    }
+}

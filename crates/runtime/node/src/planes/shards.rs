@@ -1,0 +1,89 @@
+//! Connects the shards of the cache to the node.
+
+use super::{NodeEvent, Plane, PlaneStart};
+use crate::{Node, Notice, Output, PeerPayload};
+use base::{LogIndex, Rng};
+use membership::Role;
+use shards::{Command, Effect, Input, Member, Members, Reply, Shards};
+use std::{mem, sync::Arc};
+
+const _: () = assert!(shards::ANNOUNCEMENT_BYTES_MAX <= membership::ANNOUNCEMENT_BYTES_MAX);
+
+/// Protocol version that introduced the commands and messages of this plane.
+pub(crate) const PROTOCOL: u16 = 3;
+
+impl Plane for Shards {
+    type Effect = Effect;
+
+    fn create(start: &PlaneStart<'_>) -> Self {
+        // The id and the generation of a node are random already.
+        let (me, mut seed) = (start.settings.cluster.identity.node, [0; 32]);
+        seed[..16].copy_from_slice([me.0, start.generation.0].map(u64::to_le_bytes).as_flattened());
+        Self::new(me, start.settings.shards.clone(), start.now, Rng::from_seed(seed))
+    }
+
+    fn command_protocol(command: &Command) -> u16 {
+        match command {
+            Command::Create { .. }
+            | Command::SetPolicy { .. }
+            | Command::SetVoters { .. }
+            | Command::DropFormerVoters { .. }
+            | Command::Change { .. } => PROTOCOL,
+        }
+    }
+
+    fn apply_command(
+        &mut self,
+        index: LogIndex,
+        command: Command,
+    ) -> plane::Applied<Option<Reply>> {
+        let plane::Applied { outcome, rows } = self.apply(index, command);
+        plane::Applied { outcome: Some(outcome), rows }
+    }
+
+    fn input_for(event: NodeEvent) -> Option<Input> {
+        match event {
+            NodeEvent::Restored => Some(Input::Restored),
+            NodeEvent::Leader { leader, .. } => Some(Input::Leader(leader)),
+            NodeEvent::Applied(_) => Some(Input::Applied),
+            NodeEvent::Closed(_) | NodeEvent::Unanswered { .. } => None,
+        }
+    }
+
+    fn carry_out(node: &mut Node, effect: Effect) {
+        match effect {
+            Effect::Peer(to, message) => node.send(to, PeerPayload::Shards(message)),
+            Effect::Announce(bytes) => node.step_membership(membership::Input::Announce(bytes)),
+            Effect::Order(store, order) => node.outputs.push_back(Output::Order(store, order)),
+            Effect::Deliver { except, publications } => {
+                node.outputs.push_back(Output::Published { except, publications });
+            }
+            Effect::Notice(notice) => node.notice(Notice::Shards(notice)),
+            // The handovers needed this node as a voter, and perhaps as the leader.
+            Effect::Left => node.step_membership(membership::Input::Leave),
+        }
+    }
+}
+
+impl Node {
+    pub(crate) fn step_shards(&mut self, input: Input) {
+        self.planes.shards.step(self.now, input);
+    }
+
+    pub(super) fn pass_members_to_shards(&mut self) {
+        let view = self.planes.membership.view().clone();
+        if mem::replace(&mut self.shown_members, Some(view.clone()))
+            .is_some_and(|it| Arc::ptr_eq(&it, &view))
+        {
+            return;
+        }
+        let mut members = Members { removed: view.removed.clone(), ..Members::default() };
+        for member in view.members.iter().filter(|it| it.is_self || it.role != Role::None) {
+            let (generation, announcement) = (member.generation, member.announcement.clone());
+            let is_up = member.state.is_present();
+            members.nodes.insert(member.node, Member { generation, is_up, announcement });
+            members.voters.extend((member.role == Role::Voter).then_some(member.node));
+        }
+        self.step_shards(Input::Members(members));
+    }
+}

@@ -45,6 +45,7 @@ const english: Locale = {
         items: [
           { text: "Overview", link: "/cache/" },
           { text: "First steps", link: "/cache/first-steps" },
+          { text: "A cache that runs itself", link: "/cache/auto" },
           { text: "Operation", link: "/cache/operation" },
           { text: "Reference", link: "/cache/reference" },
         ],
@@ -54,6 +55,7 @@ const english: Locale = {
         items: [
           { text: "A node is lost", link: "/runbooks/node-lost" },
           { text: "The majority is lost", link: "/runbooks/majority-lost" },
+          { text: "A shard has no primary", link: "/runbooks/shard-down" },
           { text: "The disk is full", link: "/runbooks/disk-full" },
           { text: "A clock is wrong", link: "/runbooks/clock-wrong" },
           { text: "A password is lost", link: "/runbooks/password-lost" },
@@ -126,6 +128,7 @@ const chinese: Locale = {
         items: [
           { text: "概览", link: "/zh/cache/" },
           { text: "快速上手", link: "/zh/cache/first-steps" },
+          { text: "自动运行的缓存", link: "/zh/cache/auto" },
           { text: "运维", link: "/zh/cache/operation" },
           { text: "参考", link: "/zh/cache/reference" },
         ],
@@ -135,6 +138,7 @@ const chinese: Locale = {
         items: [
           { text: "节点宕机", link: "/zh/runbooks/node-lost" },
           { text: "多数节点丢失", link: "/zh/runbooks/majority-lost" },
+          { text: "分片没有主实例", link: "/zh/runbooks/shard-down" },
           { text: "磁盘写满", link: "/zh/runbooks/disk-full" },
           { text: "时钟错误", link: "/zh/runbooks/clock-wrong" },
           { text: "忘记密码", link: "/zh/runbooks/password-lost" },

@@ -1,6 +1,6 @@
 //! Common types of all planes: their outputs, and the result of applying a command.
 //!
-//! A plane is the state machine of one feature of the server: `naming`, `config`, `access`, `lock` or `membership`. `node`
+//! A plane is the state machine of one feature of the server: `naming`, `config`, `access`, `lock`, `membership` or `shards`. `node`
 //! carries out the outputs of every plane with the same code. Only [`Output::Effect`] differs from plane to plane.
 #![forbid(unsafe_code)]
 

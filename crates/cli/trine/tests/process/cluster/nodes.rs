@@ -38,6 +38,8 @@ pub struct Cluster {
     pub nodes: Vec<Node>,
     /// Number of nodes that form the cluster. They are the first ones in `nodes`.
     founders: usize,
+    /// Flags for the cache of each node; `None` if they have none.
+    cache_flags: Option<&'static str>,
     pub home: Home,
 }
 
@@ -72,12 +74,18 @@ impl Cluster {
             server: None,
         };
         let nodes: Vec<Node> = addresses.into_iter().enumerate().map(node).collect();
-        Self { founders: nodes.len(), nodes, home }
+        Self { founders: nodes.len(), nodes, cache_flags: None, home }
     }
 
     /// Gives all nodes this engine, whichever one the other tests use.
     pub fn with_engine(mut self, engine: Engine) -> Self {
         self.nodes.iter_mut().for_each(|node| node.engine = Some(engine));
+        self
+    }
+
+    /// Gives all nodes a cache in the mode `auto`, with these further flags.
+    pub fn with_cache(mut self, flags: &'static str) -> Self {
+        self.cache_flags = Some(flags);
         self
     }
 
@@ -122,8 +130,10 @@ impl Cluster {
         let mut program =
             netns.as_ref().map_or(Vec::new(), |netns| vec!["ip", "netns", "exec", netns]);
         program.push(node.program.to_str().expect("plain text"));
+        let cache = |flags| format!("--cache-cluster auto --listen-redis {ip}:0 {flags}");
+        let cache = self.cache_flags.map(cache).unwrap_or_default();
         let line = format!(
-            "server --auth off --listen-api {ip}:{API_PORT} --listen-peer {ip}:{PEER_PORT} {cluster_flags}"
+            "server --auth off --listen-api {ip}:{API_PORT} --listen-peer {ip}:{PEER_PORT} {cluster_flags} {cache}"
         );
         let mut command = self.home.command_through(&program, &line);
         match node.engine {
@@ -233,6 +243,12 @@ impl Cluster {
 
     pub fn api(&self, k: usize) -> SocketAddr {
         SocketAddr::new(self.nodes[k].address.ip.into(), API_PORT)
+    }
+
+    /// The addresses of the stores of all running nodes. Each start chooses new ports.
+    pub fn stores(&self) -> Vec<SocketAddr> {
+        let servers = self.nodes.iter().filter_map(|node| node.server.as_ref());
+        servers.flat_map(|server| server.addresses("redis")).collect()
     }
 
     pub fn apis(&self) -> Vec<SocketAddr> {
